@@ -40,7 +40,7 @@ head -20 "$work/program" | diff - "$work/jobs" || fail "workers change a run"
 src=$LOCKSTEP_SOURCE/src
 lua=$(pkg-config --cflags lua5.4)
 files=$(find "$src/base" "$src/contract" "$src/protocol" "$src/service" "$src/storage" "$src/node" "$src/front" \
-    "$src/host/world" "$src/host/replay" "$src/host/explore" "$src/lab" -name '*.c' ! -name '*_test.c')
+    "$src/host/world" "$src/host/replay" "$src/host/explore" "$src/check" "$src/lab" -name '*.c' ! -name '*_test.c')
 for build in 'gcc -O0' 'gcc -O3' 'clang -O0' 'clang -O2'; do
     command -v "${build% *}" >/dev/null || continue
     name=$(echo "$build" | tr -d ' ')
