@@ -1,7 +1,7 @@
--- The majority over the vectors received only, as the lectures print it, counts what a traitor says of itself in the
+-- The majority over the vectors received only, as it is often taught, counts what a traitor says of itself in the
 -- second round and leaves out what it said directly. The values of loyal members still come out right; but two loyal
 -- members may hold different values for the traitor. With the direct value in its place they do not.
-scenario "the rule of the lectures' fourth step splits loyal members, and the corrected rule does not"
+scenario "the majority of the vectors alone splits loyal members, and the corrected rule does not"
 
 -- A script of the adversary's that splits them.
 local SCRIPT = 3

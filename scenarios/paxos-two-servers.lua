@@ -1,4 +1,4 @@
--- The ladder's first rungs have two servers. With two, a majority is both: when either is away, or only seems to be,
+-- With two servers a majority is both: when either is away, or only seems to be,
 -- nothing is decided. If the survivor went on alone, so might the other one, and they would disagree.
 scenario "two servers of which one is suspected: neither goes on alone"
 

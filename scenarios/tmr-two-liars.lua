@@ -1,6 +1,6 @@
 -- More liars than the vote masks. Two of three that lie differently: no two answers are equal, and the client is told
 -- that the members disagree, never a guess. Two that tell the same lie are two equal answers: believed. So what a vote
--- promises ends at k = 1 of 2k+1 (RED-6, TMR-2).
+-- promises ends at k = 1 of 2k+1 (Schneider 1990, section 3; TMR-2).
 scenario "two of three members answer wrongly: disagreement, or a lie that is believed"
 
 group { protocol = "raft", nodes = 3, gateways = 1, vote = 3 }

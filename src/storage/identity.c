@@ -1,6 +1,6 @@
 /* The identity of a data directory: one small file, each of whose two blocks holds a copy.
  *
- * As stable storage on two disks does it (REC-1), the copies are written one after the other, each durable and read
+ * As stable storage on two disks does it, the copies are written one after the other, each durable and read
  * back before the other is touched, the worse one first: so at every moment one of them is good, and holds either the
  * new or the preceding identity. A new file gets its name when both copies are durable.
  *

@@ -1,4 +1,5 @@
-/* Atomic commitment: AC1 to AC5 of DC-2, for each transaction (an instance whose values are 1, commit, and 0, abort).
+/* Atomic commitment: AC1 to AC5 of Bernstein, Hadzilacos and Goodman 1987, section 7.3, for each transaction
+ * (an instance whose values are 1, commit, and 0, abort).
  *
  *   AC1 all that decide decide the same          AC4 no failure and all votes yes: commit
  *   AC2 a decision is final                      AC5 in the end every correct participant has decided

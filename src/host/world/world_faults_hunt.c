@@ -1,5 +1,5 @@
 /* The hunter: strikes who has just been elected, at once, after a few of its writes, or some message delays later; that
- * is when leaders leave entries behind that only they, or only a minority, have (protocols, III.1).
+ * is when leaders leave entries behind that only they, or only a minority, have (Ongaro 2014, figure 3.7).
  *
  * It may make up its mind in the midst of a step. A crash then comes in that very turn; what it does to links comes a
  * nanosecond later, when all that happens at this instant is over. */

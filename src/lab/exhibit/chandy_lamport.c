@@ -1,4 +1,4 @@
-/* Consistent snapshots across members: REC-5's CL-1 (no message is received before and sent after the cut), CL-2 (what
+/* Consistent snapshots across members: CL-1 (no message is received before and sent after the cut), CL-2 (what
  * a channel recorded is what was sent before and received after) and CL-3 (tokens are conserved), for every snapshot
  * as soon as its parts are there. */
 #include "lab/exhibit/exhibit.h"

@@ -1,5 +1,5 @@
 /* Two generals, explored: without loss they agree from everywhere; with one loss each bound on messages has a run in
- * which they do not (AG-1). */
+ * which they do not (Gray 1978, section 5.8.3.3.1). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

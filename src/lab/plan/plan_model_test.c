@@ -63,7 +63,7 @@ static double choose(uint32_t n, uint32_t k)
     return product;
 }
 
-/* Test vectors of the lectures: down a millisecond in each hour, and two weeks in each year. */
+/* Down a millisecond in each hour, and two weeks in each year. */
 static void test_availability_of_one(void **state)
 {
     (void)state;

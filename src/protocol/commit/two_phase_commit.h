@@ -2,7 +2,7 @@
  *
  * Gray, "Notes on data base operating systems" (1978), section 5.8.3.3; Skeen, "Nonblocking commit protocols" (SIGMOD
  * 1981) for the states; Bernstein, Hadzilacos and Goodman, "Concurrency control and recovery in database systems"
- * (1987), section 7.4, for cooperative termination and the order of forces. Specification: DC-2 and DC-3.
+ * (1987), section 7.4, for cooperative termination and the order of forces.
  *
  * The member whose node takes a client's update coordinates it; all members, the own one too, take part. A
  * participant is asked for its vote by delivering the command as read: an error votes no. On commit every member
@@ -22,7 +22,7 @@
  * older one is forgotten by all. (2) A member holds at most one transaction prepared and votes no to others: there are
  * no locks and no deadlock, and since every member takes part in every transaction, all deliver in the same order.
  * (3) START is forced before the first VOTE_REQUEST, so a coordinator always has a record and "no record" is never
- * read as abort. (4) The three corrections of DC-3: who is INIT moves to ABORT durably before it answers; the
+ * read as abort. (4) In cooperative termination who is INIT moves to ABORT durably before it answers; the
  * coordinator is asked too; recovery never chooses for a READY.
  *
  * Limits. Nothing is masked: a member that is down stops all commits until it is back, and one that lost its disk never

@@ -1,5 +1,5 @@
-/* The coordinator of two-phase commit. Forces (DC-2): START before VOTE_REQUEST; the decision with the list of
- * participants before the first GLOBAL_COMMIT or GLOBAL_ABORT (L2); END only after all acknowledgements (L4). */
+/* The coordinator of two-phase commit. Forces: START before VOTE_REQUEST; the decision with the list of
+ * participants before the first GLOBAL_COMMIT or GLOBAL_ABORT; END only after all acknowledgements. */
 #include "contract/text.h"
 #include "protocol/commit/two_phase_commit_member.h"
 
@@ -184,7 +184,7 @@ void tpc_on_ack(struct tpc_member *self, int from, const struct tpc_id *ack, str
 bool tpc_coordinator_answer(struct tpc_member *self, uint32_t to, const struct tpc_id *id, struct effects *out)
 {
     const struct tpc_coordinator *c = &self->coordinator;
-    /* While votes are being collected there is nothing to say, and silence is not "abort" (L5). What has ended was
+    /* While votes are being collected there is nothing to say, and silence is not "abort". What has ended was
      * acknowledged by everybody, so nobody who is READY asks about it. */
     if (!is_own(self, id->node, id->incarnation, id->sequence) ||
         (c->state != TPC_COMMITTED && c->state != TPC_ABORTED))
@@ -203,7 +203,7 @@ void tpc_coordinator_start(struct tpc_member *self, struct effects *out)
     switch (self->coordinator.state) {
     case TPC_IDLE:
         break;
-    case TPC_WAIT: /* START without a decision: nobody can have been told commit (Correction 3) */
+    case TPC_WAIT: /* START without a decision: nobody can have been told commit */
         decide(self, false, "", (struct span){0}, out);
         break;
     case TPC_COMMITTED:

@@ -1,5 +1,5 @@
 /* The participant of two-phase commit, and cooperative termination. Forces: READY with the command before VOTE_COMMIT
- * (L1); the decision before ACK (L3); ABORT before any answer that lets others rely on it (DC-3, Correction 1). */
+ * is sent; the decision before ACK; ABORT before any answer that lets others rely on it. */
 #include "protocol/commit/two_phase_commit_member.h"
 
 static struct tpc_participation *part_of(struct tpc_member *self, uint32_t node, int *place)
@@ -228,7 +228,7 @@ void tpc_on_decided(struct tpc_member *self, const struct tpc_id *id, bool commi
     acknowledge(id, part->position, out);
 }
 
-/* What Q says to P, who is READY (DC-3). False when it knows nothing that helps. */
+/* What Q says to P, who is READY. False when it knows nothing that helps. */
 static bool termination_answer(struct tpc_member *self, const struct tpc_id *id, struct tpc_decision *answer,
                                uint64_t *after, struct effects *out)
 {
@@ -243,7 +243,7 @@ static bool termination_answer(struct tpc_member *self, const struct tpc_id *id,
         answer->state = TRANSACTION_ABORT;
         *after = 0;
         if (tpc_ablated(self, TPC_INIT_ANSWERS_ABORT_WITHOUT_MOVING))
-            return true; /* the lectures' pseudocode */
+            return true; /* says abort, and may still vote commit */
         if (unknown)
             take_up(part, id->incarnation, id->sequence);
         abort_here(self, place, out);

@@ -1,4 +1,4 @@
-/* Two-phase commit: each rule of DC-2 and DC-3 by a schedule that would show its absence, then random runs with loss,
+/* Two-phase commit: each rule by a schedule that would show its absence, then random runs with loss,
  * doubling, reordering and crashes, with AC1 to AC3 checked across members after every turn; and the same runs with
  * each rule switched off, which must be noticed. */
 #include "protocol/commit/two_phase_commit.h"
@@ -131,7 +131,7 @@ static void assert_agreed(void)
     }
 }
 
-/* ---- DC-2 ---- */
+/* ---- the two phases (Bernstein, Hadzilacos and Goodman 1987, section 7.4) ---- */
 
 static void all_yes_commits_everywhere(void **state) /* AC4 */
 {
@@ -183,7 +183,7 @@ static bool to_arrive(uint16_t type)
     return false;
 }
 
-static void vote_waits_for_ready(void **state) /* L1 */
+static void vote_waits_for_ready(void **state)
 {
     (void)state;
     begin(2, 0, 1);
@@ -203,7 +203,7 @@ static void vote_waits_for_ready(void **state) /* L1 */
     assert_int_equal(in_network(TPC_VOTE_COMMIT), 0);
 }
 
-static void decision_is_stored_before_it_is_sent(void **state) /* L2, III.4 (a) */
+static void decision_is_stored_before_it_is_sent(void **state)
 {
     (void)state;
     begin(2, 0, 1);
@@ -226,7 +226,7 @@ static void decision_is_stored_before_it_is_sent(void **state) /* L2, III.4 (a) 
     driver_crash(driver, 1);
     driver->manual_sync = false;
     driver_restart(driver, 1, START_RESTARTED);
-    assert_int_equal(two_phase_commit_decision(member(1), &id), TRANSACTION_ABORT); /* Correction 3 */
+    assert_int_equal(two_phase_commit_decision(member(1), &id), TRANSACTION_ABORT);
     driver_advance(driver, NS_PER_S);
     assert_int_equal(state_of(2, 1, 1), TRANSACTION_ABORT);
     assert_agreed();
@@ -237,7 +237,7 @@ static bool lose_type_to_3(struct driver *of, const struct driver_message *messa
     return message->to == 3 && message->type == *(uint16_t *)of->context;
 }
 
-static void coordinator_forgets_only_after_all_acks(void **state) /* L4, III.4 (d) */
+static void coordinator_forgets_only_after_all_acks(void **state)
 {
     (void)state;
     begin(3, 0, 1);
@@ -274,7 +274,7 @@ static void missing_votes_abort(void **state) /* WAIT -> abort */
     assert_agreed();
 }
 
-/* ---- DC-3 ---- */
+/* ---- cooperative termination (the same section) ---- */
 
 /* Node 2 is READY, the VOTE_REQUEST to node 3 is delayed, the coordinator pauses, and 2 asks 3. */
 static void run_init_schedule(void)
@@ -311,7 +311,7 @@ static void run_init_schedule(void)
     }
 }
 
-static void who_is_init_moves_to_abort_before_it_answers(void **state) /* Correction 1, III.4 (c) */
+static void who_is_init_moves_to_abort_before_it_answers(void **state)
 {
     (void)state;
     begin(3, 0, 1);
@@ -372,7 +372,7 @@ static bool lose_global_commit(struct driver *of, const struct driver_message *m
     return message->type == TPC_GLOBAL_COMMIT && message->from != message->to;
 }
 
-static void coordinator_is_asked_too(void **state) /* Correction 2, III.4 (f) */
+static void coordinator_is_asked_too(void **state)
 {
     (void)state;
     begin(3, 0, 1);
@@ -383,7 +383,7 @@ static void coordinator_is_asked_too(void **state) /* Correction 2, III.4 (f) */
         assert_int_equal(state_of(node, 1, 1), TRANSACTION_COMMIT);
     assert_agreed();
 
-    /* As the lectures list it, everybody blocks beside a coordinator that is alive and knows. */
+    /* If only participants are asked, everybody blocks beside a coordinator that is alive and knows. */
     begin(3, ABLATION_PROTOCOL_FIRST << TPC_ASK_PARTICIPANTS_ONLY, 1);
     driver->lose = lose_global_commit;
     add(1, 1, "a");

@@ -1,7 +1,7 @@
 /* Byzantine agreement by vectors: one traitor among n >= 4, two rounds, everybody ends with the same vector.
  *
  * Pease, Shostak and Lamport, "Reaching agreement in the presence of faults" (JACM 1980), sections 2 and 3: interactive
- * consistency for one fault. Specification: AG-7.
+ * consistency for one fault.
  *
  * Round 1: each tells each other its value. Round 2: each tells each other the vector that it collected. Then
  * element j at member i is the strict majority of what j told i directly and what the n - 2 others, neither i nor
@@ -13,7 +13,7 @@
  * Invariants. BV-1: for loyal i and j, V_i[j] is j's value. BV-2: loyal members hold equal vectors, elements of
  * traitors included.
  *
- * Deviation from the lectures' step 4, which takes the majority of the n - 1 vectors received, so counts j's own
+ * As it is often taught, the last step takes the majority of the n - 1 vectors received, so counts j's own
  * second-round word about itself and leaves out what it said directly: BV-1 holds and BV-2 does not (36 of the 64
  * binary strategies of a traitor among four; byzantine_vectors_test.c counts them). `--break lecture-majority`
  * brings it back.

@@ -1,4 +1,4 @@
-/* Byzantine agreement by vectors: Pease, Shostak and Lamport 1980; AG-7 and its correction; every strategy of a
+/* Byzantine agreement by vectors: Pease, Shostak and Lamport 1980; every strategy of a
  * traitor.
  *
  * A strategy says, for each loyal receiver, what the traitor tells of itself in round 1, and what its vector claims in
@@ -110,7 +110,7 @@ static struct outcome try_all(uint32_t count, uint32_t ablations, uint32_t trait
     return outcome;
 }
 
-/* AG-7: with the rule of this protocol no strategy of a traitor among four breaks anything. */
+/* With the rule of this protocol no strategy of a traitor among four breaks anything. */
 static void four_members_agree_whatever_a_traitor_says(void **state)
 {
     (void)state;
@@ -126,7 +126,7 @@ static void four_members_agree_whatever_a_traitor_says(void **state)
     print_message("%u strategies\n", strategies);
 }
 
-/* AG-7, correction: the majority over the vectors received keeps BV-1 and breaks BV-2 in 36 of 64 binary strategies. */
+/* The majority over the vectors received keeps BV-1 and breaks BV-2 in 36 of 64 binary strategies. */
 static void the_majority_of_the_lectures_fails_in_36_of_64(void **state)
 {
     (void)state;
@@ -139,7 +139,7 @@ static void the_majority_of_the_lectures_fails_in_36_of_64(void **state)
     }
 }
 
-/* The example given with the correction: first round 0, 0, 1, second-round claims 0, 1, 0. */
+/* One of the 36: first round 0, 0, 1, second-round claims 0, 1, 0. */
 static void the_example_of_the_correction(void **state)
 {
     (void)state;
@@ -163,7 +163,7 @@ static void the_example_of_the_correction(void **state)
     }
 }
 
-/* The run of the lectures: values 1 to 4, member 3 tells x, y, z; all loyal members end with (1, 2, UNKNOWN, 4). */
+/* The usual example: values 1 to 4, member 3 tells x, y, z; all loyal members end with (1, 2, UNKNOWN, 4). */
 static void the_run_of_the_lectures(void **state)
 {
     (void)state;
@@ -186,7 +186,7 @@ static void the_run_of_the_lectures(void **state)
         assert_string_equal(line, "1,2,UNKNOWN,4");
         assert_string_equal(table.answers[i], "*4\r\n:1\r\n:2\r\n_\r\n:4\r\n");
     }
-    assert_int_equal(table.messages_sent, 2 * 4 * 3); /* AG-7: 2n(n-1) */
+    assert_int_equal(table.messages_sent, 2 * 4 * 3); /* 2n(n-1) */
     assert_null(table.broken);
     table_free(&table);
 }

@@ -2,7 +2,7 @@
  *
  * Lynch, "Distributed algorithms" (1996), section 6.2 (FloodSet); Cachin, Guerraoui and Rodrigues, "Introduction to
  * reliable and secure distributed programming" (2nd edition, 2011), sections 5.1 (flooding consensus) and 5.2 (its
- * uniform variant). Specification: AG-2.
+ * uniform variant).
  *
  * Intuition. A process that crashes in the midst of a multicast leaves some who heard it and some who did not. Among
  * k + 1 rounds there is one without a crash, and after it all know the same.
@@ -22,7 +22,7 @@
  * Invariants. FLD-1 validity: what is decided was proposed. FLD-2 agreement. FLD-3 termination within the last round.
  * FLD-4 (early variant) nobody goes on undecided unless somebody fell silent in this round.
  *
- * Deviation: links are taken to be reliable as in [Cachin11], not unreliable as the lectures list them: rounds that end
+ * Links are taken to be reliable as in Cachin, Guerraoui and Rodrigues 2011: rounds that end
  * by time over lossy links do not agree, which the laboratory shows with `--faults loss`.
  *
  * Limits: ROUNDS_MEMBERS_MAX members. Synchronous networks only: an oracle for the laboratory, not for production. */

@@ -1,4 +1,4 @@
-/* Flooding consensus: Cachin, Guerraoui and Rodrigues 2011, sections 5.1 and 5.2; Lynch 1996, section 6.2; AG-2. */
+/* Flooding consensus: Cachin, Guerraoui and Rodrigues 2011, sections 5.1 and 5.2; Lynch 1996, section 6.2. */
 #include "protocol/consensus/flooding.h"
 
 #include <setjmp.h>
@@ -78,7 +78,7 @@ static void all_decide_the_smallest_proposal(void **state)
         assert_int_equal(seen(&table, i).decision.value, 3);
         assert_string_equal(table.answers[i], ":3\r\n");
     }
-    assert_int_equal(table.messages_sent, 3 * 4 * 3); /* AG-2: n(n-1) in each of k + 1 rounds */
+    assert_int_equal(table.messages_sent, 3 * 4 * 3); /* n(n-1) in each of k + 1 rounds */
     table_instance(&table, (const uint64_t[]){8, 8, 8, 8});
     assert_int_equal(seen(&table, 2).rounds.instance, 2);
     assert_int_equal(seen(&table, 2).decision.value, 8);
@@ -103,7 +103,7 @@ static void who_has_nothing_to_propose_takes_part(void **state)
     table_free(&table);
 }
 
-/* [Cachin11, 5.1]: in a run without failures the early variant decides at the end of the first round. */
+/* Cachin et al., 5.1: in a run without failures the early variant decides at the end of the first round. */
 static void the_early_variant_decides_in_one_round(void **state)
 {
     (void)state;
@@ -230,7 +230,7 @@ static void the_other_ablations_disagree(void **state)
     assert_true(disagreements > 0);
 }
 
-/* [Cachin11, 5.2]: P1 hears all, decides and dies before it has told; the others have never heard of its proposal. */
+/* Cachin et al., 5.2: P1 hears all, decides and dies before it has told; the others never heard of its proposal. */
 static void who_decides_early_and_dies_may_differ(void **state)
 {
     (void)state;

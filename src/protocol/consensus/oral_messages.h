@@ -2,7 +2,7 @@
  *
  * Lamport, Shostak and Pease, "The Byzantine generals problem" (TOPLAS 1982), section 3; the tree without recursion is
  * that of Bar-Noy, Dolev, Dwork and Strong, "Shifting gears: changing algorithms on the fly to expedite Byzantine
- * agreement" (1992), section 3. Specification: AG-8.
+ * agreement" (1992), section 3.
  *
  * Every member is the commander of an OM(m) of its own value, all at once: so all loyal members end with the same
  * vector (interactive consistency), and each element by itself is the classical problem with that commander.
@@ -14,7 +14,7 @@
  * default). In the end a path's value is the majority of the own value for it and those of the paths one longer,
  * from the leaves up: what OM(m - 1) of each relay makes of it.
  *
- * Invariants. IC1 (BA1): loyal members hold the same element for each commander. IC2 (BA2): a loyal commander's element
+ * Invariants. IC1: loyal members hold the same element for each commander. IC2: a loyal commander's element
  * is its value. Assumptions: A1 what is sent arrives, A2 a receiver knows the sender (the connection's), A3 silence is
  * noticed (a round ends by time).
  *

@@ -1,4 +1,4 @@
-/* Oral messages: Lamport, Shostak and Pease 1982, section 3; AG-8. Against the paper's recursive definition, and every
+/* Oral messages: Lamport, Shostak and Pease 1982, section 3. Against the paper's recursive definition, and every
  * strategy of a traitor among four. */
 #include "protocol/consensus/oral_messages.h"
 
@@ -138,7 +138,7 @@ static void count_values(uint32_t count, uint32_t rounds, uint64_t expected)
     table_free(&table);
 }
 
-/* AG-8: 9, 156 and 3,609 values a commander, n times that in all. */
+/* 9, 156 and 3,609 values a commander, n times that in all. */
 static void costs_are_those_of_the_paper(void **state)
 {
     (void)state;

@@ -4,7 +4,7 @@
  * promise, which binds nobody; then it takes a round above all that it has heard of, promises its own ballot, and
  * asks for real. A majority's promises, with all that they report, make it the leader: of each slot above what it
  * knows to be chosen it has then the value accepted in the highest ballot, and fills the holes between them with
- * no-ops (PMS 3, AG-5).
+ * no-ops (PMS 3).
  *
  * What is reported is stored at once, marked as such: bytes of a message do not stay. That is no acceptance, and it
  * is told nobody; but whoever hears of it in a later report of this member learns of a proposal that was made indeed,

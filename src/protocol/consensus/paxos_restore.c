@@ -1,4 +1,4 @@
-/* Paxos: restart. Promises and acceptances persist; which slots are chosen could be learned again (AG-5).
+/* Paxos: restart. Promises and acceptances persist; which slots are chosen could be learned again (PMS 3).
  *
  * A restart hands in the part of the checkpoint, then the records since, then START. Records are replayed: the latest
  * entry of a slot holds, a RENEW raises the ballot of what is held in its slots, the promise with the highest sequence

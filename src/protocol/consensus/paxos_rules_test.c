@@ -175,7 +175,7 @@ static void each_rule_is_needed(void **state)
     assert_false(explore(2, NO_REPORT));
     assert_false(explore(3, FIRST_REPORT));
     assert_false(explore(2, SMALL_QUORUM));
-    assert_false(explore(2, FORGETFUL)); /* AG-4: an acceptor that forgets its promise causes two decisions */
+    assert_false(explore(2, FORGETFUL)); /* an acceptor that forgets its promise causes two decisions */
 }
 
 int main(void)

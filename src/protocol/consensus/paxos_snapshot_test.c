@@ -25,7 +25,7 @@ static void leave_member_2_behind(uint32_t updates)
     driver_isolate(&driver, 2, false);
 }
 
-/* AG-5, SNAPSHOT: who needs what is gone adopts a checkpoint. */
+/* Who needs what is gone adopts a checkpoint. */
 static void a_laggard_adopts_a_checkpoint(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
-/* Multi-Paxos, sentence by sentence (Lamport, "Paxos Made Simple", 2001, cited as PMS; AG-4, AG-5 are this project's
- * specification of it). Random schedules are in paxos_random_test.c. */
+/* Multi-Paxos, sentence by sentence (Lamport, "Paxos Made Simple", 2001, cited as PMS).
+ * Random schedules are in paxos_random_test.c. */
 #include "protocol/consensus/paxos_driver.h"
 
 static struct driver driver;
@@ -34,7 +34,7 @@ static void lose_all(void)
     driver_clear(&driver.network);
 }
 
-/* PMS 2.2, phase 1; AG-5: once per leadership, for all slots. With nothing to take over nothing is proposed. */
+/* PMS 2.2, phase 1; 3: once per leadership, for all slots. With nothing to take over nothing is proposed. */
 static void a_majority_of_promises_makes_a_leader(void **state)
 {
     (void)state;
@@ -48,7 +48,7 @@ static void a_majority_of_promises_makes_a_leader(void **state)
     }
 }
 
-/* AG-4: the promise is forced before PROMISE leaves. */
+/* PMS 2.5: the promise is forced before PROMISE leaves. */
 static void a_promise_waits_for_the_disk(void **state)
 {
     (void)state;
@@ -64,7 +64,7 @@ static void a_promise_waits_for_the_disk(void **state)
     assert_int_equal(member(0)->role, PAXOS_LEADER);
 }
 
-/* AG-4: … and before ACCEPTED leaves the acceptance is. */
+/* PMS 2.5: … and before ACCEPTED leaves the acceptance is. */
 static void an_acceptance_waits_for_the_disk(void **state)
 {
     (void)state;
@@ -94,7 +94,7 @@ static void a_leader_counts_itself_after_its_disk(void **state)
     assert_int_equal(member(0)->commit, 1);
 }
 
-/* AG-5, cost: in the steady state 2(n - 1) messages and one round trip; a follower's client is told at once. */
+/* PMS 3, cost: in the steady state 2(n - 1) messages and one round trip; a follower's client is told at once. */
 static void a_slot_costs_one_round_trip(void **state)
 {
     (void)state;
@@ -129,7 +129,7 @@ static void a_clients_slot_is_told_to_all(void **state)
     }
 }
 
-/* AG-5: several slots are in flight at once. */
+/* PMS 3: several slots are in flight at once. */
 static void slots_do_not_wait_for_one_another(void **state)
 {
     (void)state;
@@ -187,7 +187,7 @@ static void the_highest_ballot_is_taken(void **state)
     assert_true(member(0)->commit >= 1 && member(1)->commit >= 1);
 }
 
-/* P1a: a proposal below the promise is refused, and its leader learns why (AG-3, rung 6). */
+/* P1a: a proposal below the promise is refused, and its leader learns why (PMS 2.2). */
 static void a_late_proposal_is_refused(void **state)
 {
     (void)state;
@@ -228,7 +228,7 @@ static void another_value_in_one_ballot_is_rejected(void **state)
     assert_int_equal(cell(1, 2)->time_ns, time_ns + 1);
 }
 
-/* AG-5: promise and accepted slots survive a restart; so does most of what was known to be chosen. */
+/* PMS 2.5: promise and accepted slots survive a restart; so does most of what was known to be chosen. */
 static void a_restart_keeps_promises_and_acceptances(void **state)
 {
     (void)state;

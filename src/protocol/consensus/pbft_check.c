@@ -1,4 +1,4 @@
-/* PBFT: invariants of a member's state, and of its step from the one that was checked last (tags as in AG-9). What only
+/* PBFT: invariants of a member's state, and of its step from the one that was checked last. What only
  * a view across members can tell (PBFT-1, 2, 3) is the laboratory's too, through the accessors in pbft.h. */
 #include "protocol/consensus/pbft_internal.h"
 

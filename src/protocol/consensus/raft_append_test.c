@@ -1,5 +1,5 @@
 /* Raft's log replication: a test for every few sentences of the thesis, sections 3.5 and 3.6, with figures 3.6 and 3.7
- * (figure 8 of the paper), and the traps of AG-6 and III.1. */
+ * (figure 8 of the paper), and the mistakes that implementations are known for. */
 #include "protocol/consensus/raft_driver.h"
 
 static struct driver driver;
@@ -78,7 +78,7 @@ static void one_message_serves_all_followers(void **state)
     end();
 }
 
-/* AG-6, stable state: the leader sends while its own write is under way, but counts itself only after it. */
+/* Thesis 10.2.1: the leader sends while its own write is under way, but counts itself only after it. */
 static void leader_counts_itself_only_when_stored(void **state)
 {
     (void)state;
@@ -193,7 +193,7 @@ static void hints_skip_whole_terms(void **state)
     end();
 }
 
-/* AG-6 rule 3: only a conflict cuts the log. A late, short APPEND does not; the mutant loses an entry by it. */
+/* Figure 3.1: only a conflict cuts the log. A late, short APPEND does not; the mutant loses an entry by it. */
 static void late_short_append_does_not_cut(void **state)
 {
     (void)state;
@@ -247,7 +247,7 @@ static void elect_only(uint32_t place)
     lose(RAFT_APPEND);
 }
 
-/* Figure 3.7 (figure 8 of the paper), S1 to S5 at places 0 to 4; III.1. In (c) S1 leads anew and has copied its entry
+/* Figure 3.7 (figure 8 of the paper), S1 to S5 at places 0 to 4. In (c) S1 leads anew and has copied its entry
  * of an older term to a majority; its own no-op has reached nobody. Counting the old entry would be an error. */
 static void figure_8(bool ablated)
 {

@@ -3,7 +3,7 @@
  * Records are taken over as they come; acknowledgements are written once, at the end of the turn, and wait for the
  * disk. A round is answered at once, before the own disk write: it only says whom this member follows.
  *
- * Invariants. The log is cut only where an entry conflicts, never because a message is short or late (rule 3 of AG-6).
+ * Invariants. The log is cut only where an entry conflicts, never because a message is short or late (figure 3.1).
  * `matched` is the boundary up to which the log is known to be as in the leader's: within a term it only rises, as the
  * leader only appends. Nothing below the commit index is ever cut. */
 #include "protocol/consensus/raft_internal.h"

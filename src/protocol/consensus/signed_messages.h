@@ -2,7 +2,7 @@
  *
  * Lamport, Shostak and Pease, "The Byzantine generals problem" (TOPLAS 1982), section 4; in the form of Dolev and
  * Strong, "Authenticated algorithms for Byzantine agreement" (SIAM J. Computing 1983): two values of a commander
- * are enough to show that it is a traitor, so no more than two are kept and passed on. Specification: AG-8.
+ * are enough to show that it is a traitor, so no more than two are kept and passed on.
  *
  * Every member is the commander of an SM(m) of its own value, all at once. In round 1 a commander signs its value
  * and sends it. A value that comes in round r with at least r signatures of different members, the commander's

@@ -1,4 +1,4 @@
-/* Signed messages: Lamport, Shostak and Pease 1982, section 4; AG-8. Every strategy of one traitor among three, and two
+/* Signed messages: Lamport, Shostak and Pease 1982, section 4. Every strategy of one traitor among three, and two
  * colluding among four. */
 #include "protocol/consensus/signed_messages.h"
 
@@ -204,7 +204,7 @@ static void sm1_with_three_members_masks_every_strategy(void **state)
     print_message("%llu strategies\n", (unsigned long long)strategies);
 }
 
-/* AG-8: a forged signature accepted, and SM fails; so it does without the number of signatures, or the last round. */
+/* A forged signature accepted, and SM fails; so it does without the number of signatures, or the last round. */
 static void ablations_are_noticed(void **state)
 {
     (void)state;

@@ -2,7 +2,7 @@
  * written once.
  *
  * Lamport, "The part-time parliament" (ACM TOCS 1998), section 2, and "Paxos made simple" (2001), section 2.
- * Specification: AG-3 and AG-4. The rules by themselves are those of paxos_rules.h; Multi-Paxos (paxos.h) runs them
+ * The rules by themselves are those of paxos_rules.h; Multi-Paxos (paxos.h) runs them
  * for each slot of a log.
  *
  * Intuition. A proposer asks a majority for a promise (PREPARE) before it proposes (ACCEPT). Any two majorities

@@ -1,4 +1,4 @@
-/* Single-decree Paxos in groups, over a network that loses, doubles and reorders, with crashes: AG-4. */
+/* Single-decree Paxos in groups, over a network that loses, doubles and reorders, with crashes. */
 #include "protocol/consensus/synod.h"
 
 #include <setjmp.h>
@@ -45,7 +45,7 @@ static struct synod_seen member(struct group *group, uint32_t node)
     return out;
 }
 
-/* AG-4: two round trips, 4(n-1) messages and then n-1 that tell the decision; two writes at each acceptor before it
+/* Two round trips, 4(n-1) messages and then n-1 that tell the decision; two writes at each acceptor before it
  * answers, and one for the decision. */
 static void one_proposer_needs_two_round_trips(void **state)
 {

@@ -1,5 +1,5 @@
 /* Single-decree Paxos, one member by itself, whose messages and disk the test makes up: Lamport 1998, section 2, and
- * 2001, section 2; AG-4. */
+ * 2001, section 2. */
 #include "protocol/consensus/synod.h"
 
 #include <setjmp.h>

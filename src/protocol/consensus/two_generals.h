@@ -2,7 +2,7 @@
  *
  * Akkoyunlu, Ekanadham and Huber, "Some constraints and tradeoffs in the design of network communications" (SOSP 1975);
  * Gray, "Notes on data base operating systems" (1978), section 5.8.3.3.1; Halpern and Moses, "Knowledge and common
- * knowledge in a distributed environment" (JACM 1990), for why. Specification: AG-1.
+ * knowledge in a distributed environment" (JACM 1990), for why.
  *
  * A protocol for every bound r: a general proposes to attack, and messengers go to and fro, each with the
  * acknowledgement of the last, r of them at most (odd ones from the proposer). Each general attacks when it has

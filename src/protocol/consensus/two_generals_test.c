@@ -1,4 +1,4 @@
-/* Two generals: AG-1. For every bound on messages, every pattern of losses. */
+/* Two generals (Gray 1978, section 5.8.3.3.1). For every bound on messages, every pattern of losses. */
 #include "protocol/consensus/two_generals.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Consistent snapshots of a group whose members talk: Chandy and Lamport, "Distributed snapshots: determining global
- * states of distributed systems" (ACM TOCS 1985), section 3. Specification: REC-5.
+ * states of distributed systems" (ACM TOCS 1985), section 3.
  *
  * The services' messages (their CALLs) travel through this protocol, over reliable FIFO channels (cast/fifo_channel),
  * one in each direction between any two members and one from each member to itself. A snapshot begins at one member,

@@ -2,7 +2,7 @@
  *
  * It is no member. It hands its node's requests to the members of a group, each of which executes them, and compares
  * what they answer (Schneider, "Implementing fault-tolerant services using the state machine approach", ACM Computing
- * Surveys 1990, section 3; RED-6: triple modular redundancy). With k members that may lie, k+1 equal answers contain one
+ * Surveys 1990, section 3: triple modular redundancy). With k members that may lie, k+1 equal answers contain one
  * of a correct member. Two uses, told by the specification:
  *
  *   - of a group that masks arbitrary failures (served_by->masks): all members are asked, k+1 equal answers are believed

@@ -1,4 +1,4 @@
-/* The voter: what must hold, and what it says of itself (tags as in RED-6 and AG-9). */
+/* The voter: what must hold, and what it says of itself (tags: docs/protocols.md). */
 #include "contract/text.h"
 #include "protocol/replica/voter_internal.h"
 

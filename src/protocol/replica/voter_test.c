@@ -1,4 +1,4 @@
-/* The voter: k+1 equal answers (RED-6, TMR-1 and TMR-2; AG-9, "client accepts on f+1 equal"), looks by 2k+1 (5.1). */
+/* The voter: k+1 equal answers (Schneider 1990, section 3; Castro and Liskov 1999, section 4.1), looks by 2k+1. */
 #include "protocol/replica/voter.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Tills: accounts that are paid into and out of at any of several counters, also while these cannot talk.
  *
  * Brewer, "CAP twelve years later" (2012), on automated tellers: both sides of a partition go on, and what should not
- * have happened together is found at the merge and compensated. Specification: AG-11.
+ * have happened together is found at the merge and compensated.
  *
  * The state is a function of the set of payments alone, so that members which have delivered the same payments of each
  * origin, in whatever order these met, hold the same: deposits are summed, withdrawals are kept, each under (number,
