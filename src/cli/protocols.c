@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
+#include "lab/exhibit/exhibit.h"
 #include "protocol/registry.h"
 
 static const char *yes_no(bool value)
@@ -34,6 +35,27 @@ static void print_string(const char *name, const char *text)
     putchar('"');
 }
 
+/* The words that other subcommands take with this protocol: for --timers, --break and --faults. */
+static void print_words(const struct protocol *protocol)
+{
+    fputs(", \"timers\": [", stdout);
+    for (const struct timer_kind *timer = protocol->timers; timer != NULL && timer->name != NULL; timer++)
+        printf("%s\"%s\"", timer == protocol->timers ? "" : ", ", timer->name);
+    fputs("], \"ablations\": [", stdout);
+    for (const char *const *rule = protocol->ablations; rule != NULL && *rule != NULL; rule++)
+        printf("%s\"%s\"", rule == protocol->ablations ? "" : ", ", *rule);
+    fputs("], \"faults\": [", stdout);
+    uint32_t faults = exhibit_find(protocol->name)->faults;
+    const char *separator = "";
+    for (unsigned bit = 0; bit < WORLD_FAULT_COUNT; bit++) {
+        if ((faults >> bit & 1) != 0) {
+            printf("%s\"%s\"", separator, world_fault_name((enum world_fault_bit)bit));
+            separator = ", ";
+        }
+    }
+    putchar(']');
+}
+
 static void print_json(void)
 {
     putchar('[');
@@ -56,6 +78,7 @@ static void print_json(void)
         print_string("maturity", maturity_name(protocol->maturity));
         fputs(", ", stdout);
         print_string("summary", protocol->summary);
+        print_words(protocol);
         putchar('}');
     }
     puts("\n]");
