@@ -4,15 +4,20 @@
 usage: protocols_test.py [--self-test]
 
 Each line of src/protocol/protocol_list.h needs code, header and test below src/protocol/, an exhibit in src/lab/exhibit/,
-timers, a scenario whose group runs it, and a page of docs/ that has it in its title.
+timers, a scenario whose group runs it, and a section of docs/protocols.md that says more than its card. With
+LOCKSTEP_PROGRAM, the cards must be what tools/gen_protocols.py makes of that program.
 """
 
 import glob
 import os
 import re
+import runpy
+import subprocess
 import sys
 
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+PROGRAM = os.environ.get("LOCKSTEP_PROGRAM")
+GENERATOR = os.path.join(SOURCE, "tools/gen_protocols.py")
 
 
 def read_all(pattern):
@@ -38,9 +43,9 @@ def definition(files, kind, name):
     return None
 
 
-def complaints(names):
+def complaints(names, page):
     code, exhibits = read_all("src/protocol/*/*.c"), read_all("src/lab/exhibit/*.c")
-    scenarios, pages = read_all("scenarios/*.lua"), read_all("docs/*.md")
+    scenarios = read_all("scenarios/*.lua")
     for name in names:
         people = name.replace("_", "-")
         protocol = definition(code, "protocol", name)
@@ -58,19 +63,37 @@ def complaints(names):
             yield f"{people}: src/lab/exhibit/{name}.c is missing: what the laboratory knows of it (exhibit.h)"
         if not any(re.search(rf'protocol = "{people}"', text) for text in scenarios.values()):
             yield f"{people}: no scenario in scenarios/ runs it: which figure or claim does it stand for?"
-        if not any(people in text.split("\n")[0].lstrip("# ").split(", ") for text in pages.values()):
-            yield f"{people}: docs/{people}.md is missing, or another page that has it in its title"
+        section = re.search(rf"^## {people}\n(.*?)(?=^## |\Z)", page, re.MULTILINE | re.DOTALL)
+        if section is None:
+            yield f"{people}: docs/protocols.md has no section for it: tools/gen_protocols.py PROGRAM adds one"
+        elif not section[1].rpartition("<!-- end -->")[2].strip():
+            yield f"{people}: docs/protocols.md says nothing below its card: the paper, the tags, deviations, limits"
+
+
+def self_test(page):
+    assert list(complaints(["no_such_protocol"], page)), "a protocol that is not there went unnoticed"
+    assert "no section" in next(complaints(["raft"], page.replace("## raft\n", "")))
+    if PROGRAM:
+        generator = runpy.run_path(GENERATOR)
+        protocols, updated = generator["declared"](PROGRAM), generator["updated"]
+        assert "says nothing" in next(complaints(["raft"], updated("", protocols)))
+        before = updated(page, protocols)
+        protocols[0]["ablations"].append("new-rule")
+        after = updated(page, protocols)
+        assert after != before and after.replace(", `new-rule`", "") == before, "a card does not follow its protocol"
 
 
 def main():
+    page = read_all("docs/protocols.md")["docs/protocols.md"]
     if "--self-test" in sys.argv[1:]:
-        if not list(complaints(["no_such_protocol"])):
-            sys.exit("a protocol that is not there went unnoticed")
+        self_test(page)
         return
     names = listed()
     if len(names) < 2:
         sys.exit("src/protocol/protocol_list.h lists no protocols")
-    found = list(complaints(names))
+    found = list(complaints(names, page))
+    if PROGRAM and subprocess.call([sys.executable, GENERATOR, PROGRAM, "--check"]) != 0:
+        found.append("the cards are not what the protocols of this build declare")
     sys.exit("\n".join(found) if found else 0)
 
 
