@@ -8,7 +8,7 @@ DESTDIR ?=
 ARGS ?=
 
 .DELETE_ON_ERROR:
-.PHONY: all help setup-build setup-test setup-bench build up test bench install clean
+.PHONY: all help setup-build setup-test setup-lint setup-bench build up test lint bench install clean
 
 all: build
 
@@ -16,6 +16,7 @@ help:
 	@echo 'make          build build/lockstep'
 	@echo 'make up       build, then run a local cluster (ARGS=..., FRESH=1 for empty data)'
 	@echo 'make test     build with tests in build-dev and run them'
+	@echo 'make lint     check the format and the scripts of what has changed (ARGS=--fix formats)'
 	@echo 'make bench    build and run the benchmarks (ARGS=...)'
 	@echo 'make install  install (PREFIX, DESTDIR)'
 	@echo 'make clean    remove all build directories'
@@ -26,6 +27,9 @@ setup-build:
 
 setup-test:
 	@tools/setup build test
+
+setup-lint:
+	@tools/setup lint
 
 setup-bench:
 	@tools/setup build bench
@@ -41,6 +45,9 @@ test: setup-test
 	@cmake --preset dev >/dev/null
 	@cmake --build --preset dev
 	@ctest --preset dev
+
+lint: setup-lint
+	@tools/lint $(ARGS)
 
 bench: setup-bench build
 	@exec bench/run $(ARGS)
