@@ -1,5 +1,5 @@
-"""What clients are told, and what real ones make of it: clients of Redis Cluster at every node, who looks for a master, and
-who keeps its keys in another database and does not look at the answer to SELECT."""
+"""What clients are told, and what real ones make of it: clients of Redis Cluster at every node, who looks for a master,
+and who keeps its keys in another database and does not look at the answer to SELECT."""
 import logging
 import os
 import shutil

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""What comes from the tables of options is right everywhere: --help, the manual page, completion in the shells that are here.
+"""What comes from the tables of options is right everywhere: --help, the manual page, completion in the shells that
+are here.
 usage: command_line_test.py"""
 import os
 import re
@@ -15,7 +16,8 @@ BASH = """. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _lockstep lockstep;
 FISH = 'source $argv[1]; complete -C "$argv[2]"'
 
 COMPLETED = [
-    ("sta", ["status"]), ("status --p", ["--port"]), ("status -o ", ["json", "table"]), ("sim two-p", ["two-phase-commit"]),
+    ("sta", ["status"]), ("status --p", ["--port"]), ("status -o ", ["json", "table"]),
+    ("sim two-p", ["two-phase-commit"]),
     ("server --vo", []), ("gateway --vo", ["--vote"]), ("keys s", ["show"]), ("help pro", ["protocols"]),
 ]
 
@@ -25,13 +27,16 @@ def output(*command):
 
 
 def in_bash(line):
-    return output("bash", "-c", BASH, f"{SOURCE}/packaging/completion/lockstep.bash", "lockstep", *line.split(" ")).split()
+    return output("bash", "-c", BASH, f"{SOURCE}/packaging/completion/lockstep.bash", "lockstep",
+                  *line.split(" ")).split()
 
 
 def in_fish(line):
-    lines = output("fish", "--no-config", "-c", FISH, f"{SOURCE}/packaging/completion/lockstep.fish", "lockstep " + line)
+    lines = output("fish", "--no-config", "-c", FISH, f"{SOURCE}/packaging/completion/lockstep.fish",
+                   "lockstep " + line)
     words = [found.split("\t")[0] for found in lines.splitlines()]
-    return [word for word in words if word.startswith(line.split(" ")[-1])] # fish also offers what has these letters elsewhere
+    # fish also offers what has these letters elsewhere.
+    return [word for word in words if word.startswith(line.split(" ")[-1])]
 
 
 def main():

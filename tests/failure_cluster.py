@@ -235,7 +235,8 @@ class Times:
         """`since`: of time.monotonic()."""
         seconds = time.monotonic() - since
         self.took.setdefault(kind, []).append(seconds)
-        print(f"{kind} (node {', '.join(str(node.number) for node in nodes)}): {what} after {seconds:.2f} s", flush=True)
+        print(f"{kind} (node {', '.join(str(node.number) for node in nodes)}): {what} after {seconds:.2f} s",
+              flush=True)
 
     def too_long(self, within_s: float) -> list[str]:
         """Complaints, if there is a limit."""
@@ -257,7 +258,8 @@ def drawn_seed(options: argparse.Namespace) -> int:
     """The seed, with the command that replays it."""
     seed = options.seed or int(os.environ.get("LOCKSTEP_SEED") or random.SystemRandom().randrange(1, 1 << 31))
     others = [f"--{name} {value}" for name, value in vars(options).items() if value and name not in ("seed", "keep")]
-    print(f"seed {seed}; replay with: tests/{os.path.basename(sys.argv[0])} {' '.join(others)} --seed {seed}", flush=True)
+    print(f"seed {seed}; replay with: tests/{os.path.basename(sys.argv[0])} {' '.join(others)} --seed {seed}",
+          flush=True)
     return seed
 
 

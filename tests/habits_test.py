@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What people and their machines do to a server: signals that mean no end, few file descriptors, little address space, a
-password. Real processes on loopback; nothing here depends on how long something takes.
+"""What people and their machines do to a server: signals that mean no end, few file descriptors, little address space,
+a password. Real processes on loopback; nothing here depends on how long something takes.
 
 usage: habits_test.py [WORD]...   (only the checks whose names have one of the words)
 """
@@ -39,7 +39,8 @@ class Server:
     def __init__(self, folder, *options, shell="true", environment=None):
         self.port, self.folder = free_ports(1), folder
         self.log = open(os.path.join(folder, f"log-{self.port}"), "w+", encoding="utf-8")
-        command = [PROGRAM, "server", "--listen", f"127.0.0.1:{self.port}", "--data", os.path.join(folder, f"data-{self.port}")]
+        command = [PROGRAM, "server", "--listen", f"127.0.0.1:{self.port}",
+                   "--data", os.path.join(folder, f"data-{self.port}")]
         self.process = subprocess.Popen(["bash", "-c", f'{shell}; exec "$0" "$@"', *command, *options], stderr=self.log,
                                         env={**os.environ, **(environment or {})})
 
@@ -47,7 +48,8 @@ class Server:
         return redis.Redis(port=self.port, socket_timeout=10, **more)
 
     def wait(self, **more):
-        until(f"a write; {self.said()}", lambda: self.process.poll() is not None or self.client(**more).set("ready", "yes"))
+        until(f"a write; {self.said()}",
+              lambda: self.process.poll() is not None or self.client(**more).set("ready", "yes"))
         assert self.process.poll() is None, self.said()
         return self
 
@@ -75,7 +77,8 @@ def check_signals(folder):
         assert server.process.poll() is None
     port = free_ports(1)
     with open(os.path.join(folder, "up.log"), "w+", encoding="utf-8") as log:
-        cluster = subprocess.Popen([PROGRAM, "up", "--nodes", "1", "--port", str(port), "--data", os.path.join(folder, "up")],
+        cluster = subprocess.Popen([PROGRAM, "up", "--nodes", "1", "--port", str(port),
+                                    "--data", os.path.join(folder, "up")],
                                    stdout=log, stderr=log)
         client = redis.Redis(port=port, socket_timeout=10)
         until("a write", lambda: client.set("a", 1))
@@ -136,7 +139,8 @@ def check_password(folder):
     config = os.path.join(folder, "config")
     with open(config, "w", encoding="utf-8") as file:
         file.write(f'requirepass "{word}"\n')
-    ways = [(["--requirepass", word], {}), ([f"--requirepass={word}"], {}), ([], {"LOCKSTEP_REQUIREPASS": word}), (["--config", config], {})]
+    ways = [(["--requirepass", word], {}), ([f"--requirepass={word}"], {}),
+            ([], {"LOCKSTEP_REQUIREPASS": word}), (["--config", config], {})]
     for options, environment in ways:
         with Server(folder, *options, environment=environment).wait(password=word) as server:
             try:
@@ -165,7 +169,8 @@ def check_password(folder):
         pass
     port = free_ports(1)
     with open(os.path.join(folder, "up.log"), "w", encoding="utf-8") as log:
-        cluster = subprocess.Popen([PROGRAM, "up", "--nodes", "1", "--port", str(port), "--data", os.path.join(folder, "up")],
+        cluster = subprocess.Popen([PROGRAM, "up", "--nodes", "1", "--port", str(port),
+                                    "--data", os.path.join(folder, "up")],
                                    stdout=log, stderr=log, env={**os.environ, "LOCKSTEP_REQUIREPASS": word})
         until("up logs in too", lambda: os.path.getsize(log.name) > 0)
         cluster.terminate()
@@ -175,7 +180,8 @@ def check_password(folder):
 
 
 def check_address_space(folder):
-    """A node starts where address space is limited, and says it where that is too little. Nothing is promised that is not used."""
+    """A node starts where address space is limited, and says it where that is too little.
+    Nothing is promised that is not used."""
     with Server(folder, shell="ulimit -v 4000000").wait() as server:
         with open(f"/proc/{server.process.pid}/smaps", encoding="utf-8") as file:
             writable = kib = 0
@@ -194,7 +200,8 @@ def refused_for_memory(client, value):
     try:
         client.set(f"more:{client.dbsize()}", value)
     except redis.exceptions.ResponseError as error:
-        assert "OOM command not allowed when used memory > 'maxmemory'" in f"OOM {error}".replace("OOM OOM", "OOM"), error
+        assert "OOM command not allowed when used memory > 'maxmemory'" in f"OOM {error}".replace("OOM OOM", "OOM"), \
+            error
         return True
     return False
 

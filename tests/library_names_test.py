@@ -44,14 +44,16 @@ def main():
         names = dict(re.findall(r'\{"(--[a-z-]+)[a-z ]*", "options\.([a-z_]+)"\}', file.read()))
     with open(f"{SOURCE}/include/lockstep.h", encoding="utf-8") as file:
         fields = set(re.findall(r"\b([a-z_]+);", file.read()))
-    complaints = [f"lockstep.h has no options.{field}, for {option}" for option, field in names.items() if field not in fields]
+    complaints = [
+        f"lockstep.h has no options.{field}, for {option}" for option, field in names.items() if field not in fields]
     said = 0
     for path in sources():
         for option in options_said(path):
             said += 1
             if option not in names and option not in OF_SERVERS:
-                complaints.append(f"{os.path.relpath(path, SOURCE)} speaks of {option}: give it a field in lockstep.h and a line in "
-                                  "library_options.c, or name it in this test if only servers have it")
+                complaints.append(f"{os.path.relpath(path, SOURCE)} speaks of {option}: give it a field in "
+                                  "lockstep.h and a line in library_options.c, "
+                                  "or name it in this test if only servers have it")
     assert len(names) > 10 and said > 10, "nothing was found: this test does not read what it should"
     print("\n".join(complaints) or f"{said} times an option is named, and programs know each as a field")
     return 1 if complaints else 0

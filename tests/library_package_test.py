@@ -2,9 +2,9 @@
 """Uses the library as people do who have no source tree: installed, and fetched by their own project.
 
 A program outside is built from what pkg-config and CMake's find_package say of an installation in a folder, and with
-FetchContent from a git repository, each with the shared library and with the archive; then it must start and count. What
-only lockstep's own tests and its program need is hidden from the build that fetches. That one stays in the build folder,
-so that the library is compiled there once.
+FetchContent from a git repository, each with the shared library and with the archive; then it must start and count.
+What only lockstep's own tests and its program need is hidden from the build that fetches. That one stays in the build
+folder, so that the library is compiled there once.
 """
 
 import os
@@ -35,7 +35,8 @@ FetchContent_MakeAvailable(lockstep)"""
 def run(*command, **options):
     """Returns what it printed; a failure shows everything and ends the test."""
     environment = {**os.environ, **options.pop("environment", {})}
-    result = subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment, **options)
+    result = subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment,
+                            **options)
     if result.returncode != 0:
         sys.exit(f"{' '.join(command)} failed:\n{result.stdout}")
     return result.stdout

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Who speaks to whom: nodes find one another at the ports that --peers names, and whoever does not belong where it connects is
-named on both sides, and in `lockstep status`.
+"""Who speaks to whom: nodes find one another at the ports that --peers names, and whoever does not belong where it
+connects is named on both sides, and in `lockstep status`.
 
 usage: peers_test.py [WORD]     only the parts whose names contain WORD
 
-Addresses of other machines are those of a network namespace, which takes root; without, that part is skipped with a message.
+Addresses of other machines are those of a network namespace, which takes root; without, that part is skipped with a
+message.
 """
 import json
 import os
@@ -54,7 +55,8 @@ class Node:
         self.started.append(self)
 
     def client(self, host=None):
-        return redis.Redis(host or self.host, self.port, socket_timeout=3, socket_connect_timeout=2, decode_responses=True)
+        return redis.Redis(host or self.host, self.port, socket_timeout=3, socket_connect_timeout=2,
+                           decode_responses=True)
 
     def serves(self, host=None):
         return until(f"{self.log} serves", lambda: self.client(host).set("a", "1"))
@@ -96,7 +98,8 @@ class Cluster:
     def __init__(self, root):
         self.root, self.port = root, free_ports(8)
         self.peers = peers_of(range(self.port + 3, self.port + 6))
-        self.nodes = [Node(root, str(n), n, self.port + n - 1, "--peers", self.peers, "--clients", "101") for n in (1, 2, 3)]
+        self.nodes = [
+            Node(root, str(n), n, self.port + n - 1, "--peers", self.peers, "--clients", "101") for n in (1, 2, 3)]
         for node in self.nodes:
             node.serves()
 
@@ -170,19 +173,22 @@ def client_at_the_nodes_port(cluster):
 def number_taken(cluster):
     """The process that came first stays, and both learn of it."""
     pid = status_of(cluster.nodes[1])["pid"]
-    twin = Node(cluster.root, "twin", 2, cluster.port + 6, "--peers", cluster.peers, "--peer-listen", f"127.0.0.1:{cluster.port + 7}")
+    twin = Node(cluster.root, "twin", 2, cluster.port + 6, "--peers", cluster.peers, "--peer-listen",
+                f"127.0.0.1:{cluster.port + 7}")
     cluster.nodes[0].says("calls itself node 2", "--id of its own")
     twin.says("refuses this one: another process with this node's number")
     shows(f"127.0.0.1:{cluster.port}", "calls itself node 2")
     shows(f"127.0.0.1:{cluster.port + 6}", "another process with this node's number")
     twin.end()
     own = status_of(cluster.nodes[1])
-    check(own["pid"] == pid and all(peer["connected"] for peer in own["peers"] if peer["node"] < 101), f"node 2 has lost a connection: {own['peers']}")
+    check(own["pid"] == pid and all(peer["connected"] for peer in own["peers"] if peer["node"] < 101),
+          f"node 2 has lost a connection: {own['peers']}")
     check("lost the connection" not in cluster.nodes[1].log_text(), "node 2 has lost a connection")
 
 
 def gateways_number_taken(cluster):
-    """They say little to the nodes while they have nothing to ask, so the first one may lose its place, but not in silence."""
+    """They say little to the nodes while they have nothing to ask, so the first one may lose its place,
+    but not in silence."""
     gateways = [Node(cluster.root, f"gateway-{n}", 101, cluster.port + 6 + n, "--peers", cluster.peers, "--vote", "3",
                      command=("gateway",)) for n in (0, 1)]
     cluster.nodes[0].says("calls itself node 101", seconds=14)
@@ -200,15 +206,18 @@ def wrong_addresses(cluster):
     node, port = cluster.nodes[2], cluster.port
     node.end()
     for name, ports, here, there in (
-            ("turned", (port + 4, port + 3, port + 5), ("node 2 at", "it is node 1"), ("looks for node 2 here, and this is node 1",)),
-            ("another", (port + 3, port + 4, port + 5), ("another cluster", "--cluster-name"), ("another cluster", "--cluster-name"))):
+            ("turned", (port + 4, port + 3, port + 5), ("node 2 at", "it is node 1"),
+             ("looks for node 2 here, and this is node 1",)),
+            ("another", (port + 3, port + 4, port + 5), ("another cluster", "--cluster-name"),
+             ("another cluster", "--cluster-name"))):
         more = ["--cluster-name", "other"] if name == "another" else []
         lost = Node(cluster.root, name, 3, port + 2, "--peers", peers_of(ports), *more)
         lost.says(*here)
         cluster.nodes[0].says(*there, seconds=14)
         shows(f"127.0.0.1:{port + 2}", *here)
         lost.end()
-    lost = Node(cluster.root, "itself", 3, port + 2, "--peers", f"1=127.0.0.1:{port + 3},2=localhost:{port + 5},3=127.0.0.1:{port + 5}")
+    lost = Node(cluster.root, "itself", 3, port + 2, "--peers",
+                f"1=127.0.0.1:{port + 3},2=localhost:{port + 5},3=127.0.0.1:{port + 5}")
     lost.says("node 2 at", "has this node's own number")
     lost.end()
 
@@ -219,13 +228,16 @@ def wrong_addresses(cluster):
 def on_v6(root):
     """Brackets stand where an address has a port, and nowhere else."""
     port = free_ports(6)
-    nodes = [Node(root, f"v6-{n}", n, port + n - 1, "--peers", peers_of(range(port + 3, port + 6), "[::1]"), host="::1") for n in (1, 2, 3)]
+    nodes = [
+        Node(root, f"v6-{n}", n, port + n - 1, "--peers", peers_of(range(port + 3, port + 6), "[::1]"), host="::1")
+        for n in (1, 2, 3)]
     for node in nodes:
         node.serves()
     text = until("all are shown", lambda: alive(f"[::1]:{port}", 3))
     for n in range(3):
         check(text.count(f" [::1]:{port + n} ") == 1, f"node {n + 1} is not shown once: {text}")
-    said = subprocess.run(["redis-cli", "-h", "::1", "-p", str(port), "CLUSTER", "SLOTS"], capture_output=True, text=True, check=True).stdout.split()
+    said = subprocess.run(["redis-cli", "-h", "::1", "-p", str(port), "CLUSTER", "SLOTS"],
+                          capture_output=True, text=True, check=True).stdout.split()
     check(said.count("::1") == 3 and not any("[" in word for word in said), f"CLUSTER SLOTS: {said}")
     end_all(nodes)
 
@@ -238,10 +250,13 @@ def alive(address, count):
 def on_all_addresses(root):
     """In a network of its own, whose addresses all lead to this machine."""
     port = free_ports(8)
-    for wildcard, hosts, brackets in (("0.0.0.0", ("10.99.0.1", "10.99.0.2"), "{}"), ("::", ("fd99::1", "fd99::2"), "[{}]")):
+    for wildcard, hosts, brackets in (("0.0.0.0", ("10.99.0.1", "10.99.0.2"), "{}"),
+                                      ("::", ("fd99::1", "fd99::2"), "[{}]")):
         near, other = (brackets.format(host) for host in hosts)
         peers = f"1={near}:{port + 3},2={near}:{port + 4},3={other}:{port + 5}"
-        nodes = [Node(root, f"all-{wildcard}-{n}", n, port + n - 1, "--peers", peers, "--protected-mode", "no", host=wildcard) for n in (1, 2, 3)]
+        nodes = [
+            Node(root, f"all-{wildcard}-{n}", n, port + n - 1, "--peers", peers, "--protected-mode", "no",
+                 host=wildcard) for n in (1, 2, 3)]
         for node in nodes:
             node.serves(hosts[0])
         for asked in (f"{near}:{port}", f"{other}:{port + 2}"):
@@ -252,7 +267,8 @@ def on_all_addresses(root):
         end_all(nodes[1:2])
         text = until("the dead one is shown", lambda: "down" in status(f"{near}:{port}") and status(f"{near}:{port}"))
         rows = [line.split() for line in text.splitlines()[1:4]]
-        check([row[0] for row in rows] == ["1", "2", "3"] and rows[1][2] == "down" and rows[0][2] != "down" != rows[2][2], text)
+        check([row[0] for row in rows] == ["1", "2", "3"] and rows[1][2] == "down"
+              and rows[0][2] != "down" != rows[2][2], text)
         end_all([nodes[0], nodes[2]])
 
 
@@ -263,8 +279,8 @@ def in_own_network(root):
     if subprocess.run(["unshare", "-n", "sh", "-c", setup], capture_output=True, check=False).returncode != 0:
         print("skipped: nodes that listen on all addresses (no network namespace)")
         return
-    done = subprocess.run(["unshare", "-n", "sh", "-c", f'{setup} && exec "$0" "$@"', sys.executable, __file__, "--inside", root],
-                          check=False)
+    done = subprocess.run(["unshare", "-n", "sh", "-c", f'{setup} && exec "$0" "$@"',
+                           sys.executable, __file__, "--inside", root], check=False)
     check(done.returncode == 0, "nodes that listen on all addresses")
 
 

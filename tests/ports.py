@@ -4,7 +4,8 @@ import random
 import socket
 
 PEERS_ABOVE = 10000
-OUTGOING_FROM = 32768  # Linux' ip_local_port_range begins here: any connection could take the port of a node that is down
+# Linux' ip_local_port_range begins here: any connection could take the port of a node that is down.
+OUTGOING_FROM = 32768
 
 
 def free_ports(count):

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """Nodes are killed and started again, and go on at once.
 
-Real nodes under clients: all are killed at one moment, or the one that leads, or one comes back with an empty disk; with
-thousands of writes since the last checkpoint, which they have to tell each other again. What the clients saw is judged
-at the end (failure_clients.py).
+Real nodes under clients: all are killed at one moment, or the one that leads, or one comes back with an empty disk;
+with thousands of writes since the last checkpoint, which they have to tell each other again. What the clients saw is
+judged at the end (failure_clients.py).
 
 usage: restart_test.py [--protocol NAME] [--rounds N] [--within SECONDS] [--seed N] [--keep]
 

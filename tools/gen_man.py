@@ -16,11 +16,11 @@ PAGE = os.path.join(SOURCE, "docs/man/lockstep.1")
 BEGIN, END = '.\\" tools/gen_man.py makes what follows.\n', '.\\" tools/gen_man.py made what is above.\n'
 
 
-def help_of(program, *words):
+def help_of(program: str, *words: str) -> str:
     return subprocess.run([program, "help", *words], stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
-def options(text):
+def options(text: str) -> list[list[str]]:
     """Pairs of what an option looks like and what it does. A line that begins deeper goes on with the one before."""
     found = []
     for line in text.splitlines():
@@ -34,19 +34,20 @@ def options(text):
     return found
 
 
-def escaped(text):
+def escaped(text: str) -> str:
     return re.sub(r"(?<![\w-])-(?=[\w-])|(?<=-)-", r"\\-", text.replace("\\", "\\e"))
 
 
-def entry(label, text):
+def entry(label: str, text: str) -> str:
     """Names are bold, what stands for a value is in italics."""
-    words = [f"\\fB{escaped(word)}\\fR" if word.startswith("-") else f"\\fI{escaped(word)}\\fR" for word in label.split(" ")]
+    words = [f"\\fB{escaped(word)}\\fR" if word.startswith("-") else f"\\fI{escaped(word)}\\fR"
+             for word in label.split(" ")]
     words = [re.sub(r",\\fR$", r"\\fR,", word) for word in words]
     text = re.sub(r"`([^`]*)`", r"\\fB\1\\fR", escaped(text))
     return f".TP\n{' '.join(words)}\n{text[:1].upper()}{text[1:]}.\n"
 
 
-def made(program):
+def made(program: str) -> str:
     names = re.findall(r"^  (\S+) ", help_of(program), re.M)
     of_server = options(help_of(program, "server"))
     page = ""
@@ -59,7 +60,7 @@ def made(program):
     return page
 
 
-def main():
+def main() -> int:
     program, check = sys.argv[1], sys.argv[2:] == ["--check"]
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()

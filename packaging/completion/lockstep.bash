@@ -6,6 +6,6 @@ _lockstep()
         [ "$at" = = ] || words+=("$at") # bash takes --output=json for three words
     done
     [ "$word" != = ] || { word=; words+=(""); }
-    COMPREPLY=($(compgen -W "$("$1" complete "${words[@]}" 2>/dev/null | cut -f 1)" -- "$word"))
+    mapfile -t COMPREPLY < <(compgen -W "$("$1" complete "${words[@]}" 2>/dev/null | cut -f 1)" -- "$word")
 }
 complete -o bashdefault -o default -F _lockstep lockstep
