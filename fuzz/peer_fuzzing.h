@@ -64,8 +64,8 @@ static void no_mac(void *context, uint32_t of, struct span head, struct span bod
 /* Bytes behind the body of such a message. */
 static size_t proof_of(const struct header *header)
 {
-    bool known = header->kind == HEADER_MESSAGE && header->type < spec.protocol->messages.count;
-    return known ? proof_size(&spec, proof_kind(&spec, &spec.protocol->messages.types[header->type])) : 0;
+    const struct message_type *type = protocol_message(spec.protocol, header->slot, header->type);
+    return header->kind == HEADER_MESSAGE && type != NULL ? proof_size(&spec, proof_kind(&spec, type)) : 0;
 }
 
 static void answered(void *context, uint64_t cookie, const struct answer *answer)
@@ -174,10 +174,12 @@ static void receive_sealed(struct header header, struct span body)
     receive(header.sender == 3 ? 3 : 2, HEADER_SIZE + body.size + proof.size);
 }
 
-/* Any body in a message of its type, or (how's high bit) of the nodes themselves; with any header fields behind it. */
+/* Any body in a message of any slot and type, or (how's high bit) of the nodes themselves; with any header fields. */
 static void structured(uint8_t how, struct span bytes, bool forged)
 {
     struct header header = header_of(2 + (how & 1u), (uint16_t)(how >> 1) % 16);
+    uint8_t slot = (uint8_t)((how >> 5) % PROTOCOL_SLOTS);
+    header.slot = spec.protocol->parts[slot] != NULL ? slot : 0;
     if ((how & 0x80) != 0)
         header.kind = HEADER_NODE;
     if (forged && bytes.size > 4) {
@@ -194,7 +196,13 @@ static void structured(uint8_t how, struct span bytes, bool forged)
 static void fragments(uint8_t how, struct span bytes)
 {
     static uint8_t whole[HEADER_SIZE + 256];
-    struct header inner = header_of(2, (uint16_t)(how % spec.protocol->messages.count)), outer = inner;
+    struct declared_message message;
+    uint32_t count = 0;
+    while (protocol_message_at(spec.protocol, count, &message))
+        count++;
+    protocol_message_at(spec.protocol, how % count, &message);
+    struct header inner = header_of(2, message.type), outer = inner;
+    inner.slot = message.slot;
     inner.length = (uint32_t)bytes.size;
     header_seal(0, &inner, bytes, (struct span){0}, whole);
     if (bytes.size > 0)
@@ -256,7 +264,7 @@ static void oblige(void)
         header_decode(copy + at, &header);
         if (header.length > size - at - HEADER_SIZE)
             return;
-        if (header.kind == HEADER_MESSAGE)
+        if (header.kind == HEADER_MESSAGE && header.slot == 0)
             oblige_message(header.type, span_of(copy + at + HEADER_SIZE, header.length - proof_of(&header)));
         at += HEADER_SIZE + header.length;
     }

@@ -40,8 +40,8 @@ static void print_config(const struct explore_config *config)
             printf("%s%u", first ? ", traitors " : ",", i + 1);
             first = 0;
         }
-    for (uint32_t i = 0; config->protocol->timers[i].name != NULL; i++) {
-        printf("%s%s=", i == 0 ? ", timers " : ",", config->protocol->timers[i].name);
+    for (uint32_t i = 0; protocol_timer_at(config->protocol, i) != NULL; i++) {
+        printf("%s%s=", i == 0 ? ", timers " : ",", protocol_timer_at(config->protocol, i)->name);
         if (config->timers[i] == EXPLORE_UNLIMITED)
             fputs("any", stdout);
         else

@@ -64,11 +64,11 @@ static const char *take_timers(void *field, const struct option *option, const c
             (strcmp(equals + 1, "any") != 0 && !words_whole(equals + 1, 0, EXPLORE_UNLIMITED - 1, &limit)))
             return "timers such as NAME=NUMBER (up to 254) or NAME=any";
         *equals = '\0';
-        const struct timer_kind *timers = config->protocol->timers;
+        const struct timer_kind *timer;
         uint32_t at = 0;
-        while (timers[at].name != NULL && strcmp(timers[at].name, word) != 0)
+        while ((timer = protocol_timer_at(config->protocol, at)) != NULL && strcmp(timer->name, word) != 0)
             at++;
-        if (timers[at].name == NULL)
+        if (timer == NULL)
             subcommand_refuse(&cli_explore, "the protocol has no timer '%s'", word);
         config->timers[at] = (uint8_t)limit;
     }

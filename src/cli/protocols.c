@@ -39,8 +39,8 @@ static void print_string(const char *name, const char *text)
 static void print_words(const struct protocol *protocol)
 {
     fputs(", \"timers\": [", stdout);
-    for (const struct timer_kind *timer = protocol->timers; timer != NULL && timer->name != NULL; timer++)
-        printf("%s\"%s\"", timer == protocol->timers ? "" : ", ", timer->name);
+    for (uint32_t i = 0; protocol_timer_at(protocol, i) != NULL; i++)
+        printf("%s\"%s\"", i == 0 ? "" : ", ", protocol_timer_at(protocol, i)->name);
     fputs("], \"ablations\": [", stdout);
     for (const char *const *rule = protocol->ablations; rule != NULL && *rule != NULL; rule++)
         printf("%s\"%s\"", rule == protocol->ablations ? "" : ", ", *rule);

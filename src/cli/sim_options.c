@@ -179,7 +179,8 @@ static void check_together(const struct sim_options *options)
 void sim_options_read(struct sim_options *options, int argc, char **argv)
 {
     const struct protocol *protocol = subcommand_protocol(&cli_sim, argc, argv);
-    options->campaign = (struct campaign_options){.seed_first = 1, .seed_last = 1, .jobs = 1, .replay = options->replay};
+    options->campaign =
+        (struct campaign_options){.seed_first = 1, .seed_last = 1, .jobs = 1, .replay = options->replay};
     campaign_defaults(protocol, &options->campaign.world);
     options->claimed = options->campaign.world.faults;
     snprintf(options->replay, sizeof options->replay, "lockstep sim %s", protocol->name);
@@ -189,10 +190,16 @@ void sim_options_read(struct sim_options *options, int argc, char **argv)
 }
 
 const struct subcommand cli_sim = {
-    "sim", "run a cluster in the simulated world, under faults", sim_run, .argument = "PROTOCOL", .options = sim_table,
-    .more = print_faults, .seen = add_to_replay,
-    .about = "Runs a cluster with simulated clients, disks, clocks and network, under faults drawn from a seed: one run for\n"
-             "each seed. After every step the protocol's invariants are checked, at the end of each run that what the\n"
-             "clients saw is linearizable, and that everybody made progress once the faults had ended. A violation is\n"
-             "printed with the command that replays it. Under mpirun, the ranks share the seeds. Traces and pictures want\n"
-             "one seed."};
+    "sim",
+    "run a cluster in the simulated world, under faults",
+    sim_run,
+    .argument = "PROTOCOL",
+    .options = sim_table,
+    .more = print_faults,
+    .seen = add_to_replay,
+    .about =
+        "Runs a cluster with simulated clients, disks, clocks and network, under faults drawn from a seed: one run for\n"
+        "each seed. After every step the protocol's invariants are checked, at the end of each run that what the\n"
+        "clients saw is linearizable, and that everybody made progress once the faults had ended. A violation is\n"
+        "printed with the command that replays it. Under mpirun, the ranks share the seeds. Traces and pictures want\n"
+        "one seed."};

@@ -15,7 +15,7 @@
 
 #include "base/buffer.h"
 #include "contract/header.h"
-#include "contract/message.h"
+#include "contract/protocol.h"
 
 /* Places in the table, which are the types on the wire (HEADER_CLIENT): append only. */
 enum client_message {
@@ -42,9 +42,9 @@ enum { CLIENT_ANSWERS_MAX = 4096 };
 extern const struct message_type client_message_types[CLIENT_MESSAGE_COUNT];
 extern const struct message_table client_messages; /* of these types */
 
-/* The type of a message of members or clients by its header, where `protocol` is the table of the members' messages; NULL:
+/* The type of a message of members or clients by its header, where `protocol` is that of the members; NULL:
  * there is no such type, or it is no message of either. */
-const struct message_type *client_or_member_type(const struct message_table *protocol, const struct header *header);
+const struct message_type *client_or_member_type(const struct protocol *protocol, const struct header *header);
 
 struct client_answer {
     uint64_t number, index;

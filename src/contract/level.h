@@ -3,11 +3,12 @@
  * A type of message, record or command never changes its fields or its meaning. What is new gets a type of its own,
  * which names the level that it came with, and is written only once the group has agreed on that level: by an ordered
  * command, which is proposed when all members speak it. So a member of an older build never meets what it does not
- * understand, and one that comes back after the level was raised is told so by name. A new cluster begins at the newest.
+ * understand, and one that comes back after the level was raised is told so by name. A new cluster begins at the
+ * newest.
  *
  *   1   the first release
- *   2   a member knows the others' lives: which of them lost a disk, and since when; the limit of a group's data is seen to
- *       by the node that takes a command from a client, not by those who execute it (delivery.admitted)
+ *   2   a member knows the others' lives: which of them lost a disk, and since when; the limit of a group's data is
+ * seen to by the node that takes a command from a client, not by those who execute it (delivery.admitted)
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H

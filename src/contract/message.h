@@ -98,6 +98,12 @@ struct message_table {
     uint32_t count;
 };
 
+/* NULL: the table has no such type. */
+static inline const struct message_type *message_type_of(const struct message_table *table, uint16_t type)
+{
+    return type < table->count && table->types[type].name != NULL ? &table->types[type] : NULL;
+}
+
 enum {
     MESSAGE_STRUCT_SIZE_MAX = 256, /* bytes of a decoded message */
     MESSAGE_HEAD_SIZE_MAX = 256,   /* bytes of the encoded fields before the bulk, its length included */

@@ -61,10 +61,53 @@ const char *maturity_name(enum maturity maturity)
     return "?";
 }
 
-const struct timer_kind *protocol_timer(const struct protocol *protocol, uint8_t slot, uint16_t number)
+static struct part declared_in(const struct protocol *protocol, uint8_t slot)
 {
-    for (const struct timer_kind *at = protocol->timers; at->name != NULL; at++)
-        if (at->slot == slot && at->number == number)
-            return at;
+    if (slot == 0)
+        return (struct part){.messages = protocol->messages, .timers = protocol->timers};
+    return protocol->parts[slot] != NULL ? *protocol->parts[slot] : (struct part){0};
+}
+
+bool protocol_message_at(const struct protocol *protocol, uint32_t place, struct declared_message *out)
+{
+    uint32_t passed = 0;
+    for (uint8_t slot = 0; slot < PROTOCOL_SLOTS; slot++) {
+        struct message_table table = declared_in(protocol, slot).messages;
+        for (uint16_t type = 0; type < table.count; type++)
+            if (table.types[type].name != NULL && passed++ == place) {
+                *out = (struct declared_message){slot, type, &table.types[type]};
+                return true;
+            }
+    }
+    return false;
+}
+
+bool protocol_message_named(const struct protocol *protocol, struct span name, struct declared_message *out)
+{
+    for (uint32_t place = 0; protocol_message_at(protocol, place, out); place++)
+        if (span_equal(name, span_string(out->layout->name)))
+            return true;
+    return false;
+}
+
+const struct timer_kind *protocol_timer_at(const struct protocol *protocol, uint32_t place)
+{
+    uint32_t passed = 0;
+    for (uint8_t slot = 0; slot < PROTOCOL_SLOTS; slot++)
+        for (const struct timer_kind *at = declared_in(protocol, slot).timers; at != NULL && at->name != NULL; at++)
+            if (passed++ == place)
+                return at;
     return NULL;
+}
+
+int protocol_timer_place(const struct protocol *protocol, uint8_t slot, uint16_t number)
+{
+    int place = 0;
+    for (uint8_t each = 0; each < PROTOCOL_SLOTS; each++)
+        for (const struct timer_kind *at = declared_in(protocol, each).timers; at != NULL && at->name != NULL; at++) {
+            if (each == slot && at->number == number)
+                return place;
+            place++;
+        }
+    return -1;
 }

@@ -52,10 +52,20 @@ struct member_progress {
 /* A kind of timer that members arm: what people, traces and the explorer call it. */
 struct timer_kind {
     const char *name;
-    uint8_t slot;    /* as in EFFECT_ARM */
-    uint16_t number; /* its `name` there */
+    uint16_t number; /* its `name` in EFFECT_ARM */
     bool by_place;   /* its key is the place of a member */
 };
+
+/* What a protocol embeds: a reliable channel, a failure detector. A part numbers its messages and timers by itself; the
+ * slot that its embedder gives it keeps them apart from all others, and the embedder passes on the events of that slot.
+ * People tell them apart by their names, which differ within a protocol. A part stores no records. */
+struct part {
+    const char *name;
+    struct message_table messages;
+    const struct timer_kind *timers; /* ends with one that has no name; NULL: none */
+};
+
+enum { PROTOCOL_SLOTS = 4 }; /* slot 0 is the protocol's own */
 
 struct protocol {
     const char *name;
@@ -68,9 +78,10 @@ struct protocol {
     enum members_for_k members_for_k;
     enum maturity maturity;
 
-    struct message_table messages;
+    struct message_table messages; /* of slot 0; protocol_message() knows all */
     struct message_table records;
-    const struct timer_kind *timers; /* all that its members arm; ends with one that has no name */
+    const struct timer_kind *timers; /* of slot 0; ends with one that has no name. protocol_timer_at() knows all */
+    const struct part *parts[PROTOCOL_SLOTS]; /* by slot; NULL: none */
     const char *const *ablations; /* names, in the order of their bits; ends with NULL */
 
     /* Bytes of heap that a member needs: a function of the specification alone. */
@@ -93,7 +104,30 @@ struct protocol {
     void (*canonical)(const void *self, struct canon *out);
 };
 
-/* The protocol's timer with that slot and number, or NULL: it declares none. */
-const struct timer_kind *protocol_timer(const struct protocol *protocol, uint8_t slot, uint16_t number);
+/* The message of that slot and type, or NULL: none is declared. Both numbers may come from anywhere. */
+static inline const struct message_type *protocol_message(const struct protocol *protocol, uint8_t slot, uint16_t type)
+{
+    if (slot == 0)
+        return message_type_of(&protocol->messages, type);
+    if (slot >= PROTOCOL_SLOTS || protocol->parts[slot] == NULL)
+        return NULL;
+    return message_type_of(&protocol->parts[slot]->messages, type);
+}
+
+struct declared_message {
+    uint8_t slot;
+    uint16_t type;
+    const struct message_type *layout;
+};
+
+/* The place-th of all its messages, slot after slot; false behind the last. */
+bool protocol_message_at(const struct protocol *protocol, uint32_t place, struct declared_message *out);
+/* The one of that name; false: there is none. */
+bool protocol_message_named(const struct protocol *protocol, struct span name, struct declared_message *out);
+
+/* The place-th of all its timers, slot after slot; NULL behind the last. */
+const struct timer_kind *protocol_timer_at(const struct protocol *protocol, uint32_t place);
+/* The place of the timer with that slot and number, or -1: none is declared. */
+int protocol_timer_place(const struct protocol *protocol, uint8_t slot, uint16_t number);
 
 #endif

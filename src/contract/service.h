@@ -24,8 +24,8 @@ struct delivery {
                         live, never to decide what exists */
     uint64_t random; /* reads only: for RANDOMKEY and the like */
     uint32_t origin; /* node of the session */
-    bool admitted;   /* the node that took it has looked whether its own limit allows for more data; else the specification's
-                        counts (service_bytes_max) */
+    bool admitted;   /* the node that took it has looked whether its own limit allows for more data; else the
+                        specification's   counts (service_bytes_max) */
     bool asked_here; /* by a client of this very node: for figures alone, since it differs from member to member */
     struct command command;
 };

@@ -19,8 +19,8 @@ struct tuning {
     uint32_t log_entries_max;      /* entries that a member keeps after its last checkpoint, at most */
     uint64_t checkpoint_log_bytes; /* a new checkpoint after that much log */
     uint32_t checkpoint_interval;  /* or, where members agree on checkpoints (PBFT), every so many sequence numbers */
-    uint64_t service_bytes_max;    /* of the service's data, by its own accounting, for what nobody admitted (service.h); 0 is no
-                                      limit */
+    uint64_t service_bytes_max; /* of the service's data, by its own accounting, for what nobody admitted (service.h); 0
+                                   is no limit */
     uint64_t service_heap_bytes;   /* region given to the service */
     uint64_t command_bytes_max;    /* of one command, header included */
     uint32_t signatures;           /* 1: messages that bear MACs are signed instead (contract/message.h) */
@@ -29,14 +29,14 @@ struct tuning {
 /* Rules that the laboratory can switch off, to prove that it notices. Production refuses a spec with any of them.
  * The first bits belong to node/ and storage/, the rest to the group's protocol. */
 enum ablation {
-    ABLATION_ACK_BEFORE_SYNC = 1 << 0,      /* STORED is reported before the disk says so */
-    ABLATION_SESSIONS_NOT_KEPT = 1 << 1,    /* the session table is left out of checkpoints */
-    ABLATION_LOG_NOT_CUT = 1 << 2,          /* no checkpoint is asked for when the disk is full, or the log long */
-    ABLATION_OWN_CLOCK = 1 << 3,            /* the group's time is that of whoever orders */
-    ABLATION_BEGIN_BY_MAJORITY = 1 << 4,    /* a cluster begins when a majority of its nodes say that they are new */
-    ABLATION_DAMAGED_END_CUT = 1 << 5,      /* a damaged last write always counts as one that was cut */
-    ABLATION_PAST_UNNOTICED = 1 << 6,       /* a directory that went back in time is taken for the latest */
-    ABLATION_PROTOCOL_FIRST = 1 << 8,       /* a protocol's n-th ablation is this << n */
+    ABLATION_ACK_BEFORE_SYNC = 1 << 0,   /* STORED is reported before the disk says so */
+    ABLATION_SESSIONS_NOT_KEPT = 1 << 1, /* the session table is left out of checkpoints */
+    ABLATION_LOG_NOT_CUT = 1 << 2,       /* no checkpoint is asked for when the disk is full, or the log long */
+    ABLATION_OWN_CLOCK = 1 << 3,         /* the group's time is that of whoever orders */
+    ABLATION_BEGIN_BY_MAJORITY = 1 << 4, /* a cluster begins when a majority of its nodes say that they are new */
+    ABLATION_DAMAGED_END_CUT = 1 << 5,   /* a damaged last write always counts as one that was cut */
+    ABLATION_PAST_UNNOTICED = 1 << 6,    /* a directory that went back in time is taken for the latest */
+    ABLATION_PROTOCOL_FIRST = 1 << 8,    /* a protocol's n-th ablation is this << n */
 };
 
 struct group_spec {

@@ -129,8 +129,8 @@ static bool write_value(struct buffer *out, struct span value, bool resp3, bool 
     return buffer_append(out, value.data, value.size);
 }
 
-/* So many bytes more may wait to be sent. What is small always finds room, so that there is an answer to everything: of that a
- * client that never reads gathers little, and is closed for it. */
+/* So many bytes more may wait to be sent. What is small always finds room, so that there is an answer to everything: of
+ * that a client that never reads gathers little, and is closed for it. */
 static bool has_room(const struct connection *connection, size_t size)
 {
     uint64_t limit = connection->front->options.output_bytes_max;
@@ -140,7 +140,8 @@ static bool has_room(const struct connection *connection, size_t size)
 /* Stands for an answer that finds no room. */
 static struct span dropped_answer(const struct front *front, char text[ANSWER_SMALL])
 {
-    int size = snprintf(text, ANSWER_SMALL, "-ERR the command was executed, but its answer would make more than "
+    int size = snprintf(text, ANSWER_SMALL,
+                        "-ERR the command was executed, but its answer would make more than "
                         "client-output-buffer-max %llu bytes wait for this client, and was dropped\r\n",
                         (unsigned long long)front->options.output_bytes_max);
     return span_of(text, (size_t)size);

@@ -124,10 +124,10 @@ struct connection {
     bool barrier;   /* the next command waits until all slots are answered */
     bool resp3;
     bool readonly;
-    uint8_t lacks; /* enum lack: hardly anything is done for it until it has that */
+    uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */
     bool silent;         /* CLIENT REPLY OFF */
     uint8_t silent_next; /* answers that CLIENT REPLY SKIP still suppresses: its own and the next one */
-    bool over;      /* nothing comes after the input that it has */
+    bool over;           /* nothing comes after the input that it has */
     bool ending;    /* takes no more input, closes once all is answered and sent */
     bool broken;    /* closes at once */
     bool gone;      /* the host has let go of it */

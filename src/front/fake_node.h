@@ -66,7 +66,7 @@ struct node {
     struct service_figures figures;
     bool no_figures;
     struct node_saving saving;
-    struct span answering;    /* the command that is being answered */
+    struct span answering; /* the command that is being answered */
     enum answer_kind refuse_kind;
 };
 
@@ -233,7 +233,8 @@ static inline void fake_answer_one(struct node *node, bool read, const struct fa
         node->executed_reads++;
     else
         node->executed_updates++;
-    struct answer answer = {.kind = ANSWER_VALUE, .index = node->index, .taken_ns = node->taken_ns, .now_ns = node->now_ns};
+    struct answer answer = {
+        .kind = ANSWER_VALUE, .index = node->index, .taken_ns = node->taken_ns, .now_ns = node->now_ns};
     if (node->refuse != NULL && !read) {
         answer.kind = node->refuse_kind;
         answer.bytes = span_string(node->refuse);
@@ -405,9 +406,13 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
         return false;
     *out = (struct node_group_status){
         .spec = &node->spec,
-        .member = {.role = node->leaderless ? "candidate" : node->follower ? "follower" : "leader",
+        .member = {.role = node->leaderless ? "candidate"
+                           : node->follower ? "follower"
+                                            : "leader",
                    .term = 7,
-                   .orderer = node->leaderless ? 0 : node->follower ? 2 : 1,
+                   .orderer = node->leaderless ? 0
+                              : node->follower ? 2
+                                               : 1,
                    .commit_index = node->index,
                    .applied_index = node->index,
                    .last_index = node->index,

@@ -14,7 +14,7 @@
 #include "front/front_internal.h"
 
 enum {
-    SWEEP_PLACES = 16,         /* connections looked at in a turn */
+    SWEEP_PLACES = 16,          /* connections looked at in a turn */
     SCRATCH_KEPT_MAX = 1 << 20, /* bytes of a shared buffer that are kept for the next use */
     SLOWLOG_LEN = 128,
 };
@@ -207,8 +207,8 @@ static void process(struct front *front, struct connection *connection, struct s
 {
     while (!connection->ending && connection->stall == STALL_NONE) {
         struct resp_command command;
-        enum resp_status status =
-            resp_parser_next(&connection->parser, &front->parse, connection->limits, &input, &command);
+        enum resp_status status = resp_parser_next(&connection->parser, &front->parse, connection->limits, &input,
+                                                   &command);
         if (status == RESP_MORE)
             break;
         if (status == RESP_BAD) {

@@ -92,7 +92,8 @@ static void count_transaction(struct front *front, const struct answer *answer)
     struct span results = span_of(answer->bytes.data + head_size, answer->bytes.size - head_size);
     struct span rest = exec.arguments, argument;
     (void)argument_next(&rest, &argument); /* what is watched */
-    for (struct command inner; count > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner); count--) {
+    for (struct command inner; count > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner);
+         count--) {
         struct span result = span_of(results.data, resp_value_size(results));
         results = span_of(results.data + result.size, results.size - result.size);
         front_count_command(front, inner.op, front_fate_of(result), 0);

@@ -1,5 +1,5 @@
-/* Commands about the connection itself: PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE. Texts and shapes are those of
- * Redis 7.0. */
+/* Commands about the connection itself: PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE. Texts and shapes are
+ * those of Redis 7.0. */
 #include "base/number.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
@@ -75,13 +75,14 @@ void front_hello(struct front_call *call, struct buffer *reply)
             return;
         }
     }
-    if (user_place != 0 && !front_login(call->connection, call_argument(call, user_place),
-                                        call_argument(call, user_place + 1), reply))
+    if (user_place != 0 &&
+        !front_login(call->connection, call_argument(call, user_place), call_argument(call, user_place + 1), reply))
         return;
     if (front_login_missing(call->connection)) {
-        (void)reply_error(reply, "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
-                                 "<user> <pass> option can be used to authenticate the client and select the RESP protocol version "
-                                 "at the same time");
+        (void)reply_error(
+            reply, "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
+                   "<user> <pass> option can be used to authenticate the client and select the RESP protocol version "
+                   "at the same time");
         return;
     }
     if (name_place != 0 &&

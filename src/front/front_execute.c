@@ -377,7 +377,8 @@ static enum front_outcome refuse(struct front_call *call)
 static bool needs_memory(const struct front_call *call)
 {
     const struct transaction *transaction = call->connection->transaction;
-    return (call->spec->flags & CMD_DENYOOM) != 0 || (call->spec->op == OP_EXEC && transaction != NULL && transaction->grows);
+    return (call->spec->flags & CMD_DENYOOM) != 0 ||
+           (call->spec->op == OP_EXEC && transaction != NULL && transaction->grows);
 }
 
 /* What a connection without a database may still say. */
@@ -395,8 +396,8 @@ static enum front_outcome refuse_without_database(struct front_call *call)
     return refuse(call);
 }
 
-/* A web page can make a browser on this machine send any text to this port: a request's head, then commands as its body.
- * These words are no commands, and one of them stands in every such head. */
+/* A web page can make a browser on this machine send any text to this port: a request's head, then commands as its
+ * body. These words are no commands, and one of them stands in every such head. */
 static bool is_http(struct span word)
 {
     return front_same(word, "post") || front_same(word, "host:");
@@ -468,15 +469,17 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
 {
     struct front *front = call->front;
     front_count_command(front, call->spec->op,
-                        call->rejected ? FATE_REJECTED : failed ? FATE_FAILED : FATE_DONE, took_ns);
+                        call->rejected ? FATE_REJECTED
+                        : failed       ? FATE_FAILED
+                                       : FATE_DONE,
+                        took_ns);
     struct command command;
     if (took_ns < front->slowlog.slower_ns || call->rejected || (call->spec->flags & CMD_SKIP_SLOWLOG) != 0)
         return;
     struct resp_command shown = call->words;
     shown.count = front_words_shown(call);
     buffer_clear(&front->other);
-    if (front_encode(&front->other, call->spec->op, 0, &shown, 0) &&
-        command_open(buffer_span(&front->other), &command))
+    if (front_encode(&front->other, call->spec->op, 0, &shown, 0) && command_open(buffer_span(&front->other), &command))
         front_slowlog_note(call->connection, &command, true, took_ns);
 }
 

@@ -106,9 +106,9 @@ struct front {
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
-    uint64_t takes_long[FRONT_OPS_MAX / 64]; /* bits, by op */
+    uint64_t takes_long[FRONT_OPS_MAX / 64];        /* bits, by op */
     struct error_figure error_words[ERROR_WORDS_MAX];
-    uint64_t errors;           /* all of them */
+    uint64_t errors;                    /* all of them */
     struct rate_mark marks[RATE_MARKS]; /* a ring; mark_place is the youngest */
     uint32_t mark_place;
     uint64_t memory_at_start, memory_peak;
@@ -177,8 +177,8 @@ struct front_rates {
     double commands, bytes_in, bytes_out;
 };
 struct front_rates front_rates_now(const struct front *front);
-/* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. Keys with deadlines are those of
- * the group `default`. */
+/* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. Keys with deadlines are those
+ * of the group `default`. */
 bool front_service_figures(const struct front *front, struct service_figures *out);
 /* The data of all groups here. */
 uint64_t front_data_bytes(const struct front *front);
@@ -202,8 +202,8 @@ uint32_t front_key_slot(struct span key);
 
 /* front.c: after something was answered, a connection that stopped for it goes on in front_turn. */
 void front_unstall(struct connection *connection);
-/* A connection with more than that ahead of it (connection_ahead) executes nothing new: its answers would take the memory,
- * and making them the others' time. */
+/* A connection with more than that ahead of it (connection_ahead) executes nothing new: its answers would take the
+ * memory, and making them the others' time. */
 enum { FRONT_AHEAD_MAX = 16 << 20 };
 
 /* front_route.c: errors are texts that are valid until front->text is used again. */
@@ -292,13 +292,13 @@ struct front_member {
     uint32_t node;
     struct span host, port; /* for clients; empty while the node has not said them */
     bool connected;
-    bool followed;          /* this node knows how far it is: stored_index */
+    bool followed; /* this node knows how far it is: stored_index */
     uint64_t stored_index;
-    int64_t silent_s;       /* since it was last heard */
+    int64_t silent_s; /* since it was last heard */
 };
 /* The next other member from *place (0 first) on; false behind the last. */
-/* A node's host as this client reaches it. What a node has for clients may be every address of its machine, or one that is of
- * use on its machine alone: then it is where the client reached this node. */
+/* A node's host as this client reaches it. What a node has for clients may be every address of its machine, or one that
+ * is of use on its machine alone: then it is where the client reached this node. */
 struct span front_host_for(const struct connection *connection, struct span host);
 bool front_member_next(const struct front *front, uint32_t *place, struct front_member *out);
 /* Those that are connected, the one not counted that takes the writes: what WAIT can reach. */

@@ -65,7 +65,10 @@ void node_fail(struct node *node, const char *format, const char *what, int erro
 
 const char *node_failure(const struct node *node) { return node->failed ? node->failure : NULL; }
 
-bool node_begins_anew(const struct node *node) { return node->failed && node->begins_anew; }
+bool node_begins_anew(const struct node *node)
+{
+    return node->failed && node->begins_anew;
+}
 
 /* ---- making ---- */
 
@@ -189,7 +192,8 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
     };
     out->level = member_level(member);
     member->protocol->status(member->self, &out->member);
-    if (!node->arriving) return true;
+    if (!node->arriving)
+        return true;
     out->member.role = "waiting";
     out->member.voter = false;
     return true;
@@ -203,7 +207,8 @@ bool node_is_full(const struct node *node, uint64_t bytes_max)
         const struct member *member = node->members[i];
         bytes += member->service->bytes_used(member->service_self);
         /* A quarter is left for what a checkpoint keeps, and for what other nodes admit. */
-        if (own_regions && heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3) return true;
+        if (own_regions && heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3)
+            return true;
     }
     return bytes_max != 0 && bytes > bytes_max;
 }
@@ -211,7 +216,8 @@ bool node_is_full(const struct node *node, uint64_t bytes_max)
 bool node_service_figures(const struct node *node, uint32_t group, struct service_figures *out)
 {
     const struct member *member = node_member_of(node, group);
-    if (member == NULL || member->service->figures == NULL) return false;
+    if (member == NULL || member->service->figures == NULL)
+        return false;
     member->service->figures(member->service_self, out);
     return true;
 }
@@ -224,7 +230,10 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
 }
 
 const struct node_counters *node_counters(const struct node *node) { return &node->counters; }
-uint64_t node_log_room(const struct node *node) { return wal_room(node->wal); }
+uint64_t node_log_room(const struct node *node)
+{
+    return wal_room(node->wal);
+}
 const struct wal_counters *node_wal_counters(const struct node *node) { return wal_counters(node->wal); }
 uint32_t node_id(const struct node *node) { return node->options->id; }
 uint64_t node_incarnation(const struct node *node) { return node->incarnation; }

@@ -78,6 +78,7 @@ struct node_observer {
 struct node_sending {
     uint32_t group;
     enum header_kind kind; /* HEADER_MESSAGE, HEADER_CLIENT */
+    uint8_t slot;
     uint16_t type;
     uint32_t to;
     bool to_self;
@@ -99,7 +100,7 @@ struct node_tamper {
     /* The service's answer may be changed in place, before it is kept, told, or handed back. */
     void (*answered)(void *context, uint32_t group, const struct delivery *delivery, uint8_t *bytes, size_t size);
     /* The body of a protocol's message to members may be changed in place, before its checksum is made. */
-    void (*sends)(void *context, uint32_t group, uint16_t type, uint8_t *body, size_t size);
+    void (*sends)(void *context, uint32_t group, uint8_t slot, uint16_t type, uint8_t *body, size_t size);
     /* The same for each receiver of it apart, so that they may be told different things, each with a good proof; for
      * messages to clients and from them too. False: this receiver does not get it. */
     bool (*sends_to)(void *context, const struct node_sending *sending);
@@ -129,12 +130,12 @@ struct node_options {
     bool founds;                /* … and may begin a new cluster with them, if none of them ever had one */
     const uint32_t *missing;    /* peers that need not answer for that */
     uint32_t missing_count;
-    uint32_t accept_loss;       /* a cluster of one goes on without what is damaged: the word that node_create's refusal
-                                   names for this loss; 0: it does not */
+    uint32_t accept_loss; /* a cluster of one goes on without what is damaged: the word that node_create's refusal
+                             names for this loss; 0: it does not */
     /* Told while node_create reads a checkpoint or the log, which may take a while. May be NULL. */
     void (*progress)(void *context, const char *what, uint64_t done_bytes, uint64_t bytes);
     void *progress_context;
-    uint64_t boot;              /* differs after each boot of the machine; 0: not known */
+    uint64_t boot; /* differs after each boot of the machine; 0: not known */
     uint64_t seed;
     struct disk *disk;
     uint64_t wal_segment_bytes; /* 0: default of production */
@@ -146,9 +147,9 @@ struct node_options {
     uint64_t peer_output_bytes_max; /* over it, messages to that peer are dropped (loss) */
     size_t working_bytes;       /* heap for buffers and bundles, beside members, services and the log */
     size_t group_spare_bytes;   /* the same for each group that the directory may add */
-    /* Memory of its own for a service's data, so that only what is used must be there: a heap of that size, or of less where
-     * there is not so much. A node that then has no room for what its group has executed stops, since its answers would
-     * differ from the others'. NULL: a part of the node's heap. */
+    /* Memory of its own for a service's data, so that only what is used must be there: a heap of that size, or of less
+     * where there is not so much. A node that then has no room for what its group has executed stops, since its answers
+     * would differ from the others'. NULL: a part of the node's heap. */
     struct heap *(*region_make)(size_t size);
     void (*region_free)(struct heap *heap);
     bool allow_ablations;       /* the laboratory */
@@ -175,8 +176,8 @@ bool node_set_tamper(struct node *node, const struct node_tamper *tamper);
 /* Closes files. Unanswered requests get no answer (the host is going). */
 void node_destroy(struct node *node);
 
-/* The tag of the directory's files, for node_options.cluster: 0, ERROR_NOT_FOUND for a directory without an identity, or
- * what identity_read says. */
+/* The tag of the directory's files, for node_options.cluster: 0, ERROR_NOT_FOUND for a directory without an identity,
+ * or what identity_read says. */
 int node_stored_tag(struct disk *disk, struct heap *heap, uint64_t *tag);
 
 /* ---- turns ---- */
@@ -198,8 +199,8 @@ bool node_begins_anew(const struct node *node);
 /* False once it takes part in its cluster. Else a sentence says what it waits for. */
 bool node_waits(const struct node *node, char *out, size_t size);
 
-/* By how much that node's wall clock (this one's, too) is ahead of what a majority's say, or of this node's own where these
- * contradict each other; 0: by less than a second, or nobody can tell. */
+/* By how much that node's wall clock (this one's, too) is ahead of what a majority's say, or of this node's own where
+ * these contradict each other; 0: by less than a second, or nobody can tell. */
 int64_t node_clock_error_ns(const struct node *node, uint32_t id);
 
 /* ---- peers ---- */
@@ -209,13 +210,13 @@ struct node_card {
     uint32_t level;       /* the newest that it speaks (contract/level.h) */
     uint32_t birth_level; /* that its cluster began with */
     enum identity_standing standing;
-    bool founds;          /* it may begin a new cluster */
-    uint64_t cluster;     /* its number; 0: not known yet */
-    uint64_t tag;         /* of its files */
-    uint64_t name;        /* hash of the cluster's name; 0: not told */
-    uint64_t since;       /* the start with which its present life began; 0: its first */
+    bool founds;                          /* it may begin a new cluster */
+    uint64_t cluster;                     /* its number; 0: not known yet */
+    uint64_t tag;                         /* of its files */
+    uint64_t name;                        /* hash of the cluster's name; 0: not told */
+    uint64_t since;                       /* the start with which its present life began; 0: its first */
     uint64_t starts[IDENTITY_STARTS_MAX]; /* that this one goes on from */
-    int64_t wall_ns;      /* what its clock says */
+    int64_t wall_ns;                      /* what its clock says */
 };
 /* Why a connection is refused. The numbers are told to the other side; one that it does not know means the first. */
 enum refusal {
@@ -229,7 +230,8 @@ struct greeting {
     uint64_t incarnation;
     struct span client_address;
     struct node_card card;
-    enum refusal refusal; /* with ERROR_PERMISSION: why the other side refuses; with ERROR_WRONG_NODE: why this one does */
+    enum refusal refusal; /* with ERROR_PERMISSION: why the other side refuses; with ERROR_WRONG_NODE: why this one does
+                           */
 };
 /* That of this node; the span is borrowed from its options. */
 void node_greeting_of(const struct node *node, struct greeting *out);
@@ -242,9 +244,9 @@ size_t node_greeting_refusal(const struct node *node, enum refusal refusal, uint
 /* Who greets with these first bytes of a connection; 0: they are no greeting. For ports at which none is expected. */
 uint32_t node_greeting_sender(struct span bytes);
 /* Reads a greeting: bytes consumed, 0 if it is not whole yet, or a negative error with a sentence in `why`
- * (ERROR_WRONG_CLUSTER, ERROR_VERSION, ERROR_WRONG_NODE, ERROR_INVALID for garbage; ERROR_EXISTS: it has this node's own
- * number; ERROR_NOT_FOUND: it looks for another node; ERROR_PERMISSION: the other side refuses); a refusal is counted.
- * `out` says who it is as soon as the greeting is whole. */
+ * (ERROR_WRONG_CLUSTER, ERROR_VERSION, ERROR_WRONG_NODE, ERROR_INVALID for garbage; ERROR_EXISTS: it has this node's
+ * own number; ERROR_NOT_FOUND: it looks for another node; ERROR_PERMISSION: the other side refuses); a refusal is
+ * counted. `out` says who it is as soon as the greeting is whole. */
 int64_t node_greeting_read(struct node *node, struct span bytes, struct greeting *out, char *why,
                            size_t why_size);
 /* A connection to that peer is up (a former one is gone), or lost. */
@@ -282,9 +284,9 @@ bool node_read_local(struct node *node, uint32_t group, struct span command, str
 
 /* Checkpoints since the node began. */
 struct node_saving {
-    int64_t saved_wall_ns;       /* when the last one became durable; 0: none has */
-    int64_t began_ns, took_ns;   /* the present or last one */
-    bool failed;                 /* the last one */
+    int64_t saved_wall_ns;     /* when the last one became durable; 0: none has */
+    int64_t began_ns, took_ns; /* the present or last one */
+    bool failed;               /* the last one */
 };
 
 struct node_group_status {

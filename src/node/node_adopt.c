@@ -197,7 +197,8 @@ void member_adopt_begin(struct member *member, const struct effect_adopt *effect
 static void next_holder(struct member *member)
 {
     if (leaves_later(member, false)) return;
-    if (++member->adopting.holder == member->adopting.holder_count) give_up(member, 0);
+    if (++member->adopting.holder == member->adopting.holder_count)
+        give_up(member, 0);
     else begin_fetch(member);
 }
 
@@ -209,7 +210,8 @@ static void add_staged(struct member *member)
     int error = checkpoint_add(state->writer, buffer_span(&state->staged));
     buffer_clear(&state->staged);
     state->retry_at_ns = member->node->now_ns + RETRY_MS * NS_PER_MS;
-    if (error < 0) give_up(member, error);
+    if (error < 0)
+        give_up(member, error);
     else if (state->have == state->head.size) state->phase = ADOPT_SEAL;
     else ask(member);
 }
@@ -388,11 +390,13 @@ void member_adopt_drive(struct member *member)
         return;
     case ADOPT_LEAVE:
         if (checkpoint_busy(state->writer)) return;
-        if (state->fails) give_up(member, 0);
+        if (state->fails)
+            give_up(member, 0);
         else next_holder(member);
         return;
     case ADOPT_REST:
-        if (state->retry_at_ns <= member->node->now_ns) tell_failure(member);
+        if (state->retry_at_ns <= member->node->now_ns)
+            tell_failure(member);
         return;
     case ADOPT_SEAL: seal_file(member); return;
     case ADOPT_LOAD: load(member); return;

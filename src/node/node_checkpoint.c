@@ -6,9 +6,9 @@
  * learns it as STATE, and the log before the position that it named may go.
  *
  * Members ask for one after so much of their own doing; how much of the disk that takes only the log knows. So they are
- * told when it is too much, or when the disk is full: then a checkpoint is the way to get room, if it finds some itself.
- * One that finds none is tried again as soon as there may be enough, and from then on the log leaves it some. When nobody
- * has made room for a while, it takes the place of the older of the two that are kept. */
+ * told when it is too much, or when the disk is full: then a checkpoint is the way to get room, if it finds some
+ * itself. One that finds none is tried again as soon as there may be enough, and from then on the log leaves it some.
+ * When nobody has made room for a while, it takes the place of the older of the two that are kept. */
 #include <string.h>
 
 #include "base/panic.h"
@@ -18,7 +18,7 @@
 enum {
     PIECE_BYTES = 64 * 1024,
     PIECE_INTERVAL_US = 1000,
-    FULL_RETRY_MS = 500, /* after one that found no room, when there seems to be enough */
+    FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
     CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
     LOOK_MS = 1000,
     CUT_AGAIN_MS = 10000, /* the same in any case; or when the log could not be cut as far as was wished */
@@ -47,8 +47,10 @@ static bool may_tell(const struct member *member, uint64_t cut)
     const struct cutting *state = &member->cutting;
     const struct node *node = member->node;
     int64_t passed_ns = node->now_ns - state->told_ns;
-    if (state->told == 0 || passed_ns >= CUT_AGAIN_MS * NS_PER_MS) return true;
-    if (state->failures == 0) return cut > state->told;
+    if (state->told == 0 || passed_ns >= CUT_AGAIN_MS * NS_PER_MS)
+        return true;
+    if (state->failures == 0)
+        return cut > state->told;
     return passed_ns >= FULL_RETRY_MS * NS_PER_MS &&
            node->disk->room(node->disk) >= member->service->bytes_used(member->service_self);
 }
@@ -66,18 +68,22 @@ static bool may_be_long(struct member *member)
     struct cutting *state = &member->cutting;
     const struct node *node = member->node;
     uint64_t segments = wal_counters(node->wal)->segments;
-    if (node->options->log_bytes == 0 || (segments == state->segments && node->now_ns < state->look_ns)) return false;
+    if (node->options->log_bytes == 0 || (segments == state->segments && node->now_ns < state->look_ns))
+        return false;
     state->segments = segments;
     state->look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
     return true;
 }
 
-/* A gap in the log would be met at each start: once the member was filled, a checkpoint can stand for what lies before. */
+/* A gap in the log would be met at each start: once the member was filled, a checkpoint can stand for what lies before.
+ */
 static uint64_t gap_cut(struct member *member)
 {
     struct member_status status;
-    if (member->mended_from == 0) return 0;
-    if (wal_first_position(member->node->wal, member->spec->group) >= member->mended_from) member->mended_from = 0;
+    if (member->mended_from == 0)
+        return 0;
+    if (wal_first_position(member->node->wal, member->spec->group) >= member->mended_from)
+        member->mended_from = 0;
     member->protocol->status(member->self, &status);
     return status.voter ? member->mended_from : 0;
 }
@@ -86,16 +92,23 @@ uint64_t member_log_cut(struct member *member)
 {
     const struct node *node = member->node;
     uint64_t bytes = node->options->log_bytes, cut = 0;
-    if (member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE) return 0;
-    if (member->spec->ablations & ABLATION_LOG_NOT_CUT) return 0;
+    if (member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE)
+        return 0;
+    if (member->spec->ablations & ABLATION_LOG_NOT_CUT)
+        return 0;
     uint64_t gap = gap_cut(member);
-    if (gap > 0 && may_tell(member, gap)) return tell_cut(member, gap);
-    if (wal_is_short(node->wal)) cut = wal_cut(node->wal, member->spec->group, 0, 0);
-    else if (may_be_long(member)) cut = wal_cut(node->wal, member->spec->group, bytes / 8 * 5, bytes / 4);
-    if (cut == 0 || !may_tell(member, cut)) return 0;
+    if (gap > 0 && may_tell(member, gap))
+        return tell_cut(member, gap);
+    if (wal_is_short(node->wal))
+        cut = wal_cut(node->wal, member->spec->group, 0, 0);
+    else if (may_be_long(member))
+        cut = wal_cut(node->wal, member->spec->group, bytes / 8 * 5, bytes / 4);
+    if (cut == 0 || !may_tell(member, cut))
+        return 0;
     /* A checkpoint of much data for little log would only be work. */
     uint64_t data = member->service->bytes_used(member->service_self);
-    if (!wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, data, 0) == 0) return 0;
+    if (!wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, data, 0) == 0)
+        return 0;
     return tell_cut(member, cut);
 }
 
@@ -151,10 +164,12 @@ static void finished(struct member *member, int result)
         wal_release(member->node->wal, member->spec->group, head->keep_from);
         member->node->counters.checkpoints++;
         member->cutting.failures = 0;
-        if (member->node->leaves_room) leave_room(member->node);
+        if (member->node->leaves_room)
+            leave_room(member->node);
     } else {
         member->node->counters.checkpoints_failed++;
-        if (result == ERROR_NO_SPACE) member_make_room(member);
+        if (result == ERROR_NO_SPACE)
+            member_make_room(member);
     }
     checkpoint_writer_free(state->writer);
     state->writer = NULL;
@@ -186,7 +201,8 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     member->saving.began_ns = node->now_ns;
     int error = good ? checkpoint_begin(&state->writer, node->heap, node->disk, &state->head) : ERROR_NO_MEMORY;
     if (error < 0) {
-        if (error == ERROR_NO_SPACE) member_make_room(member);
+        if (error == ERROR_NO_SPACE)
+            member_make_room(member);
         struct event_state event = {.kind = STATE_FAILED, .index = state->head.index};
         state->writer = NULL;
         buffer_free(&state->piece);

@@ -66,8 +66,10 @@ static bool starves(const struct member *member)
 /* Others had room for it. What this member holds now is not the group's state, and its answer not the group's. */
 static void stop_starved(struct member *member)
 {
-    node_fail(member->node, "there is no memory left for the data of group %s (%s); give it more: ulimit -v, "
-              "vm.overcommit_memory, or a larger machine", member->spec->name, ERROR_NO_MEMORY);
+    node_fail(member->node,
+              "there is no memory left for the data of group %s (%s); give it more: ulimit -v, "
+              "vm.overcommit_memory, or a larger machine",
+              member->spec->name, ERROR_NO_MEMORY);
     buffer_clear(&member->reply);
     (void)reply_error(&member->reply, out_of_memory);
 }
@@ -84,12 +86,14 @@ static void execute(struct member *member, const struct delivery *delivery)
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
     buffer_clear(&member->reply);
     if (delivery->command.op == OP_LEVEL && member->protocol->order == ORDER_TOTAL) {
-        if (spec_member_place(member->spec, delivery->origin) >= 0) member_level_raise(member, &delivery->command);
+        if (spec_member_place(member->spec, delivery->origin) >= 0)
+            member_level_raise(member, &delivery->command);
         invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
         return;
     }
     member->service->deliver(member->service_self, delivery, &out);
-    if (heap_refused(member->service_heap) > 0 && starves(member)) stop_starved(member);
+    if (heap_refused(member->service_heap) > 0 && starves(member))
+        stop_starved(member);
     tamper_answer(member, delivery, &member->reply, 0);
     member->tick_at_ns = out.tick_at_ns;
     queue_calls(member, &out);

@@ -49,8 +49,11 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
 {
     struct node *node = member->node;
     size_t records = records_size(member, send);
-    const struct message_table *table = to_whom == HEADER_CLIENT ? &client_messages : &member->protocol->messages;
-    enum message_proof kind = proof_kind(member->spec, &table->types[send->type]);
+    const struct message_type *type = to_whom == HEADER_CLIENT
+                                          ? &client_messages.types[send->type]
+                                          : protocol_message(member->protocol, send->slot, send->type);
+    invariant(type != NULL, "a member sends what its protocol declares");
+    enum message_proof kind = proof_kind(member->spec, type);
     size_t proof = proof_size(member->spec, kind);
     size_t size = HEADER_SIZE + send->head.size + send->tail.size + records + proof;
     uint8_t *out;
@@ -72,10 +75,12 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
     if (!copy_records(member, send, at, records)) return (struct span){0};
     const struct node_tamper *tamper = &node->tamper;
     if (tamper->sends != NULL && to_whom == HEADER_MESSAGE)
-        tamper->sends(tamper->context, member->spec->group, send->type, out + HEADER_SIZE, size - proof - HEADER_SIZE);
+        tamper->sends(tamper->context, member->spec->group, send->slot, send->type, out + HEADER_SIZE,
+                      size - proof - HEADER_SIZE);
     struct header header = node_header(node, to_whom, member->spec->group, send->slot, send->type);
     struct node_sending sending = {.group = member->spec->group,
                                    .kind = to_whom,
+                                   .slot = send->slot,
                                    .type = send->type,
                                    .to = send->to[0],
                                    .to_self = send->to[0] == node->options->id,

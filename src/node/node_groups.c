@@ -15,8 +15,8 @@
  * note is that bound: the last index of default's log when its member counted again, and "no bound yet" before.
  *
  * If the note itself is lost, the groups that have something on the disk are undecided: neither hosted nor forgotten,
- * until the directory has come to the number of the youngest of them. Since numbers only rise, it then lists each of them
- * or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac. */
+ * until the directory has come to the number of the youngest of them. Since numbers only rise, it then lists each of
+ * them or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac. */
 #include <stdio.h>
 #include <string.h>
 
@@ -151,7 +151,8 @@ bool node_group_was_lost(const struct node *node, uint32_t number)
 bool node_is_undecided(const struct node *node, uint32_t group)
 {
     for (uint32_t i = 0; i < node->undecided_count; i++)
-        if (node->undecided[i] == group) return true;
+        if (node->undecided[i] == group)
+            return true;
     return false;
 }
 
@@ -167,7 +168,8 @@ void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count)
 static bool decides(const struct node *node, const struct directory *directory)
 {
     for (uint32_t i = 0; i < node->undecided_count; i++)
-        if (node->undecided[i] >= directory->next_number) return false;
+        if (node->undecided[i] >= directory->next_number)
+            return false;
     return true;
 }
 
@@ -183,10 +185,10 @@ static bool add_group(struct node *node, const struct directory_group *group)
     struct member *member = node_host_group(node, group);
     if (member == NULL) return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
-    if (node_is_undecided(node, group->number)) kind = node_restore_late(node, member);
-    member->start = (struct event_start){.kind = kind,
-                                         .incarnation = node->incarnation,
-                                         .position = wal_next_position(node->wal, group->number) - 1};
+    if (node_is_undecided(node, group->number))
+        kind = node_restore_late(node, member);
+    member->start = (struct event_start){
+        .kind = kind, .incarnation = node->incarnation, .position = wal_next_position(node->wal, group->number) - 1};
     member->stored_told = wal_stored_position(node->wal, group->number);
     member->room_told = wal_room(node->wal);
     for (uint32_t i = 0; i < node->peer_count; i++)
@@ -302,8 +304,10 @@ static bool do_as_noted(struct node *node)
         if (!add_group(node, group)) all = false;
     }
     for (uint32_t i = 0; all && i < node->undecided_count; i++)
-        if (node_member_of(node, node->undecided[i]) == NULL) forget_files(node, node->undecided[i]);
-    if (all) node->undecided_count = 0;
+        if (node_member_of(node, node->undecided[i]) == NULL)
+            forget_files(node, node->undecided[i]);
+    if (all)
+        node->undecided_count = 0;
     return all;
 }
 
@@ -311,7 +315,8 @@ static void follow(struct node *node, const struct directory *directory)
 {
     bool newer = is_news(node, directory);
     uint64_t bound = bound_of_promises(node);
-    if (!newer && node->undecided_count > 0 && !node->groups_undone) return;
+    if (!newer && node->undecided_count > 0 && !node->groups_undone)
+        return;
     if (!newer && bound == node->first_from && !node->groups_undone) return;
     if (node->groups_again_ns > node->now_ns) return;
     if (newer || bound != node->first_from) {
@@ -345,7 +350,8 @@ static const struct directory *directory_kept(struct node *node, const struct di
         return directory;
     struct member_status status;
     first->protocol->status(first->self, &status);
-    if (first->orderer != node->options->id || first->state_index < status.last_index) return directory;
+    if (first->orderer != node->options->id || first->state_index < status.last_index)
+        return directory;
     kv_groups_put_directory(first->service, first->service_self, &node->directory);
     return directory;
 }

@@ -35,15 +35,15 @@
 #include "storage/inventory.h"
 
 enum {
-    TIMERS_MAX = 64,           /* armed at once by one member */
-    RECORD_TYPES_MAX = 32,     /* of one protocol */
-    COUNTS_MAX = 1024,         /* REQUEST_COUNTs under way */
-    CHUNK_BYTES = 56 * 1024,   /* of a checkpoint in one message: a chunk is never fragmented */
-    CHUNKS_INFLIGHT = 8,       /* asked for and not yet here */
-    DELIVER_CALLS_MAX = 16,    /* that one delivery may make */
+    TIMERS_MAX = 64,                              /* armed at once by one member */
+    RECORD_TYPES_MAX = 32,                        /* of one protocol */
+    COUNTS_MAX = 1024,                            /* REQUEST_COUNTs under way */
+    CHUNK_BYTES = 56 * 1024,                      /* of a checkpoint in one message: a chunk is never fragmented */
+    CHUNKS_INFLIGHT = 8,                          /* asked for and not yet here */
+    DELIVER_CALLS_MAX = 16,                       /* that one delivery may make */
     NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
-    LOOKS_MAX = 256,           /* bundles of reads of clients that a member keeps */
-    LOOKS_OF_CLIENT_MAX = 64,  /* of one client */
+    LOOKS_MAX = 256,                              /* bundles of reads of clients that a member keeps */
+    LOOKS_OF_CLIENT_MAX = 64,                     /* of one client */
     REASON_SIZE = 256,
     NODE_FINDINGS_MAX = 24,
     POOL_BUFFERS = 16,
@@ -91,7 +91,7 @@ struct lane {
     int64_t again_at_ns;     /* hand in what the member gave back */
     int64_t retry_at_ns;    /* updates: hand in again what got no answer by then */
     int64_t retry_delay_ns;
-    int64_t answered_ns;    /* when the group answered one of them last */
+    int64_t answered_ns; /* when the group answered one of them last */
 };
 
 struct count_request {
@@ -127,8 +127,8 @@ struct cutting {
     int64_t look_ns;   /* and when that is due again though they are as many */
 };
 
-/* LEAVE: the holder is given up, and its file too once the disk has done with it. REST: it found no room, and the member
- * hears of it a while later: it would begin anew at once. */
+/* LEAVE: the holder is given up, and its file too once the disk has done with it. REST: it found no room, and the
+ * member hears of it a while later: it would begin anew at once. */
 enum adopt_phase { ADOPT_NONE, ADOPT_FETCH, ADOPT_LEAVE, ADOPT_REST, ADOPT_SEAL, ADOPT_LOAD };
 
 struct adopting {
@@ -157,8 +157,8 @@ struct adopting {
 /* What time it is for a group, as this node knows it (node_clock.c). */
 struct agreed {
     int64_t time_ns, at_ns; /* at that monotone time */
-    /* What a quorum's clocks have reached, and have not passed, less the monotone time; INT64_MIN and INT64_MAX: too few
-     * are known. */
+    /* What a quorum's clocks have reached, and have not passed, less the monotone time; INT64_MIN and INT64_MAX: too
+     * few are known. */
     int64_t reached_ns, behind_ns;
     uint64_t clocks_seen; /* node.clocks_changed */
 };
@@ -356,12 +356,12 @@ struct node {
     struct identity identity; /* as it is on the disk, or will be once the node has arrived */
     bool arriving;            /* no member has started: node_arrive.c */
     int64_t arrive_again_ns;
-    int64_t level_again_ns;   /* to note a level that could not be written */
-    int64_t lives_again_ns;   /* to note a life */
-    bool lives_due;           /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
-    uint64_t lives_digest;    /* of the lives that this node knows */
+    int64_t level_again_ns; /* to note a level that could not be written */
+    int64_t lives_again_ns; /* to note a life */
+    bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
+    uint64_t lives_digest;  /* of the lives that this node knows */
     bool begins_anew;
-    bool leaves_room;         /* a checkpoint found none, and the log leaves some for the next */
+    bool leaves_room; /* a checkpoint found none, and the log leaves some for the next */
     struct heap *heap;
     struct disk *disk;
     struct wal *wal;
@@ -369,7 +369,8 @@ struct node {
     struct answering {
         struct lane *lane; /* NULL: the door is told nothing now */
         uint64_t number;
-        /* The bundle in which a command was looked for last, by its first number; that command's number, and its place. */
+        /* The bundle in which a command was looked for last, by its first number; that command's number, and its place.
+         */
         const struct lane *looked_lane;
         uint64_t looked_first, looked_number;
         size_t looked_at;
@@ -378,16 +379,17 @@ struct node {
     struct node_tamper tamper;
     uint64_t incarnation;
     int64_t now_ns, wall_ns;
-    int64_t clock_ahead_ns;  /* wall time less monotone time */
-    int64_t clock_ask_ns;    /* when another's clock is to be asked for */
-    struct node_delay delays[NODE_DELAYS]; /* the worst of those seen lately (node_late.c) */
-    uint64_t clocks_changed; /* how often one of them was seen to be elsewhere */
+    int64_t clock_ahead_ns;                   /* wall time less monotone time */
+    int64_t clock_ask_ns;                     /* when another's clock is to be asked for */
+    struct node_delay delays[NODE_DELAYS];    /* the worst of those seen lately (node_late.c) */
+    uint64_t clocks_changed;                  /* how often one of them was seen to be elsewhere */
     struct member *members[NODE_MEMBERS_MAX]; /* ascending by group, but the first of the options comes first */
     uint32_t member_count;
     struct member *given; /* the block of the options' members */
     struct directory directory; /* as noted */
     uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */
-    uint32_t undecided[NODE_MEMBERS_MAX]; /* groups that have something on the disk, the note that listed them being lost */
+    uint32_t undecided[NODE_MEMBERS_MAX]; /* groups that have something on the disk, the note that listed them being
+                                             lost */
     uint32_t undecided_count;
     struct inventory inventory; /* as it is to be written next (node_kept.c) */
     struct inventory_file inventory_file;

@@ -1,20 +1,20 @@
 /* What nodes tell each other of themselves: levels, starts, and lost disks.
  *
- * A member is its number and its *life*. A life ends when a disk is lost, damaged, or put back to an earlier state: then
- * what the member promised and stored counts no more, and it may promise anew without knowing what it had promised. So
- * everybody must stop counting the old promises before they meet new ones. A life is named by the start that it began
- * with, which is later than every start of the lives before.
+ * A member is its number and its *life*. A life ends when a disk is lost, damaged, or put back to an earlier state:
+ * then what the member promised and stored counts no more, and it may promise anew without knowing what it had
+ * promised. So everybody must stop counting the old promises before they meet new ones. A life is named by the start
+ * that it began with, which is later than every start of the lives before.
  *
  *   - Who hears of a new life (from the node itself, or from another) stores it before it hands in any message of that
  *     node, tells its own members (PEER_ANEW), and tells it on to all others.
- *   - Messages between members bear a digest of the lives that their sender knows, and are handed in only where the same
- *     lives are known; else both tell each other, and the message is lost. So whatever a node says later, a vote above
+ *   - Messages between members bear a digest of the lives that their sender knows, and are handed in only where the
+ * same lives are known; else both tell each other, and the message is lost. So whatever a node says later, a vote above
  *     all, counts only where the lives are known that it knew.
  *   - Messages of an earlier start than the present life's first are void.
- *   - A greeting names the starts that this one goes on from. If others know one that is not among them, its directory went
- *     back in time: it has forgotten, and begins a new life. Until then nothing that it says counts with those that know. So
- *     each node keeps the others' latest starts on its disk. (A copy of the latest start's directory cannot be recognised;
- *     nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.)
+ *   - A greeting names the starts that this one goes on from. If others know one that is not among them, its directory
+ * went back in time: it has forgotten, and begins a new life. Until then nothing that it says counts with those that
+ * know. So each node keeps the others' latest starts on its disk. (A copy of the latest start's directory cannot be
+ * recognised; nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.)
  *
  * Where lies are masked, nobody believes one node's word: lives are not told there, since the protocol has its own way
  * of living with members that forgot, and what others know of this node's starts counts when k+1 of them say it. */
@@ -88,7 +88,8 @@ void node_greeting_of(const struct node *node, struct greeting *out)
 size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE])
 {
     uint8_t starts[IDENTITY_STARTS_MAX * 8];
-    for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++) store_u64(starts + i * 8, card->starts[i]);
+    for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
+        store_u64(starts + i * 8, card->starts[i]);
     const struct talk_card body = {.level = (uint8_t)card->level,
                                    .birth_level = (uint8_t)card->birth_level,
                                    .standing = (uint8_t)card->standing,
@@ -125,7 +126,8 @@ static struct node_card card_of(const struct talk_card *body)
 bool node_card_decode(struct span bytes, struct node_card *out)
 {
     struct talk_card body;
-    if (!message_decode(&talk_messages[0], bytes, &body)) return false;
+    if (!message_decode(&talk_messages[0], bytes, &body))
+        return false;
     *out = card_of(&body);
     return true;
 }
@@ -136,14 +138,15 @@ bool node_card_decode(struct span bytes, struct node_card *out)
 static void digest_lives(struct node *node)
 {
     node->lives_digest = 0;
-    if (node->identity.since > 0) node->lives_digest = hash_mix(node->options->id, node->identity.since);
+    if (node->identity.since > 0)
+        node->lives_digest = hash_mix(node->options->id, node->identity.since);
     for (uint32_t i = 0; i < node->peer_count; i++)
         if (!node->peers[i].client && node->peers[i].since > 0)
             node->lives_digest += hash_mix(node->peers[i].id, node->peers[i].since);
 }
 
-/* After a torn write, which looks like a damaged one where the machine has run on, only what this start wrote can be told
- * from one: so the boot is noted once there is something, and before anybody hears of it. */
+/* After a torn write, which looks like a damaged one where the machine has run on, only what this start wrote can be
+ * told from one: so the boot is noted once there is something, and before anybody hears of it. */
 static uint64_t boot_to_note(const struct node *node)
 {
     return wal_is_torn(node->wal) ? 0 : node->options->boot;
@@ -157,7 +160,8 @@ int node_identity_write(struct node *node, const struct identity *identity)
     snprintf(full.protocol, sizeof full.protocol, "%s", node_protocol_name(node->options));
     full.boot = boot_to_note(node);
     int error = identity_write(node->disk, node->heap, &full);
-    if (error == OK) node->identity = full;
+    if (error == OK)
+        node->identity = full;
     digest_lives(node);
     return error;
 }
@@ -176,18 +180,21 @@ static void list_lives(const struct node *node, struct identity *identity)
 
 static void note_lives(struct node *node)
 {
-    if (node->arriving) return; /* what it is itself is not known yet; the others hold on until it is */
+    if (node->arriving)
+        return; /* what it is itself is not known yet; the others hold on until it is */
     struct identity identity = node->identity;
     list_lives(node, &identity);
     node->lives_due = node_identity_write(node, &identity) != OK;
-    if (node->lives_due) node->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
+    if (node->lives_due)
+        node->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
 }
 
 /* ---- talking ---- */
 
 void node_talk_send(struct node *node, struct peer *to, uint16_t type, const void *body)
 {
-    if (!to->connected || to->card.level < LEVEL_LIVES) return;
+    if (!to->connected || to->card.level < LEVEL_LIVES)
+        return;
     uint8_t head[MESSAGE_HEAD_SIZE_MAX];
     struct span tail;
     size_t size = message_encode(&talk_messages[type - NODE_TALK_FIRST], body, head, &tail);
@@ -197,21 +204,26 @@ void node_talk_send(struct node *node, struct peer *to, uint16_t type, const voi
     invariant(out != NULL, "what nodes say of themselves has room in the node's heap");
     header_seal(0, &header, span_of(head, size), tail, out);
     memcpy(out + HEADER_SIZE, head, size);
-    if (tail.size > 0) memcpy(out + HEADER_SIZE + size, tail.data, tail.size);
+    if (tail.size > 0)
+        memcpy(out + HEADER_SIZE + size, tail.data, tail.size);
 }
 
 static void tell_life(struct node *node, struct peer *to, const struct peer *of)
 {
     const struct talk_life life = {.node = of->id, .since = of->since};
-    if (!to->client && of->since > 0) node_talk_send(node, to, NODE_LIFE, &life);
+    if (!to->client && of->since > 0)
+        node_talk_send(node, to, NODE_LIFE, &life);
 }
 
 static void tell_lives(struct node *node, struct peer *to)
 {
     const struct talk_life own = {.node = node->options->id, .since = node->identity.since};
-    if (node->arriving || node_doubts(node)) return;
-    if (own.since > 0) node_talk_send(node, to, NODE_LIFE, &own);
-    for (uint32_t i = 0; i < node->peer_count; i++) tell_life(node, to, &node->peers[i]);
+    if (node->arriving || node_doubts(node))
+        return;
+    if (own.since > 0)
+        node_talk_send(node, to, NODE_LIFE, &own);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        tell_life(node, to, &node->peers[i]);
 }
 
 static void tell_card(struct node *node, struct peer *to)
@@ -222,15 +234,20 @@ static void tell_card(struct node *node, struct peer *to)
     uint8_t bytes[NODE_CARD_SIZE];
     invariant(message_decode(&talk_messages[0], span_of(bytes, node_card_encode(&greeting.card, bytes)), &body),
               "an own card is well formed");
-    if (!to->client) node_talk_send(node, to, NODE_CARD, &body);
+    if (!to->client)
+        node_talk_send(node, to, NODE_CARD, &body);
 }
 
 void node_lives_announce(struct node *node)
 {
-    for (uint32_t i = 0; i < node->peer_count; i++) tell_card(node, &node->peers[i]);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        tell_card(node, &node->peers[i]);
 }
 
-bool node_doubts(const struct node *node) { return spec_proven(&node->options->groups[0]); }
+bool node_doubts(const struct node *node)
+{
+    return spec_proven(&node->options->groups[0]);
+}
 
 /* ---- others' lives ---- */
 
@@ -244,10 +261,12 @@ bool node_lives_agree(struct node *node, struct peer *from, const struct header 
 {
     bool back = from->missed != 0;
     bool differ = header->synced != node->lives_digest && !node_doubts(node);
-    if (from->card.level < LEVEL_LIVES || (!back && !differ)) return true;
+    if (from->card.level < LEVEL_LIVES || (!back && !differ))
+        return true;
     if (node->now_ns - from->differed_ns >= DIFFER_MS * NS_PER_MS) {
         from->differed_ns = node->now_ns;
-        if (back) tell_known(node, from, from->missed);
+        if (back)
+            tell_known(node, from, from->missed);
         tell_lives(node, from);
         tell_card(node, from); /* it is answered by the lives that the other knows */
     }
@@ -257,7 +276,8 @@ bool node_lives_agree(struct node *node, struct peer *from, const struct header 
 /* Others may remember of this node what a build of level 1 has dropped from its identity. */
 static void learn_own_life(struct node *node, uint64_t since)
 {
-    if (since <= node->identity.since || since > node->incarnation || node->arriving) return;
+    if (since <= node->identity.since || since > node->incarnation || node->arriving)
+        return;
     struct identity identity = node->identity;
     identity.since = since;
     (void)node_identity_write(node, &identity); /* else it is told again */
@@ -265,12 +285,14 @@ static void learn_own_life(struct node *node, uint64_t since)
 
 static void learn_life(struct node *node, struct peer *of, uint64_t since)
 {
-    if (since <= of->since || node_doubts(node)) return;
+    if (since <= of->since || node_doubts(node))
+        return;
     of->since = since;
     of->anew = true;
     digest_lives(node);
     note_lives(node);
-    for (uint32_t i = 0; i < node->peer_count; i++) tell_life(node, &node->peers[i], of);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        tell_life(node, &node->peers[i], of);
 }
 
 /* ---- others' starts ---- */
@@ -280,7 +302,8 @@ static bool misses(const uint64_t starts[IDENTITY_STARTS_MAX], uint64_t start)
 {
     uint64_t oldest = 0;
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX && starts[i] != 0; i++) {
-        if (starts[i] == start) return false;
+        if (starts[i] == start)
+            return false;
         oldest = starts[i];
     }
     return start > oldest;
@@ -292,13 +315,16 @@ struct past {
 
 static void add_start(const struct peer *peer, struct past *past, uint64_t start)
 {
-    if (start == peer->incarnation) return;
-    if (start > past->latest) past->latest = start;
-    if (start > past->missed && misses(peer->card.starts, start)) past->missed = start;
+    if (start == peer->incarnation)
+        return;
+    if (start > past->latest)
+        past->latest = start;
+    if (start > past->missed && misses(peer->card.starts, start))
+        past->missed = start;
 }
 
-/* What is known here of that node's starts before its present one. Its lives and its requests, which all members execute,
- * keep some beyond our own start. */
+/* What is known here of that node's starts before its present one. Its lives and its requests, which all members
+ * execute, keep some beyond our own start. */
 static struct past past_of(const struct node *node, const struct peer *peer)
 {
     struct past past = {0};
@@ -307,23 +333,30 @@ static struct past past_of(const struct node *node, const struct peer *peer)
     for (uint32_t m = 0; m < (peer->client ? node->member_count : 1); m++) {
         const struct session_table *table = &node->members[m]->sessions;
         for (uint32_t i = 0; i < table->count; i++)
-            if (table->sessions[i].node == peer->id) add_start(peer, &past, table->sessions[i].incarnation);
+            if (table->sessions[i].node == peer->id)
+                add_start(peer, &past, table->sessions[i].incarnation);
     }
     return past;
 }
 
-static bool is_client(const struct node *node) { return node->options->groups[0].served_by != NULL; }
+static bool is_client(const struct node *node)
+{
+    return node->options->groups[0].served_by != NULL;
+}
 
-/* A client whose directory is new and whose clock is behind has a session that ended long ago: it is to begin a later one. */
+/* A client whose directory is new and whose clock is behind has a session that ended long ago: it is to begin a later
+ * one. */
 static void client_greeted(struct node *node, struct peer *client)
 {
     const struct talk_known known = {.start = past_of(node, client).latest};
-    if (known.start > client->incarnation) node_talk_send(node, client, NODE_KNOWN, &known);
+    if (known.start > client->incarnation)
+        node_talk_send(node, client, NODE_KNOWN, &known);
 }
 
 void node_lives_greeted(struct node *node, struct peer *peer)
 {
-    if (is_client(node) || peer->card.level < LEVEL_LIVES) return;
+    if (is_client(node) || peer->card.level < LEVEL_LIVES)
+        return;
     if (peer->client) {
         client_greeted(node, peer);
         return;
@@ -332,16 +365,20 @@ void node_lives_greeted(struct node *node, struct peer *peer)
     struct past past = past_of(node, peer);
     uint64_t since = peer->since;
     peer->missed = member ? past.missed : 0;
-    /* A start that lacks others is not noted: it would hide them, should the node hear of them too late for this one. */
+    /* A start that lacks others is not noted: it would hide them, should the node hear of them too late for this one.
+     */
     bool started = peer->missed == 0 && peer->incarnation > peer->known;
-    if (started) peer->known = peer->incarnation;
+    if (started)
+        peer->known = peer->incarnation;
     tell_lives(node, peer);
     /* It asks what it is. That this node has become a member may not have reached it. */
-    if (!node->arriving && !member) tell_card(node, peer);
+    if (!node->arriving && !member)
+        tell_card(node, peer);
     if (!node->arriving && (past.missed != 0 || !member))
         tell_known(node, peer, member ? past.missed : past.latest);
     learn_life(node, peer, peer->card.since);
-    if (started && peer->since == since) note_lives(node); /* else that is done */
+    if (started && peer->since == since)
+        note_lives(node); /* else that is done */
 }
 
 /* ---- this node's own life ---- */
@@ -360,9 +397,11 @@ static bool went_back(const struct node *node, uint64_t *latest)
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint64_t known = node->peers[i].known_of_self;
         bool missed = is_client(node) ? known > node->incarnation : misses(node->identity.starts, known);
-        if (!missed || known == node->incarnation) continue;
+        if (!missed || known == node->incarnation)
+            continue;
         say++;
-        if (known > *latest) *latest = known;
+        if (known > *latest)
+            *latest = known;
     }
     return say >= needed;
 }
@@ -370,20 +409,25 @@ static bool went_back(const struct node *node, uint64_t *latest)
 static void judge_own_past(struct node *node)
 {
     uint64_t latest;
-    if (node->arriving || !went_back(node, &latest)) return;
-    if (node->options->groups[0].ablations & ABLATION_PAST_UNNOTICED) return;
+    if (node->arriving || !went_back(node, &latest))
+        return;
+    if (node->options->groups[0].ablations & ABLATION_PAST_UNNOTICED)
+        return;
     struct identity identity = node->identity;
     identity.forgot = !is_client(node);
-    if (latest > identity.incarnation) identity.incarnation = latest;
+    if (latest > identity.incarnation)
+        identity.incarnation = latest;
     int error = node_identity_write(node, &identity);
     node->begins_anew = error == OK || error == ERROR_NO_SPACE; /* a start waits for room; then it is told again */
     if (is_client(node)) {
-        node_fail(node, "the nodes know a later start of this one: its start is counted on from there: %s (%s)", "the identity was written",
-                  error);
+        node_fail(node, "the nodes know a later start of this one: its start is counted on from there: %s (%s)",
+                  "the identity was written", error);
         return;
     }
-    node_fail(node, "its data directory went back in time: other nodes know a later start of this node. It counts as a lost "
-              "disk, and is filled from them: %s (%s)", "the identity was marked", error);
+    node_fail(node,
+              "its data directory went back in time: other nodes know a later start of this node. It counts as a lost "
+              "disk, and is filled from them: %s (%s)",
+              "the identity was marked", error);
 }
 
 static bool all_count(const struct node *node)
@@ -391,7 +435,8 @@ static bool all_count(const struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member_status status;
         node->members[i]->protocol->status(node->members[i]->self, &status);
-        if (!status.voter) return false;
+        if (!status.voter)
+            return false;
     }
     return true;
 }
@@ -400,20 +445,27 @@ static bool all_count(const struct node *node)
 static bool all_noted_loss(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++)
-        if (wal_stored_position(node->wal, node->members[i]->spec->group) <= node->members[i]->start.position) return false;
+        if (wal_stored_position(node->wal, node->members[i]->spec->group) <= node->members[i]->start.position)
+            return false;
     return true;
 }
 
 void node_lives_turn(struct node *node)
 {
-    if (node->options->groups[0].served_by != NULL || node->failed || node->lives_again_ns > node->now_ns) return;
-    if (node->lives_due) note_lives(node);
+    if (node->options->groups[0].served_by != NULL || node->failed || node->lives_again_ns > node->now_ns)
+        return;
+    if (node->lives_due)
+        note_lives(node);
     struct identity identity = node->identity;
-    if (identity.forgot && all_noted_loss(node)) identity.forgot = false;
-    if (!identity.initialised && all_count(node)) identity.initialised = true;
+    if (identity.forgot && all_noted_loss(node))
+        identity.forgot = false;
+    if (!identity.initialised && all_count(node))
+        identity.initialised = true;
     bool noted = identity.boot == boot_to_note(node);
-    if (noted && identity.forgot == node->identity.forgot && identity.initialised == node->identity.initialised) return;
-    if (node_identity_write(node, &identity) != OK) node->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
+    if (noted && identity.forgot == node->identity.forgot && identity.initialised == node->identity.initialised)
+        return;
+    if (node_identity_write(node, &identity) != OK)
+        node->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
 }
 
 /* ---- hearing ---- */
@@ -426,17 +478,22 @@ static int stage_of(enum identity_standing standing)
 
 static void heard_card(struct node *node, struct peer *from, const struct header *header, const struct talk_card *body)
 {
-    if (header->incarnation < from->incarnation) return;
-    if (stage_of((enum identity_standing)body->standing) >= stage_of(from->card.standing)) from->card = card_of(body);
-    if (header->incarnation > from->incarnation) from->incarnation = header->incarnation;
+    if (header->incarnation < from->incarnation)
+        return;
+    if (stage_of((enum identity_standing)body->standing) >= stage_of(from->card.standing))
+        from->card = card_of(body);
+    if (header->incarnation > from->incarnation)
+        from->incarnation = header->incarnation;
     node_lives_greeted(node, from);
 }
 
 static void heard_life(struct node *node, const struct talk_life *life)
 {
     struct peer *of = node_peer_of(node, life->node);
-    if (life->node == node->options->id) learn_own_life(node, life->since);
-    if (of != NULL && !of->client) learn_life(node, of, life->since);
+    if (life->node == node->options->id)
+        learn_own_life(node, life->since);
+    if (of != NULL && !of->client)
+        learn_life(node, of, life->since);
 }
 
 static void heard_known(struct node *node, struct peer *from, const struct talk_known *known)
@@ -459,11 +516,23 @@ void node_talk(struct node *node, struct peer *from, const struct header *header
         return;
     }
     switch ((enum node_talk_type)header->type) {
-    case NODE_CARD: heard_card(node, from, header, (const struct talk_card *)decoded); return;
-    case NODE_LIFE: heard_life(node, (const struct talk_life *)decoded); return;
-    case NODE_KNOWN: heard_known(node, from, (const struct talk_known *)decoded); return;
-    case NODE_BIRTH: node_arrive_birth(node, (const struct node_birth *)decoded); return;
-    case NODE_CLOCK_ASK: node_clock_asked(node, from, (const struct node_clock_ask *)decoded); return;
-    case NODE_CLOCK: node_clock_told(node, from, (const struct node_clock *)decoded); return;
+    case NODE_CARD:
+        heard_card(node, from, header, (const struct talk_card *)decoded);
+        return;
+    case NODE_LIFE:
+        heard_life(node, (const struct talk_life *)decoded);
+        return;
+    case NODE_KNOWN:
+        heard_known(node, from, (const struct talk_known *)decoded);
+        return;
+    case NODE_BIRTH:
+        node_arrive_birth(node, (const struct node_birth *)decoded);
+        return;
+    case NODE_CLOCK_ASK:
+        node_clock_asked(node, from, (const struct node_clock_ask *)decoded);
+        return;
+    case NODE_CLOCK:
+        node_clock_told(node, from, (const struct node_clock *)decoded);
+        return;
     }
 }

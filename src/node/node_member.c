@@ -8,7 +8,8 @@ enum { SCRATCH_ALIGNMENT = 16 };
 size_t member_heap_size(const struct node_options *options, const struct group_spec *spec)
 {
     size_t size = spec->protocol->heap_size(spec) + sizeof(struct member);
-    if (options->region_make == NULL) size += spec->tuning.service_heap_bytes;
+    if (options->region_make == NULL)
+        size += spec->tuning.service_heap_bytes;
     size += spec->protocol->effects_max(spec) * sizeof(struct effect) + spec->protocol->scratch_max(spec);
     return size + (size_t)2 * options->window * (sizeof(struct pending) + sizeof(struct outgoing));
 }
@@ -59,8 +60,10 @@ static struct heap *make_region(struct node *node, size_t size)
 
 static void free_region(struct node *node, struct heap *region)
 {
-    if (node->options->region_make != NULL) node->options->region_free(region);
-    else heap_free(node->heap, region);
+    if (node->options->region_make != NULL)
+        node->options->region_free(region);
+    else
+        heap_free(node->heap, region);
 }
 
 static bool make_memory(struct node *node, struct member *member)

@@ -220,8 +220,9 @@ static void every_reason_is_counted(void **state)
         {REJECT_VERSION, good, 12}, {REJECT_SENDER, good, 12}, {REJECT_GROUP, good, 12}, {REJECT_TYPE, good, 12},
         {REJECT_TYPE, good, 12}, {REJECT_BODY, good, 11}, {REJECT_INCARNATION, good, 12}, {REJECT_FRAGMENT, good, 12},
         {REJECT_LENGTH, good, 12}, {REJECT_LENGTH, good, 12}, {REJECT_TYPE, good, 12}, {REJECT_BODY, good, 12},
-        {REJECT_INCARNATION, good, 12},
+        {REJECT_INCARNATION, good, 12}, {REJECT_TYPE, good, 12},
     };
+    cases[13].header.slot = 1; /* in which nothing is embedded */
     cases[0].header.version = HEADER_VERSION + 1;
     cases[1].header.sender = 2;
     cases[2].header.group++;

@@ -5,9 +5,9 @@
  * because the session skips a number whose predecessor is missing, and what was skipped is handed in again in order.
  *
  * What the answer at a deadline may say follows from one bit: was the bundle ever with the member, and not given back?
- * If not, it certainly has not happened; then it is also refused as soon as it is known that nobody can order it. Most clients
- * wait for three to five seconds and then send a command once more, so the answer must come before that. But whose
- * earlier requests are being answered only has to wait for its turn. */
+ * If not, it certainly has not happened; then it is also refused as soon as it is known that nobody can order it. Most
+ * clients wait for three to five seconds and then send a command once more, so the answer must come before that. But
+ * whose earlier requests are being answered only has to wait for its turn. */
 #include <string.h>
 
 #include "base/panic.h"
@@ -63,7 +63,8 @@ bool lane_init(struct member *member, bool read)
 
 void lane_free(struct member *member, struct lane *lane)
 {
-    if (member->node->answering.looked_lane == lane) member->node->answering.looked_lane = NULL;
+    if (member->node->answering.looked_lane == lane)
+        member->node->answering.looked_lane = NULL;
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
         buffer_free(&lane->bundles[place & lane->mask].bytes);
     buffer_free(&lane->building);
@@ -116,10 +117,12 @@ void node_request_abandon(struct node *node, uint32_t group, bool read)
 static void set_deadlines(struct member *member, struct lane *lane, const struct outgoing *outgoing)
 {
     const struct node *node = member->node;
-    int64_t patience_ns = node->options->request_timeout_ns + (int64_t)(outgoing->bytes.size >> 20) * (NS_PER_S / MIB_A_SECOND);
+    int64_t patience_ns = node->options->request_timeout_ns +
+                          (int64_t)(outgoing->bytes.size >> 20) * (NS_PER_S / MIB_A_SECOND);
     for (uint64_t number = outgoing->first; number < outgoing->first + outgoing->count; number++) {
         struct pending *pending = &lane->ring[number & lane->mask];
-        if (pending->deadline_ns != INT64_MAX) continue;
+        if (pending->deadline_ns != INT64_MAX)
+            continue;
         pending->deadline_ns = node->now_ns + patience_ns;
         pending->taken_ns = node->now_ns;
     }
@@ -349,7 +352,8 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     struct node *node = member->node;
     struct pending *pending = &lane->ring[number & lane->mask];
     pending->waiting = false;
-    if (answer->kind == ANSWER_VALUE) lane->answered_ns = node->now_ns;
+    if (answer->kind == ANSWER_VALUE)
+        lane->answered_ns = node->now_ns;
     if (answer->kind == ANSWER_REFUSED) node->counters.refused++;
     if (answer->kind == ANSWER_INDETERMINATE) node->counters.indeterminate++;
     struct answer timed = *answer;
@@ -359,14 +363,16 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     node->answering.number = number;
     tell(member, pending->cookie, &timed);
     node->answering.lane = NULL;
-    if (number == lane->first_incomplete) advance(member, lane); /* last, since it frees the command */
+    if (number == lane->first_incomplete)
+        advance(member, lane); /* last, since it frees the command */
 }
 
 bool node_answered_command(struct node *node, struct command *out)
 {
     struct answering *state = &node->answering;
     const struct outgoing *outgoing = state->lane == NULL ? NULL : lane_find(state->lane, state->number);
-    if (outgoing == NULL) return false;
+    if (outgoing == NULL)
+        return false;
     /* Answers come mostly in the order of the numbers, so the next one is looked for from the last one on. */
     bool same = state->looked_lane == state->lane && state->looked_first == outgoing->first;
     if (!same || state->looked_number > state->number) {
@@ -376,24 +382,28 @@ bool node_answered_command(struct node *node, struct command *out)
     }
     struct span rest = {outgoing->bytes.data + state->looked_at, outgoing->bytes.size - state->looked_at};
     for (; command_next(&rest, out); state->looked_number++) {
-        if (state->looked_number == state->number) return true;
+        if (state->looked_number == state->number)
+            return true;
         state->looked_at += out->whole.size;
     }
     return false;
 }
 
-/* From when on it is known that too few members can be reached to order anything: those that are gone have had the time in
- * which a node comes back that was only started again. INT64_MAX: they can, as far as is known. */
+/* From when on it is known that too few members can be reached to order anything: those that are gone have had the time
+ * in which a node comes back that was only started again. INT64_MAX: they can, as far as is known. */
 static int64_t cut_off_ns(const struct member *member)
 {
     uint32_t quorum = member_quorum(member), there = 1;
     int64_t latest_ns = 0;
-    if (!member->started || member->orderer != 0 || quorum == 0) return INT64_MAX;
+    if (!member->started || member->orderer != 0 || quorum == 0)
+        return INT64_MAX;
     for (uint32_t i = 0; i < member->spec->member_count; i++) {
         const struct peer *peer = node_peer_of(member->node, member->spec->members[i]);
-        if (peer == NULL) continue;
+        if (peer == NULL)
+            continue;
         there += peer->connected;
-        if (!peer->connected && peer->lost_ns > latest_ns) latest_ns = peer->lost_ns;
+        if (!peer->connected && peer->lost_ns > latest_ns)
+            latest_ns = peer->lost_ns;
     }
     return there < quorum ? latest_ns + member->spec->tuning.election_timeout_ns : INT64_MAX;
 }
@@ -410,7 +420,8 @@ static void refuse_lane(struct member *member, struct lane *lane)
 {
     for (uint64_t number = lane->first_incomplete; number < lane->next_number; number++) {
         const struct outgoing *outgoing = lane_waiting(lane, number) ? lane_find(lane, number) : NULL;
-        if (outgoing == NULL || outgoing->handed > 0) continue;
+        if (outgoing == NULL || outgoing->handed > 0)
+            continue;
         const struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(no_quorum)};
         lane_answer(member, lane, number, &answer);
     }
@@ -418,10 +429,12 @@ static void refuse_lane(struct member *member, struct lane *lane)
 
 static void expire_lane(struct member *member, struct lane *lane)
 {
-    if (lane->first_incomplete < lane->next_number && cut_off_ns(member) <= member->node->now_ns) refuse_lane(member, lane);
+    if (lane->first_incomplete < lane->next_number && cut_off_ns(member) <= member->node->now_ns)
+        refuse_lane(member, lane);
     while (lane->first_incomplete < lane->next_number) {
         uint64_t number = lane->first_incomplete;
-        if (deadline_of_first(member, lane) > member->node->now_ns) break;
+        if (deadline_of_first(member, lane) > member->node->now_ns)
+            break;
         const struct outgoing *outgoing = lane_find(lane, number);
         bool may_have_happened = !lane->read && outgoing != NULL && outgoing->handed > 0;
         bool client = member->spec->served_by != NULL;
@@ -479,7 +492,8 @@ int64_t member_requests_next_ns(const struct member *member)
         if (lane->first_incomplete == lane->next_number) continue;
         int64_t deadline = deadline_of_first(member, lane), cut_off = cut_off_ns(member);
         if (deadline < next) next = deadline;
-        if (cut_off > member->node->now_ns && cut_off < next) next = cut_off;
+        if (cut_off > member->node->now_ns && cut_off < next)
+            next = cut_off;
         if (lane->retry_at_ns < next) next = lane->retry_at_ns;
         if (lane->again_at_ns < next) next = lane->again_at_ns;
     }

@@ -43,8 +43,9 @@ static void answered(void *context, uint32_t group, const struct delivery *deliv
         if (bytes[i] == '5') bytes[i] = '6';
 }
 
-static void sends(void *context, uint32_t group, uint16_t type, uint8_t *body, size_t size)
+static void sends(void *context, uint32_t group, uint8_t slot, uint16_t type, uint8_t *body, size_t size)
 {
+    assert_int_equal(slot, 0);
     (void)group;
     assert_int_equal(type, PUPPET_NOTE);
     assert_true(size >= 12);

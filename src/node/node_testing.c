@@ -248,7 +248,7 @@ static void puppet_status(const void *self, struct member_status *out)
 }
 
 static const char *const no_ablations[] = {NULL};
-static const struct timer_kind timers[] = {{"puppet", 0, 1, false}, {0}};
+static const struct timer_kind timers[] = {{"puppet", 1, false}, {0}};
 
 const struct protocol puppet_protocol = {
     .name = "puppet", .question = "consensus", .summary = "does as a test tells it",

@@ -83,7 +83,8 @@ static void step_stored(struct member *member)
     bool room_turned = (room == 0) != (member->room_told == 0) ||
                        (room > member->room_told && member->room_told < ROOM_SCARCE);
     uint64_t cut = member_log_cut(member);
-    if (stored <= member->stored_told && !room_turned && cut == 0) return;
+    if (stored <= member->stored_told && !room_turned && cut == 0)
+        return;
     if (stored < member->stored_told) stored = member->stored_told;
     member_release_held(member, stored);
     member->stored_told = stored;
@@ -115,7 +116,8 @@ static void step_state(struct member *member)
     struct event event = {.kind = EVENT_STATE, .state = member->state_event};
     event.state.part = (struct span){member->state_part.data, member->state_part.size};
     member_step(member, &event);
-    if (event.state.kind == STATE_ADOPTED) member_time_restored(member);
+    if (event.state.kind == STATE_ADOPTED)
+        member_time_restored(member);
 }
 
 /* Before anything else that comes from whoever told it. */
@@ -123,12 +125,14 @@ static void step_lives(struct node *node)
 {
     for (uint32_t p = 0; p < node->peer_count; p++) {
         struct peer *peer = &node->peers[p];
-        if (!peer->anew) continue;
+        if (!peer->anew)
+            continue;
         peer->anew = false;
         for (uint32_t i = 0; i < node->member_count; i++) {
             struct member *member = node->members[i];
             struct event event = {.kind = EVENT_PEER, .peer = {.node = peer->id, .state = PEER_ANEW}};
-            if (member->started && spec_member_place(member->spec, peer->id) >= 0) member_step(member, &event);
+            if (member->started && spec_member_place(member->spec, peer->id) >= 0)
+                member_step(member, &event);
         }
     }
 }
@@ -166,11 +170,12 @@ static bool may_send(const struct member *member, const struct peer *from, enum 
     return spec_member_place(member->spec, from->id) >= 0 && (kind == HEADER_CLIENT) == client;
 }
 
-static bool is_known(const struct member *member, uint16_t type)
+/* NULL: the member takes no such message. */
+static const struct message_type *type_of(const struct member *member, const struct header *header)
 {
-    const struct message_table *table = &member->protocol->messages;
-    if (member->spec->served_by != NULL) return type == CLIENT_ANSWERS;
-    return type < table->count && table->types[type].name != NULL;
+    if (member->spec->served_by != NULL && header->type != CLIENT_ANSWERS)
+        return NULL;
+    return protocol_message(member->protocol, header->slot, header->type);
 }
 
 static void step_message(struct node *node, struct peer *from, const uint8_t *bytes)
@@ -188,7 +193,8 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
     }
     if (header.kind == HEADER_NODE && header.type >= NODE_TALK_FIRST && from != NULL && !from->client) {
         node_talk(node, from, &header, body);
-        if (!node->arriving) step_lives(node);
+        if (!node->arriving)
+            step_lives(node);
         return;
     }
     struct member *member = node_member_of(node, header.group);
@@ -222,11 +228,11 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
         member_client_message(member, from, &header, body);
         return;
     }
-    if (!is_known(member, header.type)) {
+    const struct message_type *type = type_of(member, &header);
+    if (type == NULL) {
         node_reject(node, REJECT_TYPE);
         return;
     }
-    const struct message_type *type = &member->protocol->messages.types[header.type];
     struct span proof;
     if (!member_take_proof(member, type, &header, &body, &proof)) {
         if (from != NULL) from->unproven++;
@@ -289,7 +295,9 @@ static bool orders(const struct member *member) { return member->orderer == memb
 static void tick_if_due(struct member *member)
 {
     const struct node *node = member->node;
-    if (member->tick_at_ns == SERVICE_NO_TICK || member->tick_at_ns > member_time_ns(member) || member->tick_pending || !orders(member)) return;
+    if (member->tick_at_ns == SERVICE_NO_TICK || member->tick_at_ns > member_time_ns(member) || member->tick_pending ||
+        !orders(member))
+        return;
     if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns) member_submit_tick(member);
 }
 
@@ -306,7 +314,8 @@ static void turn_of_stranger(struct node *node)
 {
     step_inputs(node, false);
     node_inputs_drop(node);
-    for (uint32_t i = 0; i < node->member_count; i++) member_requests_expire(node->members[i]);
+    for (uint32_t i = 0; i < node->member_count; i++)
+        member_requests_expire(node->members[i]);
     node_arrive_turn(node);
 }
 
@@ -316,7 +325,8 @@ static void start_member(struct member *member)
     if (member->started) return;
     member->started = true;
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].lost_ns == 0) node->peers[i].lost_ns = node->now_ns; /* it may come yet */
+        if (node->peers[i].lost_ns == 0)
+            node->peers[i].lost_ns = node->now_ns; /* it may come yet */
     struct event event = {.kind = EVENT_START, .start = member->start};
     member_step(member, &event);
     member_time_restored(member);
@@ -346,14 +356,17 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     node_clock_turn(node);
     note_write_latency(node);
     wal_tick(node->wal, node->now_ns);
-    if (node->arriving) turn_of_stranger(node);
-    if (node->arriving || node->failed) return;
+    if (node->arriving)
+        turn_of_stranger(node);
+    if (node->arriving || node->failed)
+        return;
     node_groups_turn(node);
     node_kept_turn(node);
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
         start_member(member);
-        if (i == 0) step_lives(node);
+        if (i == 0)
+            step_lives(node);
         step_stored(member);
         step_results(member);
         step_state(member);
@@ -393,7 +406,8 @@ static bool member_has_input(const struct member *member)
 bool node_wants_turn(const struct node *node)
 {
     if (node->failed) return false;
-    if (node->arriving) return node->input_count > 0;
+    if (node->arriving)
+        return node->input_count > 0;
     if (node->input_count > 0 || node_groups_wants_turn(node)) return true;
     for (uint32_t i = 0; i < node->member_count; i++)
         if (member_has_input(node->members[i])) return true;

@@ -37,10 +37,11 @@ static struct machine *started(void **state)
 
 static void causes_everything(struct puppet *puppet, const struct event *event, struct effects *out)
 {
-    if (event->kind != EVENT_TURN || puppet->word++ > 0) return;
-    puppet_mark(out, 1);                        /* STORED */
-    puppet_send(out, 1, 5, 10);                 /* MESSAGE */
-    effect_arm(out, 0, 3, 0, event->now_ns);    /* TIMEOUT */
+    if (event->kind != EVENT_TURN || puppet->word++ > 0)
+        return;
+    puppet_mark(out, 1);                         /* STORED */
+    puppet_send(out, 1, 5, 10);                  /* MESSAGE */
+    effect_arm(out, 0, 3, 0, event->now_ns);     /* TIMEOUT */
     effect_checkpoint(out, 1, (struct span){0}); /* STATE */
 }
 
@@ -102,7 +103,8 @@ static void clocks_never_go_back(void **state)
 
 static void waits_for_the_disk(struct puppet *puppet, const struct event *event, struct effects *out)
 {
-    if (event->kind != EVENT_REQUEST || event->request.kind != REQUEST_READ) return;
+    if (event->kind != EVENT_REQUEST || event->request.kind != REQUEST_READ)
+        return;
     uint64_t number = event->request.first_number;
     uint64_t position = puppet_mark(out, 9);
     puppet_send(out, 1, 1, 0)->after = position;
@@ -176,7 +178,10 @@ static void nothing_that_waits_survives_a_crash(void **state)
 
 /* ---- ticks ---- */
 
-static int64_t wall_ns(const struct machine *machine) { return machine->options.wall_ns - machine->options.now_ns; }
+static int64_t wall_ns(const struct machine *machine)
+{
+    return machine->options.wall_ns - machine->options.now_ns;
+}
 
 static void ticks_come_when_they_are_wanted(void **state)
 {
@@ -260,7 +265,8 @@ static void disarmed_and_moved_timers_do_not_fire(void **state)
 
 static void notes_what_is_late(struct puppet *puppet, const struct event *event, struct effects *out)
 {
-    if (event->kind == EVENT_START || event->kind == EVENT_TIMEOUT) effect_arm(out, 0, 1, 0, event->now_ns + NS_PER_S);
+    if (event->kind == EVENT_START || event->kind == EVENT_TIMEOUT)
+        effect_arm(out, 0, 1, 0, event->now_ns + NS_PER_S);
     puppet->word = (uint64_t)event->late_ns / NS_PER_MS;
 }
 

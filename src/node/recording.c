@@ -177,7 +177,7 @@ static void put_message(struct recorder *recorder, const struct protocol *protoc
     put_u64(recorder, message->incarnation);
     put_u8(recorder, message->slot);
     put_u32(recorder, message->type);
-    put_body(recorder, &protocol->messages.types[message->type], message->body);
+    put_body(recorder, protocol_message(protocol, message->slot, message->type), message->body);
 }
 
 static void put_event(struct recorder *recorder, const struct protocol *protocol, const struct event *event)

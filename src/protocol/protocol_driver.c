@@ -333,7 +333,7 @@ static void receive(struct driver *driver, struct driver_member *member, struct 
     bool lost = driver->lose != NULL && driver->lose(driver, &message);
     if (!lost && (message.to_incarnation == 0 || message.to_incarnation == member->incarnation)) {
         _Alignas(16) uint8_t body[MESSAGE_STRUCT_SIZE_MAX] = {0};
-        invariant(message_decode(&driver->protocol->messages.types[message.type], message.bytes, body),
+        invariant(message_decode(protocol_message(driver->protocol, message.slot, message.type), message.bytes, body),
                   "a sent message decodes");
         struct event event = {.kind = EVENT_MESSAGE,
                               .message = {.from = {.node = message.from},

@@ -49,6 +49,22 @@ static void tables_are_whole(void **state)
     }
 }
 
+/* Scripts, options and traces have nothing but the name. */
+static void names_of_messages_and_timers_differ_across_slots(void **state)
+{
+    (void)state;
+    for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
+        assert_null((*at)->parts[0]);
+        struct declared_message one, other;
+        for (uint32_t i = 0; protocol_message_at(*at, i, &one); i++)
+            for (uint32_t j = i + 1; protocol_message_at(*at, j, &other); j++)
+                assert_string_not_equal(one.layout->name, other.layout->name);
+        for (uint32_t i = 0; protocol_timer_at(*at, i) != NULL; i++)
+            for (uint32_t j = 0; j < i; j++)
+                assert_string_not_equal(protocol_timer_at(*at, i)->name, protocol_timer_at(*at, j)->name);
+    }
+}
+
 static size_t field_size(enum field_kind kind)
 {
     switch (kind) {
@@ -129,8 +145,12 @@ static void messages_and_records_go_there_and_back(void **state)
     struct random random;
     random_seed(&random, seed);
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
-        const struct message_table *tables[] = {&(*at)->messages, &(*at)->records};
-        for (uint32_t t = 0; t < 2; t++) {
+        const struct message_table *tables[PROTOCOL_SLOTS + 1] = {&(*at)->messages, &(*at)->records};
+        uint32_t count = 2;
+        for (uint32_t slot = 1; slot < PROTOCOL_SLOTS; slot++)
+            if ((*at)->parts[slot] != NULL)
+                tables[count++] = &(*at)->parts[slot]->messages;
+        for (uint32_t t = 0; t < count; t++) {
             for (uint32_t i = 0; i < tables[t]->count; i++) {
                 if (tables[t]->types[i].name == NULL)
                     continue; /* a number that is not used */
@@ -269,6 +289,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_found_and_differ),
         cmocka_unit_test(tables_are_whole),
+        cmocka_unit_test(names_of_messages_and_timers_differ_across_slots),
         cmocka_unit_test(messages_and_records_go_there_and_back),
         cmocka_unit_test(members_fit_the_heap_that_they_ask_for),
         cmocka_unit_test(states_are_printed_as_words),

@@ -78,7 +78,8 @@ static void insert(struct facts *facts, uint32_t at, const struct fact *fact)
 static const char *check(const struct facts *facts, const struct fact *fact)
 {
     const struct fact_kind *rules = &facts->kinds[fact->kind];
-    for (uint32_t at = first(facts, fact, fact->kind); rules->differ != NULL && is_about(facts, at, fact, fact->kind); at++)
+    for (uint32_t at = first(facts, fact, fact->kind); rules->differ != NULL && is_about(facts, at, fact, fact->kind);
+         at++)
         if (facts->list[at].value != fact->value)
             return rules->differ;
     uint32_t at = first(facts, fact, rules->ground);

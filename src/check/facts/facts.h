@@ -1,12 +1,13 @@
 /* Facts: what members of a group say of themselves, and what must hold among all of them.
  *
- * A fact is a kind, a number and a value: "of instance 7 I decided 3". Where a number has parts, as a vector has elements, or
- * as a slot has ballots, each is by itself. Most of what is promised among members is one rule: no two of them state different
- * values for one number of a kind (who leads a term, what a slot holds, what was decided). So
- * a protocol lists its kinds, tells the facts of a member, and needs no check of its own; a simulated run asks after each
+ * A fact is a kind, a number and a value: "of instance 7 I decided 3". Where a number has parts, as a vector has
+ * elements, or as a slot has ballots, each is by itself. Most of what is promised among members is one rule: no two of
+ * them state different values for one number of a kind (who leads a term, what a slot holds, what was decided). So a
+ * protocol lists its kinds, tells the facts of a member, and needs no check of its own; a simulated run asks after each
  * step, an exploration in each state, and both get the same sentences.
  *
- * Facts lie in one array, in the order of their numbers: numbers rise while a run goes on, so that most new ones come last. */
+ * Facts lie in one array, in the order of their numbers: numbers rise while a run goes on, so that most new ones come
+ * last. */
 #ifndef LOCKSTEP_CHECK_FACTS_H
 #define LOCKSTEP_CHECK_FACTS_H
 

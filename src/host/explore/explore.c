@@ -11,7 +11,7 @@
 static uint32_t timers_of(const struct protocol *protocol)
 {
     uint32_t count = 0;
-    while (protocol->timers[count].name != NULL)
+    while (protocol_timer_at(protocol, count) != NULL)
         count++;
     return count;
 }

@@ -77,6 +77,7 @@ struct explore_view {
 /* What a traitor is about to say, and to whom. */
 struct explore_said {
     uint32_t from, to; /* places */
+    uint8_t slot;
     uint16_t type;
     struct span body; /* encoded */
 };
@@ -93,6 +94,7 @@ struct explore_listener {
 };
 
 struct explore_lie {
+    uint8_t slot;
     uint16_t type;
     alignas(16) uint8_t body[MESSAGE_STRUCT_SIZE_MAX]; /* the message's struct; its bulk may lie in `bytes` */
     uint8_t bytes[EXPLORE_LIE_BYTES];
@@ -102,8 +104,8 @@ struct explore_lie {
  * step that changed some, with a ghost: what it remembers of the past, which is part of the global state. */
 struct explore_property {
     const char *name;
-    /* By facts: their kinds, and what a member states of itself. Then it needs nothing of what follows, up to `stuck`, which is
-     * what is said of a state from which a fact stays missing. */
+    /* By facts: their kinds, and what a member states of itself. Then it needs nothing of what follows, up to `stuck`,
+     * which is what is said of a state from which a fact stays missing. */
     const struct fact_kind *kinds;
     void (*tell)(const void *self, struct fact_rows *out);
     uint32_t facts_size, ghost_size;
@@ -119,7 +121,7 @@ struct explore_property {
     bool rounds;       /* the protocol takes a synchronous network for granted */
     bool by_place;     /* members are told apart by more than their names: there is no symmetry */
     /* A message under a renaming, where bytes lie in the order of members; NULL: by the kinds of its fields. Its number
-     * and who sends it to whom are written already. */
+     * and who sends it to whom are written already. Messages of embedded parts go by their fields. */
     void (*message_canonical)(uint16_t type, uint32_t from, uint32_t to, const void *body, struct canon *out);
     /* The index-th message that a traitor may say to this member now; false: there are no more. NULL: the protocol
      * knows no traitors. It may depend on what is in the canonical state, and on what the listener says. */

@@ -201,7 +201,7 @@ static void write_waiting(struct explorer *x, struct canon *out, uint32_t permut
     struct fingerprint armed = {0, 0}; /* in no order: a renaming may change it */
     for (uint32_t i = 0; i < node->armed_count; i++) {
         const struct armed *timer = &node->armed[i];
-        bool by_place = x->config.protocol->timers[timer->kind].by_place;
+        bool by_place = protocol_timer_at(x->config.protocol, timer->kind)->by_place;
         const uint64_t words[] = {(uint64_t)timer->slot << 16 | timer->name,
                                   by_place ? canon_node_name(out, x->members[timer->key]) : timer->key,
                                   x->config.rounds ? (uint64_t)(timer->at_ns - node->now_ns) : 0};
@@ -244,9 +244,8 @@ void explore_message_fingerprints(struct explorer *x, const struct kept_message 
                                   struct fingerprint *prints)
 {
     alignas(16) uint8_t decoded[MESSAGE_STRUCT_SIZE_MAX];
-    const struct message_table *table = &x->config.protocol->messages;
-    bool known = message->type < table->count &&
-                 message_decode(&table->types[message->type], span_of(body, message->size), decoded);
+    const struct message_type *type = protocol_message(x->config.protocol, message->slot, message->type);
+    bool known = type != NULL && message_decode(type, span_of(body, message->size), decoded);
     void (*by_place)(uint16_t, uint32_t, uint32_t, const void *, struct canon *) =
         x->config.property != NULL ? x->config.property->message_canonical : NULL;
     if (!known)
@@ -258,10 +257,10 @@ void explore_message_fingerprints(struct explorer *x, const struct kept_message 
         canon_u64(&out, message->incarnation);
         canon_u64(&out, message->to_incarnation);
         canon_u64(&out, (uint64_t)message->slot << 16 | message->type);
-        if (known && by_place != NULL)
+        if (known && by_place != NULL && message->slot == 0)
             by_place(message->type, message->from, message->to, decoded, &out);
         else if (known)
-            write_body(x, &out, &table->types[message->type], decoded);
+            write_body(x, &out, type, decoded);
         prints[i] = canon_end(x, &out);
     }
 }

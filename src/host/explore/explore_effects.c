@@ -182,12 +182,12 @@ static void send(struct explorer *x, const struct effect_send *effect)
 /* Its place among the protocol's timers. What a protocol hides from its card would never run out here. */
 static uint8_t kind_of_timer(struct explorer *x, const struct effect_arm *effect)
 {
-    const struct timer_kind *kind = protocol_timer(x->config.protocol, effect->slot, effect->name);
-    if (kind == NULL) {
+    int place = protocol_timer_place(x->config.protocol, effect->slot, effect->name);
+    if (place < 0) {
         explore_fail(x, "a member armed a timer that its protocol does not declare");
         return 0;
     }
-    return (uint8_t)(kind - x->config.protocol->timers);
+    return (uint8_t)place;
 }
 
 /* The list is kept in the order of names, so that it does not depend on when a timer was armed. */

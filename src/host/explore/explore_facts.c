@@ -69,7 +69,8 @@ const char *property_check(const struct explore_property *property, const void *
         return property->check(facts, count, stepped, state);
     struct ghost_facts *ghost = state;
     struct fact list[BOOK_ROWS];
-    struct facts book = {.kinds = property->kinds, .list = list, .count = (uint32_t)ghost->count, .capacity = BOOK_ROWS};
+    struct facts book = {
+        .kinds = property->kinds, .list = list, .count = (uint32_t)ghost->count, .capacity = BOOK_ROWS};
     memcpy(list, ghost->list, ghost->count * sizeof *list);
     for (uint32_t i = 0; i < count; i++) {
         struct fact_rows rows = rows_of(facts[i]);

@@ -27,6 +27,7 @@ static void look_at_what_is_known(const struct explorer *x, const struct state *
         known->said[known->count++] =
             (struct explore_said){.from = message->from,
                                   .to = message->to,
+                                  .slot = message->slot,
                                   .type = message->type,
                                   .body = span_of(x->bytes.bytes + message->body, message->size)};
     }
@@ -36,7 +37,7 @@ static uint32_t message_of(struct explorer *x, const struct explore_lie *lie, ui
 {
     uint8_t bytes[MESSAGE_HEAD_SIZE_MAX + EXPLORE_LIE_BYTES];
     struct span tail;
-    size_t size = message_encode(&x->config.protocol->messages.types[lie->type], lie->body, bytes, &tail);
+    size_t size = message_encode(protocol_message(x->config.protocol, lie->slot, lie->type), lie->body, bytes, &tail);
     if (tail.size > EXPLORE_LIE_BYTES) {
         explore_fail(x, "a traitor's message is larger than the explorer keeps (512 bytes)");
         return 0;
@@ -45,6 +46,7 @@ static uint32_t message_of(struct explorer *x, const struct explore_lie *lie, ui
         memcpy(bytes + size, tail.data, tail.size);
     const struct kept_message like = {.from = (uint8_t)from,
                                       .to = (uint8_t)to,
+                                      .slot = lie->slot,
                                       .type = lie->type,
                                       .incarnation = 1,
                                       .size = (uint32_t)(size + tail.size)};
@@ -53,7 +55,7 @@ static uint32_t message_of(struct explorer *x, const struct explore_lie *lie, ui
 
 static struct lies *list(struct explorer *x, const struct known *known, uint32_t node, uint32_t from)
 {
-    struct explore_lie lie;
+    struct explore_lie lie = {0};
     uint32_t place = kept_node(x, node)->place, count = 0;
     uint32_t messages[LIES_MAX];
     explore_node_load(x, explore_node_image(x, node));

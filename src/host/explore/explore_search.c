@@ -360,7 +360,7 @@ static void look_for_progress(struct explorer *x)
 static bool any_timer_fires(const struct explore_config *config)
 {
     bool any = false;
-    for (uint32_t i = 0; config->protocol->timers[i].name != NULL; i++)
+    for (uint32_t i = 0; protocol_timer_at(config->protocol, i) != NULL; i++)
         any = any || config->timers[i] > 0;
     return any;
 }

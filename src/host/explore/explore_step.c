@@ -99,8 +99,8 @@ static void step_message(struct explorer *x, uint32_t id)
     const struct kept_message *message = kept_message(x, id);
     if (message->to_incarnation != 0 && message->to_incarnation != x->node.incarnation)
         return; /* meant for another life */
-    const struct message_table *table = &x->config.protocol->messages;
-    if (!message_decode(&table->types[message->type], span_of(x->bytes.bytes + message->body, message->size), body)) {
+    const struct message_type *type = protocol_message(x->config.protocol, message->slot, message->type);
+    if (type == NULL || !message_decode(type, span_of(x->bytes.bytes + message->body, message->size), body)) {
         explore_fail(x, "a member sent a message that does not decode");
         return;
     }

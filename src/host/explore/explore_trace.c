@@ -67,10 +67,11 @@ static void replay_lie(struct explorer *x, const struct kept_message *message, u
 {
     alignas(16) uint8_t body[MESSAGE_STRUCT_SIZE_MAX];
     uint8_t head[MESSAGE_HEAD_SIZE_MAX];
-    const struct message_type *type = &x->config.protocol->messages.types[message->type];
+    const struct message_type *type = protocol_message(x->config.protocol, message->slot, message->type);
     const struct event turn = {.kind = EVENT_TURN};
-    struct effect effect = {.kind = EFFECT_SEND,
-                            .send = {.to = &x->members[message->to], .to_count = 1, .type = message->type}};
+    struct effect effect = {
+        .kind = EFFECT_SEND,
+        .send = {.to = &x->members[message->to], .to_count = 1, .slot = message->slot, .type = message->type}};
     if (!message_decode(type, span_of(x->bytes.bytes + message->body, message->size), body))
         return;
     size_t size = message_encode(type, body, head, &effect.send.tail);
@@ -157,9 +158,8 @@ static void print_message(void *context, const void *opaque, uint32_t from, uint
 {
     struct printing *printing = context;
     const struct kept_message *message = opaque;
-    const struct message_table *table = &printing->x->config.protocol->messages;
     fprintf(printing->out, "     %s%s from node %u to node %u\n", lost ? "the channel: " : "",
-            table->types[message->type].name, from, to);
+            protocol_message(printing->x->config.protocol, message->slot, message->type)->name, from, to);
 }
 
 static void print_event(const struct printing *printing, const struct event *event)
@@ -168,7 +168,8 @@ static void print_event(const struct printing *printing, const struct event *eve
     const struct protocol *protocol = printing->x->config.protocol;
     switch (event->kind) {
     case EVENT_MESSAGE:
-        message_print(&protocol->messages.types[event->message.type], event->message.body, line, sizeof line);
+        message_print(protocol_message(protocol, event->message.slot, event->message.type), event->message.body, line,
+                      sizeof line);
         fprintf(printing->out, "     receives %s\n", line);
         break;
     case EVENT_TIMEOUT:
@@ -199,7 +200,7 @@ static void print_event(const struct printing *printing, const struct event *eve
 
 static void print_send(const struct printing *printing, const struct effect_send *send)
 {
-    const struct message_type *type = &printing->x->config.protocol->messages.types[send->type];
+    const struct message_type *type = protocol_message(printing->x->config.protocol, send->slot, send->type);
     fprintf(printing->out, "       sends %s to", type->name);
     for (uint32_t i = 0; i < send->to_count; i++)
         fprintf(printing->out, "%s %u", i > 0 ? "," : "", send->to[i]);

@@ -27,6 +27,7 @@ static const struct {
 struct rule {
     enum deed deed;
     enum header_kind kind;             /* of the message; HEADER_NODE: of every kind */
+    uint8_t slot;
     uint16_t type;
     const struct message_type *layout; /* DEED_CHANGE */
     uint32_t field;
@@ -119,7 +120,8 @@ static bool concerns(const struct rule *rule, const struct node_sending *sending
 {
     if (!deeds[rule->deed].message)
         return false;
-    if (rule->kind != HEADER_NODE && (rule->kind != sending->kind || rule->type != sending->type))
+    if (rule->kind != HEADER_NODE &&
+        (rule->kind != sending->kind || rule->slot != sending->slot || rule->type != sending->type))
         return false;
     for (uint32_t i = 0; i < rule->to_count; i++)
         if (rule->to[i] == sending->to)
@@ -260,15 +262,18 @@ static bool read_message(struct line *line, const struct protocol *protocol, str
     size_t size = dot != NULL ? (size_t)(dot - text) : strlen(text);
     if (strcmp(text, "*") == 0 && rule->deed != DEED_CHANGE)
         return true;
-    const struct message_table *table = &protocol->messages;
-    rule->kind = HEADER_MESSAGE;
-    if (!find_type(table, text, size, &rule->type)) {
-        table = &client_messages;
+    struct declared_message found;
+    if (protocol_message_named(protocol, span_of(text, size), &found)) {
+        rule->kind = HEADER_MESSAGE;
+        rule->slot = found.slot;
+        rule->type = found.type;
+        rule->layout = found.layout;
+    } else if (find_type(&client_messages, text, size, &rule->type)) {
         rule->kind = HEADER_CLIENT;
-        if (!find_type(table, text, size, &rule->type))
-            return mistake(line, "there is no message", text);
+        rule->layout = &client_messages.types[rule->type];
+    } else {
+        return mistake(line, "there is no message", text);
     }
-    rule->layout = &table->types[rule->type];
     if (rule->deed != DEED_CHANGE)
         return dot == NULL || mistake(line, "only `change` takes a field, in", text);
     return dot != NULL ? read_field(line, rule, dot + 1) : mistake(line, "expected MESSAGE.FIELD, not", text);

@@ -26,7 +26,9 @@ static const struct field cargo_fields[] = {MESSAGE_FIELDS(cargo, CARGO_FIELDS)}
 enum { VOTE, CARGO };
 static const struct message_type types[] = {[VOTE] = MESSAGE_TYPE("VOTE", vote, vote_fields),
                                             [CARGO] = MESSAGE_TYPE("CARGO", cargo, cargo_fields)};
-static const struct protocol protocol = {.name = "test", .messages = {types, 2}};
+static const struct message_type part_types[] = {MESSAGE_TYPE("FRAME", cargo, cargo_fields)};
+static const struct part part = {.name = "part", .messages = {part_types, 1}};
+static const struct protocol protocol = {.name = "test", .messages = {types, 2}, .parts = {[1] = &part}};
 
 static char path[64], why[512];
 
@@ -95,6 +97,16 @@ static void everybody_else_is_lied_to_unless_somebody_is_named(void **state)
     adversary_free(adversary);
     adversary = script("withhold CARGO\nwithhold CLIENT_REQUEST\n"); /* whose types are the same numbers */
     assert_true(send_vote(adversary, 2).goes);
+    adversary_free(adversary);
+}
+
+static void a_message_of_a_part_is_told_by_its_slot(void **state)
+{
+    (void)state;
+    struct adversary *adversary = script("withhold FRAME");
+    struct node_tamper tamper = adversary_tamper(adversary);
+    assert_false(tamper.sends_to(tamper.context, &(struct node_sending){.kind = HEADER_MESSAGE, .slot = 1, .to = 2}));
+    assert_true(send_vote(adversary, 2).goes); /* of the same number */
     adversary_free(adversary);
 }
 
@@ -200,6 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_tells_different_nodes_different_things),
         cmocka_unit_test(everybody_else_is_lied_to_unless_somebody_is_named),
+        cmocka_unit_test(a_message_of_a_part_is_told_by_its_slot),
         cmocka_unit_test(one_in_n_is_counted_by_receiver),
         cmocka_unit_test(it_waits_for_its_time),
         cmocka_unit_test(it_speaks_in_anothers_name),

@@ -113,21 +113,17 @@ static int place_of(const struct replay *replay, uint32_t group)
 static bool decode(struct replay *replay, const struct protocol *protocol, struct recording_step *step)
 {
     struct event *event = &step->event;
-    const struct message_table *table;
-    uint16_t type;
+    const struct message_type *type;
     if (event->kind == EVENT_MESSAGE) {
-        table = &protocol->messages;
-        type = event->message.type;
+        type = protocol_message(protocol, event->message.slot, event->message.type);
         event->message.body = replay->decoded.bytes;
     } else if (event->kind == EVENT_RESTORE && event->restore.kind == RESTORE_RECORD) {
-        table = &protocol->records;
-        type = event->restore.type;
+        type = message_type_of(&protocol->records, event->restore.type);
         event->restore.body = replay->decoded.bytes;
     } else {
         return true;
     }
-    return type < table->count && table->types[type].name != NULL &&
-           message_decode(&table->types[type], step->encoded, replay->decoded.bytes);
+    return type != NULL && message_decode(type, step->encoded, replay->decoded.bytes);
 }
 
 static uint64_t hash_effects(const struct effects *effects)

@@ -25,15 +25,15 @@
 #include "host/world/world_state.h"
 
 enum {
-    WORLD_BYTES = 256 << 20,     /* disks, history and everything on its way */
+    WORLD_BYTES = 256 << 20, /* disks, history and everything on its way */
     SERVICE_HEAP_BYTES = 16 << 20,
     APPEND_BYTES_MIN = 64,
     APPEND_DOUBLINGS = 12,
     APPENDS_INFLIGHT_MAX = 16,
-    HEALED_S_MIN = 10,           /* of virtual time */
-    CALM_TIMEOUT_MS = 200,       /* of the first node's election, where nothing is drawn */
+    HEALED_S_MIN = 10,     /* of virtual time */
+    CALM_TIMEOUT_MS = 200, /* of the first node's election, where nothing is drawn */
     SMALL_DISK_BYTES = 3 << 19,
-    QUIET_S = 3,                 /* at the end nobody asks, so that everybody can catch up */
+    QUIET_S = 3, /* at the end nobody asks, so that everybody can catch up */
     WATCHDOG_ENTRIES_A_NS = 100000,
 };
 
@@ -211,7 +211,8 @@ static void draw_disks(struct world *world)
         manner->latency_ns = random_between(&random, 50, 99) * ((int64_t)NS_PER_US << doubled);
         manner->latency_tail_ns = manner->latency_ns / 4;
     }
-    /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger ones. */
+    /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger ones.
+     */
     bool small = !world->options.calm && world->options.protocol->order == ORDER_TOTAL && random_chance(&random, 1, 4);
     for (uint32_t i = 0; i < world->node_count && small; i++)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES;

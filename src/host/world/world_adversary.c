@@ -209,7 +209,7 @@ static bool strikes(const struct adversary *adversary, uint64_t phase, uint32_t 
 
 static const struct message_type *type_of(const struct process *process, const struct header *header)
 {
-    return client_or_member_type(&process->spec.protocol->messages, header);
+    return client_or_member_type(process->spec.protocol, header);
 }
 
 static void keep(struct process *process, struct span message)

@@ -139,18 +139,18 @@ int64_t attack_election_ns(const struct attack_scene *scene)
 static const struct message_type *open(const struct process *process, struct span bytes, struct header *header,
                                        void *out)
 {
-    const struct message_table *table = &process->spec.protocol->messages;
     header_decode(bytes.data, header);
+    const struct message_type *type = protocol_message(process->spec.protocol, header->slot, header->type);
     size_t size = bytes.size - HEADER_SIZE;
     struct span body = span_of(bytes.data + HEADER_SIZE, size);
-    if (header->kind != HEADER_MESSAGE || header->type >= table->count || table->types[header->type].name == NULL ||
+    if (header->kind != HEADER_MESSAGE || type == NULL ||
         header->crc != header_crc(0, bytes.data, body, (struct span){0}))
         return NULL;
     size_t proof = world_proof_size(process, bytes);
     if (proof > size)
         return NULL;
     body.size = size - proof;
-    return message_decode(&table->types[header->type], body, out) ? &table->types[header->type] : NULL;
+    return message_decode(type, body, out) ? type : NULL;
 }
 
 /* Bytes of the whole message that comes first; 0: there is none. */
@@ -181,6 +181,7 @@ void attack_filter(struct process *process, uint32_t to, struct span bytes, uint
                                                .body = body.bytes};
         struct attack_message seen = message;
         bool known = scene->attack->sends != NULL && open(process, whole, &header, body.bytes) != NULL;
+        seen.slot = known ? header.slot : 0;
         seen.type = known ? header.type : 0;
         if (!known || scene->attack->sends(scene->state, scene, &seen))
             link_pass(process, to, whole, 1, at_ns);
@@ -201,6 +202,7 @@ int64_t attack_receive(struct process *process, uint32_t from, struct span bytes
                      header.sender == from + 1;
         const struct attack_message message = {.from = from,
                                                .to = process->place,
+                                               .slot = known ? header.slot : 0,
                                                .type = known ? header.type : 0,
                                                .body = body.bytes};
         if (!known || scene->attack->hears(scene->state, scene, &message))
@@ -220,7 +222,8 @@ static bool spoil(const struct process *process, uint8_t *proof, size_t size, ui
     return true;
 }
 
-void attack_send(struct attack_scene *scene, uint32_t to, uint16_t type, const void *body, uint64_t good_for)
+void attack_send(struct attack_scene *scene, uint32_t to, uint8_t slot, uint16_t type, const void *body,
+                 uint64_t good_for)
 {
     struct process *process = scene->process;
     struct world *world = process->world;
@@ -230,12 +233,13 @@ void attack_send(struct attack_scene *scene, uint32_t to, uint16_t type, const v
     uint8_t head[MESSAGE_HEAD_SIZE_MAX];
     struct header header = {.magic = HEADER_MAGIC,
                             .version = HEADER_VERSION,
+                            .slot = slot,
                             .type = type,
                             .kind = HEADER_MESSAGE,
                             .group = WORLD_GROUP,
                             .sender = process->id,
                             .incarnation = node_incarnation(process->node)};
-    const struct message_type *message = &process->spec.protocol->messages.types[type];
+    const struct message_type *message = protocol_message(process->spec.protocol, slot, type);
     size_t head_size = message_encode(message, body, head, &tail);
     size_t proof = proof_size(&process->spec, proof_kind(&process->spec, message));
     header.length = (uint32_t)(head_size + tail.size + proof);
@@ -253,7 +257,7 @@ void attack_send(struct attack_scene *scene, uint32_t to, uint16_t type, const v
     if (leaves) {
         const uint32_t node = to + 1;
         const struct effect_send said = {
-            .to = &node, .to_count = 1, .type = type, .head = span_of(head, head_size), .tail = tail};
+            .to = &node, .to_count = 1, .slot = slot, .type = type, .head = span_of(head, head_size), .tail = tail};
         trace_effect(world, process, &(struct effect){.kind = EFFECT_SEND, .send = said});
         link_put(process, to, span_of(bytes, size), 1, world->now_ns);
     }

@@ -26,6 +26,7 @@ struct attack_scene; /* one process that follows an attack */
 /* A message of the protocol, decoded by its table; the bulk is borrowed for the call. Nodes are places. */
 struct attack_message {
     uint32_t from, to;
+    uint8_t slot;
     uint16_t type;
     bool of_twin; /* said by the second instance (attack_twin) */
     const void *body;
@@ -71,7 +72,8 @@ int64_t attack_election_ns(const struct attack_scene *scene);
 
 /* Sends a message as the member's own, which the member knows nothing of. `good_for`: bits of the places for which its
  * MACs are good; of a signature nothing can be spoilt, so then who is not named does not get it. */
-void attack_send(struct attack_scene *scene, uint32_t to, uint16_t type, const void *body, uint64_t good_for);
+void attack_send(struct attack_scene *scene, uint32_t to, uint8_t slot, uint16_t type, const void *body,
+                 uint64_t good_for);
 /* What is sent from one place to another is that much later from now on, instead of what an earlier call said; 0: as
  * ever. Also for links between others. All end with the attack. */
 void attack_hold(struct attack_scene *scene, uint32_t from, uint32_t to, int64_t late_ns);

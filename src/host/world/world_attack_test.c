@@ -83,7 +83,7 @@ static bool says_it_twice(void *state, struct attack_scene *scene, const struct 
 {
     struct state *own = state;
     if (own->begun++ == 0)
-        attack_send(scene, message->to, message->type, message->body, ATTACK_GOOD_FOR_ALL);
+        attack_send(scene, message->to, message->slot, message->type, message->body, ATTACK_GOOD_FOR_ALL);
     return true;
 }
 

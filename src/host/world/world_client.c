@@ -165,8 +165,8 @@ static void draw_act(struct world *world, struct client *client)
  * count. */
 static bool is_shunned(const struct world *world, uint32_t place)
 {
-    return world->healed && (world->processes[place].turned || (world->acts.dead >> place & 1) != 0 ||
-                             acts_full_for_good(world, place));
+    return world->healed &&
+           (world->processes[place].turned || (world->acts.dead >> place & 1) != 0 || acts_full_for_good(world, place));
 }
 
 /* Any gateway; or any member, where there is none. */

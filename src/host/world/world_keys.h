@@ -10,25 +10,25 @@
 
 /* What a draw is for. Owner and ordinal in brackets. */
 enum world_purpose {
-    KEY_TUNING,         /* the tuning of the run */
-    KEY_NETWORK,        /* latency of the run's links */
-    KEY_LATENCY,        /* seed of the latencies and fates of messages */
-    KEY_CLIENTS,        /* how clients are */
-    KEY_CLIENT,         /* manner of a client (client) */
-    KEY_CLIENT_ACT,     /* what a client does (client, its act) */
-    KEY_CLIENT_HEALED,  /* the same in the healed phase */
-    KEY_LETTER,         /* latency of a client's letter (client and direction, number) */
-    KEY_PROCESS,        /* clock of a node, time of its first boot (place) */
-    KEY_DISK,           /* seed of a disk (place) */
-    KEY_DISKS,          /* manners of the disks */
-    KEY_BOOT,           /* clock and seeds (place, boot) */
-    KEY_TURN,           /* seed of the costs of turns (place) */
-    KEY_CONNECT,        /* delay of a connection (pair of places, number) */
-    KEY_CRASH,          /* a crash that nobody planned (place, life) */
-    KEY_NEWS_OF_CRASH,  /* whether and when a peer or client hears of it (who and whom, life) */
-    KEY_FAULTS,         /* seed of the generator of faults */
-    KEY_DEAD,           /* who dies for ever */
-    KEY_BIRTH,          /* whether the cluster begins by itself */
+    KEY_TUNING,        /* the tuning of the run */
+    KEY_NETWORK,       /* latency of the run's links */
+    KEY_LATENCY,       /* seed of the latencies and fates of messages */
+    KEY_CLIENTS,       /* how clients are */
+    KEY_CLIENT,        /* manner of a client (client) */
+    KEY_CLIENT_ACT,    /* what a client does (client, its act) */
+    KEY_CLIENT_HEALED, /* the same in the healed phase */
+    KEY_LETTER,        /* latency of a client's letter (client and direction, number) */
+    KEY_PROCESS,       /* clock of a node, time of its first boot (place) */
+    KEY_DISK,          /* seed of a disk (place) */
+    KEY_DISKS,         /* manners of the disks */
+    KEY_BOOT,          /* clock and seeds (place, boot) */
+    KEY_TURN,          /* seed of the costs of turns (place) */
+    KEY_CONNECT,       /* delay of a connection (pair of places, number) */
+    KEY_CRASH,         /* a crash that nobody planned (place, life) */
+    KEY_NEWS_OF_CRASH, /* whether and when a peer or client hears of it (who and whom, life) */
+    KEY_FAULTS,        /* seed of the generator of faults */
+    KEY_DEAD,          /* who dies for ever */
+    KEY_BIRTH,         /* whether the cluster begins by itself */
 };
 
 static inline uint64_t world_key(uint64_t seed, enum world_purpose purpose, uint64_t owner, uint64_t ordinal)

@@ -44,7 +44,7 @@ static void on_answered(void *context, uint32_t group, const struct delivery *de
         faults->answers_changed++;
 }
 
-static void on_sends(void *context, uint32_t group, uint16_t type, uint8_t *body, size_t size)
+static void on_sends(void *context, uint32_t group, uint8_t slot, uint16_t type, uint8_t *body, size_t size)
 {
     struct process *process = context;
     struct member_faults *faults = &process->member_faults;
@@ -53,7 +53,7 @@ static void on_sends(void *context, uint32_t group, uint16_t type, uint8_t *body
     if (!strikes(faults->value_draw, number, faults->value_permille))
         return;
     struct random random = dice(faults->value_draw, number);
-    if (mutate_number(&process->spec.protocol->messages.types[type], body, size, &random))
+    if (mutate_number(protocol_message(process->spec.protocol, slot, type), body, size, &random))
         faults->numbers_changed++;
 }
 

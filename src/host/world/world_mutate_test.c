@@ -92,19 +92,17 @@ static void the_messages_of_every_protocol_stay_well_formed(void **state)
     } decoded;
     struct mutate_seen seen = {0};
     for (const struct protocol *const *protocol = protocol_registry(); *protocol != NULL; protocol++) {
-        const struct message_table *table = &(*protocol)->messages;
-        for (uint32_t t = 0; t < table->count; t++) {
-            if (table->types[t].name == NULL)
-                continue;
+        struct declared_message each;
+        for (uint32_t t = 0; protocol_message_at(*protocol, t, &each); t++) {
             memset(decoded.bytes, 0, sizeof decoded.bytes);
             struct span tail;
-            size_t size = message_encode(&table->types[t], decoded.bytes, body, &tail);
+            size_t size = message_encode(each.layout, decoded.bytes, body, &tail);
             for (uint64_t seed = 0; seed < ROUNDS; seed++) {
                 struct random random;
                 random_seed(&random, seed);
-                mutate_learn(&seen, &table->types[t], body, size);
-                mutate_field(&table->types[t], body, size, &random, nodes, NODES, &seen, seed % 2 == 0);
-                assert_true(message_decode(&table->types[t], span_of(body, size), decoded.bytes));
+                mutate_learn(&seen, each.layout, body, size);
+                mutate_field(each.layout, body, size, &random, nodes, NODES, &seen, seed % 2 == 0);
+                assert_true(message_decode(each.layout, span_of(body, size), decoded.bytes));
             }
         }
     }

@@ -70,7 +70,8 @@ static uint64_t fold_event(uint64_t hash, const struct process *process, const s
     case EVENT_MESSAGE:
         hash = fold(fold(hash, event->message.from.node), event->message.incarnation);
         hash = fold(hash, (uint64_t)event->message.type << 8 | event->message.slot);
-        hash = fold_body(hash, &protocol->messages.types[event->message.type], event->message.body);
+        hash = fold_body(hash, protocol_message(protocol, event->message.slot, event->message.type),
+                         event->message.body);
         break;
     case EVENT_REQUEST:
         hash = fold(fold(hash, event->request.first_number), event->request.count);
@@ -204,7 +205,8 @@ static void check_members_equal(struct world *world)
             return;
         }
         if (process->past.unnoticed)
-            world_fail(world, "WHOLE", "node %u went back to an earlier state of its disk and did not notice", process->id);
+            world_fail(world, "WHOLE", "node %u went back to an earlier state of its disk and did not notice",
+                       process->id);
         if (!status.member.voter)
             world_fail(world, "PROGRESS", "node %u was not filled from the others", process->id);
         if (compared == NULL) {

@@ -49,7 +49,7 @@ void world_proof_door(struct process *process, struct proof_door *out)
 
 static enum message_proof kind_of(const struct process *process, const struct header *header)
 {
-    const struct message_type *type = client_or_member_type(&process->spec.protocol->messages, header);
+    const struct message_type *type = client_or_member_type(process->spec.protocol, header);
     return type != NULL ? proof_kind(&process->spec, type) : PROOF_NONE;
 }
 

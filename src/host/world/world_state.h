@@ -109,9 +109,9 @@ struct clock {
 /* An earlier state of a disk: see world_past.c. */
 struct past {
     struct world_disk copy;
-    uint64_t start;  /* of the node, in which it was copied; 0: there is none */
+    uint64_t start;                  /* of the node, in which it was copied; 0: there is none */
     uint64_t noted[WORLD_NODES_MAX]; /* the last start of each other node that is noted on this one's disk */
-    bool unnoticed;  /* the disk was put back, and the node goes on as if it were not */
+    bool unnoticed;                  /* the disk was put back, and the node goes on as if it were not */
 };
 
 struct process {
@@ -131,13 +131,13 @@ struct process {
     struct clock clock;
     uint64_t life; /* counts starts */
     uint64_t boots, connects, runs; /* ordinals of draws: starts that were tried, connections, runs */
-    int64_t comes_at_ns;    /* it does not start before */
+    int64_t comes_at_ns;            /* it does not start before */
     bool up;
     bool amnesiac;     /* its disk was replaced: it must not call itself new */
     bool forgot;       /* and it has not started since */
     bool begun;        /* its member has been stepped with START in this life */
-    bool whole;            /* what it has on disk is that of a member that counts: see world_whole.c */
-    bool newborn;          /* it is the disk with which its cluster began: see world_birth.c */
+    bool whole;        /* what it has on disk is that of a member that counts: see world_whole.c */
+    bool newborn;      /* it is the disk with which its cluster began: see world_birth.c */
     uint64_t counts_since; /* … as it was once all up to this position is there; 0: it does not count */
     uint32_t doom_turns; /* dies in that turn from now on; 0: it does not */
     uint64_t doom_draw;
@@ -228,10 +228,11 @@ struct key_names {
 
 /* See world_time.c. */
 struct world_time {
-    uint64_t index;                   /* of the newest command */
-    int64_t most_ns, at_ns;           /* no group's time may be later, at this world time */
-    int64_t healed_ns, healed_at_ns;  /* the first after everything healed */
-    int64_t before_ns[WORLD_NODES_MAX], stepped_at_ns[WORLD_NODES_MAX]; /* what a clock said before it was set, and when */
+    uint64_t index;                  /* of the newest command */
+    int64_t most_ns, at_ns;          /* no group's time may be later, at this world time */
+    int64_t healed_ns, healed_at_ns; /* the first after everything healed */
+    int64_t before_ns[WORLD_NODES_MAX], stepped_at_ns[WORLD_NODES_MAX]; /* what a clock said before it was set, and when
+                                                                         */
 };
 
 struct world {

@@ -1,8 +1,8 @@
 /* Whose data is whole: a member counted, and everything that it had stored until then is on its disk.
  *
- * From then on, and until that disk is lost or hurt, whatever else happens to it, the member has forgotten nothing; so it
- * must count as soon as it starts again. Where one does not, no harm may be seen for long, as others count, and fill it. But
- * as long as a majority's data is whole nobody should have to help a cluster, and that rests on this. */
+ * From then on, and until that disk is lost or hurt, whatever else happens to it, the member has forgotten nothing; so
+ * it must count as soon as it starts again. Where one does not, no harm may be seen for long, as others count, and fill
+ * it. But as long as a majority's data is whole nobody should have to help a cluster, and that rests on this. */
 #include <string.h>
 
 #include "host/world/world_state.h"

@@ -37,7 +37,7 @@ static bool equivocate_sends(void *state, struct attack_scene *scene, const stru
     if (attack_draw(scene, other.number) % 4 == 0)
         other.digest0 = other.digest1 = other.digest2 = other.digest3 = 0;
     other.time++;
-    attack_send(scene, message->to, message->type, &other, ATTACK_GOOD_FOR_ALL);
+    attack_send(scene, message->to, message->slot, message->type, &other, ATTACK_GOOD_FOR_ALL);
     return false;
 }
 
@@ -90,8 +90,8 @@ static bool old_votes_sends(void *state, struct attack_scene *scene, const struc
     struct pbft_vote again = *old;
     again.view = vote->view;
     again.time -= again.time > 0;
-    attack_send(scene, message->to, message->type, &again, ATTACK_GOOD_FOR_ALL);
-    attack_send(scene, message->to, PBFT_COMMIT, &again, ATTACK_GOOD_FOR_ALL);
+    attack_send(scene, message->to, message->slot, message->type, &again, ATTACK_GOOD_FOR_ALL);
+    attack_send(scene, message->to, message->slot, PBFT_COMMIT, &again, ATTACK_GOOD_FOR_ALL);
     return false;
 }
 
@@ -130,7 +130,8 @@ static bool proof_for_one_sends(void *state, struct attack_scene *scene, const s
     (void)state;
     if (message->type != PBFT_REQUEST)
         return message->type != PBFT_BODY && message->type != PBFT_PREPARE && message->type != PBFT_HAVE;
-    attack_send(scene, message->to, PBFT_REQUEST, message->body, UINT64_C(1) << foe_primary(scene, foe_view(scene)));
+    attack_send(scene, message->to, message->slot, PBFT_REQUEST, message->body,
+                UINT64_C(1) << foe_primary(scene, foe_view(scene)));
     return false;
 }
 

@@ -27,7 +27,7 @@ static inline void foe_tell(struct attack_scene *scene, uint16_t type, const voi
 {
     for (uint32_t to = 0; to < attack_node_count(scene); to++)
         if ((but >> to & 1) == 0)
-            attack_send(scene, to, type, body, ATTACK_GOOD_FOR_ALL);
+            attack_send(scene, to, 0, type, body, ATTACK_GOOD_FOR_ALL);
 }
 
 #endif

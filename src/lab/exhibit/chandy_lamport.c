@@ -156,7 +156,8 @@ const struct exhibit chandy_lamport_exhibit = {
     .service = "token",
     .faults = WORLD_PAUSE | WORLD_PARTITION | WORLD_LOSS | WORLD_DUPLICATE | WORLD_REORDER | WORLD_CORRUPT |
               WORLD_DELAY | WORLD_DISK | WORLD_CLOCK,
-    .judge = {.create = create, .clear = clear,
+    .judge = {.create = create,
+              .clear = clear,
               .watch = {.started = started, .stopped = stopped, .stepped = stepped, .turned = turned},
               .finish = finish},
     .spares = spares,

@@ -1,7 +1,7 @@
 /* What the laboratory knows of a protocol: one exhibit each, in a file of its own, and nowhere else.
  *
- * Simulator, explorer, planner and the search for missing rules ask it; a protocol's own card (contract/protocol.h) says
- * the rest. The list is that of protocol/protocol_list.h: a protocol without an exhibit does not link. */
+ * Simulator, explorer, planner and the search for missing rules ask it; a protocol's own card (contract/protocol.h)
+ * says the rest. The list is that of protocol/protocol_list.h: a protocol without an exhibit does not link. */
 #ifndef LOCKSTEP_LAB_EXHIBIT_H
 #define LOCKSTEP_LAB_EXHIBIT_H
 
@@ -59,11 +59,11 @@ struct exhibit_terms {
 struct exhibit {
     const struct protocol *protocol;
 
-    const char *service;   /* that it is shown with */
-    const char *history;   /* the tag of "what clients saw is linearizable", where it has one of its own; else NULL */
-    uint32_t faults;       /* enum world_fault: those under which the protocol promises something */
-    uint32_t nodes;        /* in the search for missing rules: as few as let faults meet; 0: five, or four where 3k+1 are
-                              needed */
+    const char *service; /* that it is shown with */
+    const char *history; /* the tag of "what clients saw is linearizable", where it has one of its own; else NULL */
+    uint32_t faults;     /* enum world_fault: those under which the protocol promises something */
+    uint32_t nodes;      /* in the search for missing rules: as few as let faults meet; 0: five, or four where 3k+1 are
+                            needed */
     struct exhibit_judge judge;
     const struct exhibit_spare *spares;  /* ends with one without a rule; NULL: every rule is missed */
     const struct world_attacks *attacks; /* of one that masks arbitrary failures; else NULL */

@@ -1,4 +1,5 @@
-/* A simulated run judged by its protocol's facts: they are asked for after each step of a member (check/facts/facts.h). */
+/* A simulated run judged by its protocol's facts: they are asked for after each step of a member (check/facts/facts.h).
+ */
 #ifndef LOCKSTEP_LAB_EXHIBIT_FACTS_RUN_H
 #define LOCKSTEP_LAB_EXHIBIT_FACTS_RUN_H
 

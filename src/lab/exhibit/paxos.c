@@ -1,9 +1,9 @@
-/* Multi-Paxos (Lamport, "Paxos Made Simple", 2.2): PAX-1 one value a slot and ballot, PAX-3 later ballots propose what was
- * chosen, PAX-4 agreement; with PAX-2, PAX-5 and MPX-2 in the member's own check().
+/* Multi-Paxos (Lamport, "Paxos Made Simple", 2.2): PAX-1 one value a slot and ballot, PAX-3 later ballots propose what
+ * was chosen, PAX-4 agreement; with PAX-2, PAX-5 and MPX-2 in the member's own check().
  *
  * In a run paxos_check.h looks at what is new; an exploration compares whole members. Its ghost remembers what was ever
- * known to be chosen, with the round of the member that was first to know: whoever leads a later round must propose that
- * there. */
+ * known to be chosen, with the round of the member that was first to know: whoever leads a later round must propose
+ * that there. */
 #include "lab/exhibit/exhibit.h"
 
 #include <string.h>
@@ -209,11 +209,17 @@ const struct exhibit paxos_exhibit = {
     .service = "kv",
     .history = "MPX-4",
     .faults = WORLD_ALL_FAULTS,
-    .judge = {.create = create, .clear = clear,
+    .judge = {.create = create,
+              .clear = clear,
               .watch = {.started = started, .stepped = stepped, .sent = sent, .turned = turned}},
     .spares = spares,
     .property = &property,
-    .usual = {.nodes = 3, .requests = 1, .timers = {2, 0, 0}, .fifo = true, .synchronous = true, .restarts = true,
+    .usual = {.nodes = 3,
+              .requests = 1,
+              .timers = {2, 0, 0},
+              .fifo = true,
+              .synchronous = true,
+              .restarts = true,
               .symmetry = true},
     .terms = {.purpose = PURPOSE_AGREES},
 };

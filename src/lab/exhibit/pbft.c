@@ -1,12 +1,12 @@
 /* PBFT (Castro and Liskov 1999) across members that no fault has turned.
  *
  * PBFT-1: in one view no two requests prepare at a number. PBFT-2: once a number is committed anywhere, nothing else is
- * committed there, nor prepares in a later view. PBFT-3 (execution in order, equal states) is the world's digests and the
- * promise of uniform agreement, PBFT-4 node/'s sessions, PBFT-5 the history of the clients of honest nodes, PBFT-6 each
- * member's own check, PBFT-7 the progress that the world asks for after healing.
+ * committed there, nor prepares in a later view. PBFT-3 (execution in order, equal states) is the world's digests and
+ * the promise of uniform agreement, PBFT-4 node/'s sessions, PBFT-5 the history of the clients of honest nodes, PBFT-6
+ * each member's own check, PBFT-7 the progress that the world asks for after healing.
  *
- * What was ever prepared and committed is kept for the whole run, also when the members have forgotten it. An exploration
- * tells requests apart by the first word of their digests. */
+ * What was ever prepared and committed is kept for the whole run, also when the members have forgotten it. An
+ * exploration tells requests apart by the first word of their digests. */
 #include "lab/attack/attack.h"
 #include "lab/exhibit/exhibit.h"
 
@@ -81,7 +81,7 @@ static const char *on_prepared(struct number *number, uint64_t view, const struc
     number->prepared[oldest] = (struct prepared){view, *value};
     bool later = number->committed && view > number->committed_view;
     return later && !pbft_value_equal(&number->value, value) ? "PBFT-2 another request prepared after one was committed"
-                                                              : NULL;
+                                                             : NULL;
 }
 
 static const char *on_committed(struct number *number, uint64_t view, const struct pbft_value *value)
@@ -241,13 +241,19 @@ const struct exhibit pbft_exhibit = {
     .service = "kv",
     .history = "PBFT-5",
     .faults = WORLD_FAULTS_ALL,
-    .judge = {.create = create, .clear = clear,
+    .judge = {.create = create,
+              .clear = clear,
               .watch = {.started = started, .stopped = stopped, .stepped = stepped, .turned = stopped}},
     .spares = spares,
     .attacks = &pbft_attacks,
     .property = &property,
     /* Its primaries follow from its members' places: no symmetry. */
-    .usual = {.nodes = 4, .requests = 1, .request_at = 1, .timers = {0, 0}, .fifo = true, .synchronous = true,
+    .usual = {.nodes = 4,
+              .requests = 1,
+              .request_at = 1,
+              .timers = {0, 0},
+              .fifo = true,
+              .synchronous = true,
               .restarts = true},
     .terms = {.purpose = PURPOSE_AGREES},
 };

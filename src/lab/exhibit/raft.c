@@ -1,8 +1,9 @@
 /* Raft (Ongaro, "Consensus: Bridging Theory and Practice", figure 3.2): RAFT-1 election safety, RAFT-3 log matching,
  * RAFT-4 leader completeness, RAFT-5 state machine safety; with RAFT-2, 6 and 7 in the member's own check().
  *
- * In a run raft_check.h looks at what is new; an exploration compares whole members. Its ghost remembers who led each term and which entries were ever committed, with the term of the member that was
- * first to know: leaders of later terms must have them. */
+ * In a run raft_check.h looks at what is new; an exploration compares whole members. Its ghost remembers who led each
+ * term and which entries were ever committed, with the term of the member that was first to know: leaders of later
+ * terms must have them. */
 #include "lab/exhibit/exhibit.h"
 
 #include <string.h>
@@ -251,12 +252,22 @@ const struct exhibit raft_exhibit = {
     .service = "kv",
     .history = "RAFT-8",
     .faults = WORLD_ALL_FAULTS,
-    .judge = {.create = create, .clear = clear,
-              .watch = {.started = started, .stopped = stopped, .stepped = stepped, .sent = sent, .turned = turned,
+    .judge = {.create = create,
+              .clear = clear,
+              .watch = {.started = started,
+                        .stopped = stopped,
+                        .stepped = stepped,
+                        .sent = sent,
+                        .turned = turned,
                         .applied = applied}},
     .spares = spares,
     .property = &property,
-    .usual = {.nodes = 3, .requests = 1, .timers = {2, 0, 0}, .fifo = true, .synchronous = true, .restarts = true,
+    .usual = {.nodes = 3,
+              .requests = 1,
+              .timers = {2, 0, 0},
+              .fifo = true,
+              .synchronous = true,
+              .restarts = true,
               .symmetry = true},
     .terms = {.purpose = PURPOSE_AGREES},
 };

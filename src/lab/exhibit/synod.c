@@ -1,10 +1,10 @@
-/* Single-decree Paxos (Lamport 2001, 2.2): PAX-4, agreement and validity, at once. What agreement rests on (PAX-1, PAX-2
- * over restarts, PAX-3, PAX-5, PAX-D) is said when the run is over, the first of them that broke: a run without one of them is
- * let go on to where two values are decided. PROGRESS: after everything has healed nobody waits for a decision; and in an
- * exploration, from wherever a run has come a decision can be reached.
+/* Single-decree Paxos (Lamport 2001, 2.2): PAX-4, agreement and validity, at once. What agreement rests on (PAX-1,
+ * PAX-2 over restarts, PAX-3, PAX-5, PAX-D) is said when the run is over, the first of them that broke: a run without
+ * one of them is let go on to where two values are decided. PROGRESS: after everything has healed nobody waits for a
+ * decision; and in an exploration, from wherever a run has come a decision can be reached.
  *
- * Runs and explorations ask the same spectator (synod_ballots.h), who knows what was ever proposed and accepted: an acceptor
- * forgets its older acceptances, and what was chosen stays so. */
+ * Runs and explorations ask the same spectator (synod_ballots.h), who knows what was ever proposed and accepted: an
+ * acceptor forgets its older acceptances, and what was chosen stays so. */
 #include "lab/exhibit/exhibit.h"
 
 #include "contract/header.h"
@@ -279,12 +279,18 @@ const struct exhibit synod_exhibit = {
     .protocol = &synod_protocol,
     .service = "proposal",
     .faults = WORLD_ALL_FAULTS,
-    .judge = {.create = create, .clear = clear,
+    .judge = {.create = create,
+              .clear = clear,
               .watch = {.started = started, .stopped = stopped, .stepped = stepped, .sent = sent, .turned = turned},
               .finish = finish},
     .spares = spares,
     .property = &property,
-    .usual = {.nodes = 3, .requests = 2, .timers = {1, 0}, .fifo = true, .synchronous = true, .restarts = true,
+    .usual = {.nodes = 3,
+              .requests = 2,
+              .timers = {1, 0},
+              .fifo = true,
+              .synchronous = true,
+              .restarts = true,
               .symmetry = true},
     .terms = {.purpose = PURPOSE_AGREES},
 };

@@ -1,10 +1,10 @@
 /* Two generals: TG-1, both attack or none does.
  *
- * In a run that is asked at dawn of a plan. By then every message that was ever to arrive has: so who did not attack will
- * not. A plan is not judged if one of the two started, stopped, or got its link while it was under way. An exploration asks
- * whether both can still come to do the same from wherever a run has come: where the last message of a plan is lost, nothing
- * that may still happen makes them. A request that carries b (its number, or config.value_first) is a plan with at most
- * b + 1 messages. */
+ * In a run that is asked at dawn of a plan. By then every message that was ever to arrive has: so who did not attack
+ * will not. A plan is not judged if one of the two started, stopped, or got its link while it was under way. An
+ * exploration asks whether both can still come to do the same from wherever a run has come: where the last message of a
+ * plan is lost, nothing that may still happen makes them. A request that carries b (its number, or config.value_first)
+ * is a plan with at most b + 1 messages. */
 #include "lab/exhibit/exhibit.h"
 
 #include "protocol/consensus/rounds.h"
@@ -141,7 +141,8 @@ const struct exhibit two_generals_exhibit = {
     .service = "proposal",
     .faults = WORLD_DUPLICATE,
     .nodes = 2,
-    .judge = {.create = create, .clear = clear,
+    .judge = {.create = create,
+              .clear = clear,
               .watch = {.started = started, .stopped = stopped, .stepped = stepped, .turned = stopped}},
     .spares = spares,
     .property = &property,

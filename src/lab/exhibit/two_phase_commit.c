@@ -1,12 +1,12 @@
 /* Two-phase commit (Bernstein, Hadzilacos and Goodman 1987, section 7.3): AC1 all that decide decide the same, AC2 a
- * decision is final, AC3 commit only if all voted so, AC-D who voted commit can still commit after a crash; AC4 no failure
- * and all votes: commit; AC5 all decide once failures are repaired. Blocking while a coordinator is down is no violation:
- * that is what the protocol is known for.
+ * decision is final, AC3 commit only if all voted so, AC-D who voted commit can still commit after a crash; AC4 no
+ * failure and all votes: commit; AC5 all decide once failures are repaired. Blocking while a coordinator is down is no
+ * violation: that is what the protocol is known for.
  *
  * After a run the whole promise of atomic commitment (check/promise/promise.h) is asked for over all that was voted and
- * decided. In an exploration a decision counts once a crash cannot take it back: so it is looked for in what a restart would
- * give back of what was reported as stored. Before that it may be made anew, and otherwise. The ghost remembers the
- * decisions. */
+ * decided. In an exploration a decision counts once a crash cannot take it back: so it is looked for in what a restart
+ * would give back of what was reported as stored. Before that it may be made anew, and otherwise. The ghost remembers
+ * the decisions. */
 #include "lab/exhibit/two_phase_commit.h"
 
 #include "lab/exhibit/exhibit.h"
@@ -354,12 +354,17 @@ const struct exhibit two_phase_commit_exhibit = {
     .protocol = &two_phase_commit_protocol,
     .service = "account",
     .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,
-    .judge = {.create = create, .clear = clear,
+    .judge = {.create = create,
+              .clear = clear,
               .watch = {.started = started, .stopped = stopped, .stepped = stepped, .turned = turned},
               .finish = finish},
     .spares = spares,
     .property = &property,
-    .usual = {.nodes = 3, .requests = 1, .timers = {EXPLORE_UNLIMITED, EXPLORE_UNLIMITED, EXPLORE_UNLIMITED},
-              .doubling = true, .restarts = true, .symmetry = true},
+    .usual = {.nodes = 3,
+              .requests = 1,
+              .timers = {EXPLORE_UNLIMITED, EXPLORE_UNLIMITED, EXPLORE_UNLIMITED},
+              .doubling = true,
+              .restarts = true,
+              .symmetry = true},
     .terms = {.purpose = PURPOSE_COMMITS},
 };

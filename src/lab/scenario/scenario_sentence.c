@@ -213,17 +213,28 @@ static bool take_field_tests(struct reader *reader, const struct message_type *t
 
 /* ---- verbs ---- */
 
-static bool take_type(struct reader *reader, const struct message_table *table, const char *what)
+static bool record_at(const struct protocol *protocol, uint32_t place, struct declared_message *out)
+{
+    if (place >= protocol->records.count)
+        return false;
+    *out = (struct declared_message){.type = (uint16_t)place, .layout = &protocol->records.types[place]};
+    return true;
+}
+
+static bool take_type(struct reader *reader, bool (*at)(const struct protocol *, uint32_t, struct declared_message *),
+                      const char *what)
 {
     struct span word = take(reader);
     char list[400] = "";
-    for (uint32_t i = 0; i < table->count; i++) {
-        if (span_equal(word, span_string(table->types[i].name))) {
-            reader->out->type = (uint16_t)i;
+    struct declared_message each;
+    for (uint32_t i = 0; at(reader->protocol, i, &each); i++) {
+        if (span_equal(word, span_string(each.layout->name))) {
+            reader->out->slot = each.slot;
+            reader->out->type = each.type;
             return true;
         }
         size_t length = strlen(list);
-        snprintf(list + length, sizeof list - length, "%s%s", i > 0 ? ", " : "", table->types[i].name);
+        snprintf(list + length, sizeof list - length, "%s%s", i > 0 ? ", " : "", each.layout->name);
     }
     return fail(reader, "%s has no %s '%.*s'; it has %s", reader->protocol->name, what, (int)word.size,
                 (const char *)word.data, list);
@@ -232,11 +243,11 @@ static bool take_type(struct reader *reader, const struct message_table *table, 
 static bool parse_message(struct reader *reader, enum sight_kind kind, const char *towards)
 {
     reader->out->kind = kind;
-    if (!take_type(reader, &reader->protocol->messages, "message"))
+    if (!take_type(reader, protocol_message_at, "message"))
         return false;
     if (take_if(reader, towards) && !take_node(reader, &reader->out->other))
         return false;
-    return take_field_tests(reader, &reader->protocol->messages.types[reader->out->type]);
+    return take_field_tests(reader, protocol_message(reader->protocol, reader->out->slot, reader->out->type));
 }
 
 static bool parse_sends(struct reader *reader)
@@ -252,7 +263,7 @@ static bool parse_receives(struct reader *reader)
 static bool parse_stores(struct reader *reader)
 {
     reader->out->kind = SIGHT_STORES;
-    return take_type(reader, &reader->protocol->records, "record") &&
+    return take_type(reader, record_at, "record") &&
            take_field_tests(reader, &reader->protocol->records.types[reader->out->type]);
 }
 

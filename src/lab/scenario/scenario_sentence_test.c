@@ -188,14 +188,16 @@ static void wrong_sentences_say_what_is_wrong(void **state)
 static void every_message_and_field_of_every_protocol_can_be_named(void **state)
 {
     (void)state;
+    struct declared_message each;
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++)
-        for (uint32_t type = 0; type < (*at)->messages.count; type++) {
-            const struct message_type *message = &(*at)->messages.types[type];
+        for (uint32_t place = 0; protocol_message_at(*at, place, &each); place++) {
+            const struct message_type *message = each.layout;
             for (uint32_t field = 0; field < message->field_count; field++) {
                 struct sight_pattern pattern;
                 char sentence[200], why[600] = "";
                 snprintf(sentence, sizeof sentence, "1 sends %s with %s=0", message->name, message->fields[field].name);
                 assert_true(sight_pattern_parse(span_string(sentence), *at, 1, &pattern, why, sizeof why));
+                assert_true(pattern.slot == each.slot && pattern.type == each.type);
             }
         }
 }

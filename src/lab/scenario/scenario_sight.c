@@ -113,7 +113,8 @@ static bool details_match(const struct sight_pattern *pattern, const struct sigh
     switch (pattern->kind) {
     case SIGHT_SENDS:
     case SIGHT_RECEIVES:
-        return pattern->type == sight->type && (pattern->other == 0 || pattern->other == sight->other);
+        return pattern->slot == sight->slot && pattern->type == sight->type &&
+               (pattern->other == 0 || pattern->other == sight->other);
     case SIGHT_STORES:
         return pattern->type == sight->type;
     case SIGHT_VIEW:
@@ -201,10 +202,10 @@ static void print_body(const struct message_type *type, const void *body, char *
         snprintf(out, size, "%s", type->name);
 }
 
-static int print_message(const struct sight *sight, const struct message_table *table, char *out, size_t size)
+static int print_message(const struct sight *sight, const struct message_type *type, char *out, size_t size)
 {
     char body[400];
-    print_body(&table->types[sight->type], sight->body, body, sizeof body);
+    print_body(type, sight->body, body, sizeof body);
     const char *fields = strchr(body, ' ');
     int name_size = (int)(fields != NULL ? (size_t)(fields - body) : strlen(body));
     fields = fields != NULL ? fields : "";
@@ -230,9 +231,9 @@ static int print_sight(const struct sight *sight, const struct protocol *protoco
     switch (sight->kind) {
     case SIGHT_SENDS:
     case SIGHT_RECEIVES:
-        return print_message(sight, &protocol->messages, out, size);
+        return print_message(sight, protocol_message(protocol, sight->slot, sight->type), out, size);
     case SIGHT_STORES:
-        return print_message(sight, &protocol->records, out, size);
+        return print_message(sight, &protocol->records.types[sight->type], out, size);
     case SIGHT_DELIVERS:
         return snprintf(out, size, "%u delivers index %llu", sight->node, (unsigned long long)sight->value);
     case SIGHT_VIEW:

@@ -54,6 +54,7 @@ struct sight {
     int64_t at_ns;
     uint32_t node;    /* id, 0: none */
     uint32_t other;   /* of SENDS, RECEIVES; of VIEW the orderer */
+    uint8_t slot;     /* of SENDS, RECEIVES */
     uint16_t type;    /* of SENDS, RECEIVES, STORES: place in the table */
     const void *body; /* decoded, without its bulk (whose size is right); NULL where there is none */
     uint64_t value;   /* NOTE: its value; VIEW: its number; DELIVERS: index */
@@ -77,6 +78,7 @@ enum sight_note { NOTE_WHOLE, NOTE_ENTERS, NOTE_LEAVES };
 struct sight_pattern {
     enum sight_kind kind;
     uint32_t node, other;  /* 0: any */
+    uint8_t slot;
     uint16_t type;
     enum sight_note note;
     bool follows, nobody;  /* VIEW: of another, or of nobody; else of itself */

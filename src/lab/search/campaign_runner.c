@@ -26,8 +26,8 @@ struct campaign_runner {
     struct heap *heap;
     void *judge_region;
     const struct exhibit *exhibit; /* NULL: only the world judges */
-    void *judge;             /* of its exhibit; NULL: it has none */
-    struct facts_run *facts; /* NULL: its members state none */
+    void *judge;                   /* of its exhibit; NULL: it has none */
+    struct facts_run *facts;       /* NULL: its members state none */
     struct judge_history *history; /* NULL: the service is not kv */
     struct world *made;            /* by the run under way */
     struct liveness_watch liveness;

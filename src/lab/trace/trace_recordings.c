@@ -135,7 +135,7 @@ static int peek(struct merging *merging, struct stream *stream)
     }
     const struct event *event = &stream->next.event;
     const struct group_spec *spec = spec_of(stream, stream->next.group);
-    if (event->kind != EVENT_MESSAGE || spec == NULL || event->message.type >= spec->protocol->messages.count)
+    if (event->kind != EVENT_MESSAGE || spec == NULL)
         return OK;
     union {
         max_align_t align;
@@ -143,7 +143,8 @@ static int peek(struct merging *merging, struct stream *stream)
     } body;
     struct event decoded = *event;
     struct trace_words words;
-    if (!message_decode(&spec->protocol->messages.types[event->message.type], stream->next.encoded, body.bytes))
+    const struct message_type *type = protocol_message(spec->protocol, event->message.slot, event->message.type);
+    if (type == NULL || !message_decode(type, stream->next.encoded, body.bytes))
         return OK; /* the replay says so */
     decoded.message.body = body.bytes;
     trace_words_event(spec->protocol, &decoded, &words);

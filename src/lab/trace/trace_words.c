@@ -67,7 +67,7 @@ static uint64_t count_records(const struct message_type *type, const void *body)
 
 static void words_message(const struct protocol *protocol, const struct event_message *message, struct trace_words *out)
 {
-    const struct message_type *type = &protocol->messages.types[message->type];
+    const struct message_type *type = protocol_message(protocol, message->slot, message->type);
     uint8_t head[MESSAGE_HEAD_SIZE_MAX];
     struct span tail;
     out->name = type->name;
@@ -185,16 +185,16 @@ void trace_words_event(const struct protocol *protocol, const struct event *even
 /* ---- effects ---- */
 
 /* An encoded body: its head and bulk are put together for the decoder. */
-static void put_encoded(struct heap *heap, const struct message_table *table, uint16_t type, struct span head,
+static void put_encoded(struct heap *heap, const struct message_type *type, struct span head,
                         struct span tail, struct trace_words *out)
 {
     union {
         max_align_t align;
         uint8_t bytes[MESSAGE_STRUCT_SIZE_MAX];
     } body;
-    if (type >= table->count)
+    if (type == NULL)
         return;
-    out->name = table->types[type].name;
+    out->name = type->name;
     uint8_t *whole = heap_alloc(heap, head.size + tail.size);
     if (whole == NULL)
         return;
@@ -202,8 +202,8 @@ static void put_encoded(struct heap *heap, const struct message_table *table, ui
         memcpy(whole, head.data, head.size);
     if (tail.size > 0)
         memcpy(whole + head.size, tail.data, tail.size);
-    if (message_decode(&table->types[type], span_of(whole, head.size + tail.size), body.bytes))
-        put_fields(out, &table->types[type], body.bytes);
+    if (message_decode(type, span_of(whole, head.size + tail.size), body.bytes))
+        put_fields(out, type, body.bytes);
     heap_free(heap, whole);
 }
 
@@ -211,7 +211,7 @@ static void words_send(struct heap *heap, const struct protocol *protocol, const
                        struct trace_words *out)
 {
     uint64_t records = send->records_first == 0 ? 0 : send->records_last - send->records_first + 1;
-    put_encoded(heap, &protocol->messages, send->type, send->head, send->tail, out);
+    put_encoded(heap, protocol_message(protocol, send->slot, send->type), send->head, send->tail, out);
     if (records > 0)
         put(out, " records=%llu..%llu", U64(send->records_first), U64(send->records_last));
     if (send->after != 0)
@@ -256,7 +256,8 @@ void trace_words_effect(struct heap *heap, const struct protocol *protocol, cons
     switch (effect->kind) {
     case EFFECT_STORE:
         put(out, "position=%llu", U64(effect->store.position));
-        put_encoded(heap, &protocol->records, effect->store.type, effect->store.head, effect->store.tail, out);
+        put_encoded(heap, message_type_of(&protocol->records, effect->store.type), effect->store.head,
+                    effect->store.tail, out);
         break;
     case EFFECT_SEND:
         words_send(heap, protocol, &effect->send, out);

@@ -5,6 +5,18 @@
 
 #include "base/panic.h"
 
+enum { TIMER_REPEAT = 3 }; /* recordings hold this number */
+
+static const struct field data_fields[] = {MESSAGE_FIELDS(fifo_data, FIFO_DATA_FIELDS)};
+static const struct field ack_fields[] = {MESSAGE_FIELDS(fifo_ack, FIFO_ACK_FIELDS)};
+static const struct message_type message_types[FIFO_MESSAGES] = {
+    [FIFO_DATA] = MESSAGE_TYPE("DATA", fifo_data, data_fields),
+    [FIFO_ACK] = MESSAGE_TYPE("ACK", fifo_ack, ack_fields),
+};
+static const struct timer_kind timers[] = {{"channels", TIMER_REPEAT, true}, {0}};
+
+const struct part fifo_part = {.name = "fifo-channel", .messages = {message_types, FIFO_MESSAGES}, .timers = timers};
+
 /* A frame that its receiver has not acknowledged. */
 struct outgoing {
     struct outgoing *next;
@@ -68,7 +80,7 @@ struct fifo *fifo_create(struct heap *heap, const struct group_spec *spec, const
 
 static void arm(struct fifo *fifo, uint32_t place, int64_t now_ns, struct effects *out)
 {
-    effect_arm(out, fifo->config.slot, fifo->config.timer_name, place, now_ns + fifo->spec->tuning.heartbeat_ns);
+    effect_arm(out, fifo->config.slot, TIMER_REPEAT, place, now_ns + fifo->spec->tuning.heartbeat_ns);
 }
 
 /* Sends frames from the first unacknowledged one on: all in the window, or those that were never sent. */
@@ -80,8 +92,8 @@ static void send_window(struct fifo *fifo, uint32_t place, bool again, int64_t n
     for (struct outgoing *each = channel->first; each != NULL && at < FIFO_WINDOW; each = each->next, at++) {
         if (!again && each->frame.sequence < channel->next_unsent)
             continue;
-        struct effect_send *send = effect_send_one(out, fifo->config.messages, fifo->config.slot,
-                                                   fifo->config.data_type, &each->frame, fifo->spec->members[place]);
+        struct effect_send *send = effect_send_one(out, &fifo_part.messages, fifo->config.slot,
+                                                   FIFO_DATA, &each->frame, fifo->spec->members[place]);
         send->to_incarnation = channel->incarnation;
         if (each->frame.sequence >= channel->next_unsent)
             channel->next_unsent = each->frame.sequence + 1;
@@ -174,7 +186,7 @@ static struct channel *channel_from(struct fifo *fifo, const struct event_messag
 
 /* ---- receiving ---- */
 
-void fifo_on_data(struct fifo *fifo, const struct event_message *message)
+static void on_data(struct fifo *fifo, const struct event_message *message)
 {
     uint32_t place;
     const struct fifo_data *frame = message->body;
@@ -201,7 +213,7 @@ void fifo_on_data(struct fifo *fifo, const struct event_message *message)
         channel->received++;
 }
 
-void fifo_on_ack(struct fifo *fifo, const struct event_message *message, int64_t now_ns, struct effects *out)
+static void on_ack(struct fifo *fifo, const struct event_message *message, int64_t now_ns, struct effects *out)
 {
     uint32_t place;
     const struct fifo_ack *ack = message->body;
@@ -211,8 +223,16 @@ void fifo_on_ack(struct fifo *fifo, const struct event_message *message, int64_t
     while (channel->first != NULL && channel->first->frame.sequence < ack->next)
         release(fifo, channel);
     if (channel->first == NULL)
-        effect_disarm(out, fifo->config.slot, fifo->config.timer_name, place);
+        effect_disarm(out, fifo->config.slot, TIMER_REPEAT, place);
     send_window(fifo, place, false, now_ns, out);
+}
+
+void fifo_on_message(struct fifo *fifo, const struct event_message *message, int64_t now_ns, struct effects *out)
+{
+    if (message->type == FIFO_DATA)
+        on_data(fifo, message);
+    else if (message->type == FIFO_ACK)
+        on_ack(fifo, message, now_ns, out);
 }
 
 void fifo_turn(struct fifo *fifo, struct effects *out)
@@ -223,8 +243,7 @@ void fifo_turn(struct fifo *fifo, struct effects *out)
             continue;
         channel->acknowledge = false;
         const struct fifo_ack ack = {.next = channel->received};
-        effect_send_one(out, fifo->config.messages, fifo->config.slot, fifo->config.ack_type, &ack,
-                        fifo->spec->members[place])
+        effect_send_one(out, &fifo_part.messages, fifo->config.slot, FIFO_ACK, &ack, fifo->spec->members[place])
             ->to_incarnation = channel->incarnation;
     }
 }

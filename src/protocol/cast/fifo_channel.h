@@ -11,20 +11,14 @@
  * Invariants: each frame is handed out at most once and in the order sent (FIFO-1); base <= next to take <= received
  * without a gap; a frame stays with its sender until it is acknowledged.
  *
- * Embedding: the embedder's tables hold this protocol's message types (node/ decodes by one table for all slots), so it
- * says under which numbers, and in which slot; timers have the slot and the name given, and the peer's place as key.
+ * Embedding: the embedder lists fifo_part in a slot (contract/protocol.h) and passes on the events of that slot.
  *
  * Limits. The channel lives as long as both processes: when a peer comes back in a new incarnation, the channel begins
  * anew and empty (fifo_peer_incarnation tells): what the former life had not acknowledged, or not taken, is gone. A frame has at most FIFO_FRAME_BYTES_MAX bytes, and FIFO_QUEUE_BYTES wait for one receiver. */
 #ifndef LOCKSTEP_PROTOCOL_CAST_FIFO_CHANNEL_H
 #define LOCKSTEP_PROTOCOL_CAST_FIFO_CHANNEL_H
 
-#include "base/heap.h"
-#include "contract/canon.h"
-#include "contract/effect.h"
-#include "contract/event.h"
-#include "contract/message.h"
-#include "contract/spec.h"
+#include "contract/protocol.h"
 
 enum {
     FIFO_FRAME_BYTES_MAX = 16 << 10,
@@ -41,11 +35,12 @@ enum {
 MESSAGE_STRUCT(fifo_data, FIFO_DATA_FIELDS)
 MESSAGE_STRUCT(fifo_ack, FIFO_ACK_FIELDS)
 
+enum fifo_message { FIFO_DATA, FIFO_ACK, FIFO_MESSAGES };
+
+extern const struct part fifo_part;
+
 struct fifo_config {
-    const struct message_table *messages; /* the embedder's */
-    uint16_t data_type, ack_type;         /* of the two messages in it */
     uint8_t slot;
-    uint16_t timer_name;
     bool unordered; /* ablation: frames are handed out as they arrive */
 };
 
@@ -56,16 +51,15 @@ size_t fifo_heap_size(const struct group_spec *spec);
 /* Effects that one call writes at most, beside fifo_turn(): that one acknowledges to every member. */
 enum { FIFO_EFFECTS_MAX = FIFO_WINDOW + 1 };
 
-/* Channels of this member; the spec and the config's table are borrowed. */
+/* Channels of this member; the spec is borrowed. */
 struct fifo *fifo_create(struct heap *heap, const struct group_spec *spec, const struct fifo_config *config);
 
 /* Sends a frame (its `sequence` is set here; its bytes are copied) to the member at `place`. False: the channel is
  * full, or the frame too large, and nothing has happened. */
 bool fifo_send(struct fifo *fifo, uint32_t place, const struct fifo_data *frame, int64_t now_ns, struct effects *out);
 
-/* The embedder passes on its messages of the two types, and its timeouts in the slot. */
-void fifo_on_data(struct fifo *fifo, const struct event_message *message);
-void fifo_on_ack(struct fifo *fifo, const struct event_message *message, int64_t now_ns, struct effects *out);
+/* The embedder passes on the messages and timeouts of the slot. */
+void fifo_on_message(struct fifo *fifo, const struct event_message *message, int64_t now_ns, struct effects *out);
 void fifo_on_timeout(struct fifo *fifo, uint64_t key, int64_t now_ns, struct effects *out);
 /* At the end of a turn: acknowledges what came in it. */
 void fifo_turn(struct fifo *fifo, struct effects *out);

@@ -12,13 +12,8 @@
 #include "base/random.h"
 #include "base/time.h"
 
-enum { DATA, ACK, NETWORK_MAX = 4096, REGION_SIZE = 4 << 20, EFFECTS = 64 };
+enum { NETWORK_MAX = 4096, REGION_SIZE = 4 << 20, EFFECTS = 64 };
 
-static const struct field data_fields[] = {MESSAGE_FIELDS(fifo_data, FIFO_DATA_FIELDS)};
-static const struct field ack_fields[] = {MESSAGE_FIELDS(fifo_ack, FIFO_ACK_FIELDS)};
-static const struct message_type types[] = {[DATA] = MESSAGE_TYPE("DATA", fifo_data, data_fields),
-                                            [ACK] = MESSAGE_TYPE("ACK", fifo_ack, ack_fields)};
-static const struct message_table table = {.types = types, .count = 2};
 static const uint32_t nodes[] = {1, 2};
 
 struct packet {
@@ -86,8 +81,7 @@ static void make(uint32_t self, bool unordered)
     assert_true(fifo_heap_size(&end->spec) < REGION_SIZE);
     end->fifo = fifo_create(
         heap_init(region[self], REGION_SIZE), &end->spec,
-        &(struct fifo_config){
-            .messages = &table, .data_type = DATA, .ack_type = ACK, .slot = 1, .unordered = unordered});
+        &(struct fifo_config){.slot = 1, .unordered = unordered});
 }
 
 static int set_up(void **state)
@@ -130,17 +124,14 @@ static void receive(struct packet packet)
         struct fifo_data data;
         struct fifo_ack ack;
     } body;
-    assert_true(message_decode(&types[packet.type], span_of(packet.bytes, packet.size), &body));
+    assert_true(message_decode(&fifo_part.messages.types[packet.type], span_of(packet.bytes, packet.size), &body));
     const struct event_message message = {.from = {.node = packet.from + 1},
                                           .incarnation = packet.incarnation,
                                           .slot = 1,
                                           .type = packet.type,
                                           .body = &body};
     begin_step();
-    if (packet.type == DATA)
-        fifo_on_data(end->fifo, &message);
-    else
-        fifo_on_ack(end->fifo, &message, now_ns, &out);
+    fifo_on_message(end->fifo, &message, now_ns, &out);
     end_step(packet.to);
 }
 
@@ -244,8 +235,8 @@ static void acknowledgement_of_what_was_never_sent_is_ignored(void **state)
     (void)state;
     send_number(0, 1, 1);
     const struct fifo_ack ack = {.next = UINT64_MAX};
-    const struct event_message message = {.from = {.node = 2}, .incarnation = 1, .type = ACK, .body = &ack};
-    fifo_on_ack(ends[0].fifo, &message, now_ns, begin_step());
+    const struct event_message message = {.from = {.node = 2}, .incarnation = 1, .type = FIFO_ACK, .body = &ack};
+    fifo_on_message(ends[0].fifo, &message, now_ns, begin_step());
     end_step(0);
     assert_int_equal(fifo_unacknowledged(ends[0].fifo, 1), 1);
 }

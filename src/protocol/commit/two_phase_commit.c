@@ -333,9 +333,9 @@ static bool progress(const void *state, uint32_t place, struct member_progress *
     return false; /* a coordinator knows of others only whether they have voted */
 }
 
-static const struct timer_kind timers[] = {{"wait", 0, TPC_TIMER_WAIT, false},
-                                           {"ready", 0, TPC_TIMER_READY, false},
-                                           {"resend", 0, TPC_TIMER_RESEND, false},
+static const struct timer_kind timers[] = {{"wait", TPC_TIMER_WAIT, false},
+                                           {"ready", TPC_TIMER_READY, false},
+                                           {"resend", TPC_TIMER_RESEND, false},
                                            {0}};
 
 static const char *const ablations[] = {

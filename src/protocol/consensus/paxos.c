@@ -345,9 +345,9 @@ static bool progress(const void *member, uint32_t place, struct member_progress 
     return true;
 }
 
-static const struct timer_kind timers[] = {{"election", PAXOS_SLOT, PAXOS_TIMER_ELECTION, false},
-                                           {"heartbeat", PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, false},
-                                           {"read", PAXOS_SLOT, PAXOS_TIMER_READ, false},
+static const struct timer_kind timers[] = {{"election", PAXOS_TIMER_ELECTION, false},
+                                           {"heartbeat", PAXOS_TIMER_HEARTBEAT, false},
+                                           {"read", PAXOS_TIMER_READ, false},
                                            {0}};
 
 static const char *const ablations[] = {

@@ -430,8 +430,8 @@ bool pbft_committed_at(const void *self, uint64_t number, struct pbft_value *val
     return true;
 }
 
-static const struct timer_kind timers[] = {{"view", PBFT_SLOT, PBFT_TIMER_VIEW, false},
-                                           {"status", PBFT_SLOT, PBFT_TIMER_STATUS, false},
+static const struct timer_kind timers[] = {{"view", PBFT_TIMER_VIEW, false},
+                                           {"status", PBFT_TIMER_STATUS, false},
                                            {0}};
 
 static const char *const ablations[] = {"no-prepare-phase", "view-change-without-certificates", "commit-quorum-2k",

@@ -379,9 +379,9 @@ bool raft_entry_at(const void *member, uint64_t index, uint64_t *term, uint64_t 
     return true;
 }
 
-static const struct timer_kind timers[] = {{"election", RAFT_SLOT, RAFT_TIMER_ELECTION, false},
-                                           {"heartbeat", RAFT_SLOT, RAFT_TIMER_HEARTBEAT, false},
-                                           {"read", RAFT_SLOT, RAFT_TIMER_READ, false},
+static const struct timer_kind timers[] = {{"election", RAFT_TIMER_ELECTION, false},
+                                           {"heartbeat", RAFT_TIMER_HEARTBEAT, false},
+                                           {"read", RAFT_TIMER_READ, false},
                                            {0}};
 
 static const char *const ablations[] = {

@@ -5,7 +5,7 @@
 #include "base/panic.h"
 #include "contract/command.h"
 
-const struct timer_kind rounds_timers[] = {{"round", 0, ROUNDS_TIMER, false}, {0}};
+const struct timer_kind rounds_timers[] = {{"round", ROUNDS_TIMER, false}, {0}};
 
 /* ---- letters ---- */
 

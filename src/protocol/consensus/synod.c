@@ -357,7 +357,7 @@ static bool progress(const void *state, uint32_t place, struct member_progress *
 }
 
 static const struct timer_kind timers[] = {
-    {"retry", 0, SYNOD_TIMER_RETRY, false}, {"ask", 0, SYNOD_TIMER_ASK, false}, {0}};
+    {"retry", SYNOD_TIMER_RETRY, false}, {"ask", SYNOD_TIMER_ASK, false}, {0}};
 
 static const char *const ablations[] = {
     [SYNOD_PROMISE_NOT_STORED] = "promise-not-stored",

@@ -327,7 +327,7 @@ void two_generals_heard(const void *self, struct two_generals_plan *out)
     *out = ((const struct member *)self)->heard;
 }
 
-static const struct timer_kind timers[] = {{"dawn", 0, TWO_GENERALS_TIMER, false}, {0}};
+static const struct timer_kind timers[] = {{"dawn", TWO_GENERALS_TIMER, false}, {0}};
 
 static const char *const ablations[] = {NULL};
 

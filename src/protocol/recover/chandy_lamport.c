@@ -7,20 +7,13 @@
 
 /* ---- tables ---- */
 
-static const struct field data_fields[] = {MESSAGE_FIELDS(fifo_data, FIFO_DATA_FIELDS)};
-static const struct field ack_fields[] = {MESSAGE_FIELDS(fifo_ack, FIFO_ACK_FIELDS)};
 static const struct field channel_fields[] = {MESSAGE_FIELDS(cl_channel, CL_CHANNEL_FIELDS)};
 static const struct field complete_fields[] = {MESSAGE_FIELDS(cl_complete, CL_COMPLETE_FIELDS)};
 
-static const struct message_type message_types[CL_MESSAGES] = {
-    [CL_DATA] = MESSAGE_TYPE("DATA", fifo_data, data_fields),
-    [CL_ACK] = MESSAGE_TYPE("ACK", fifo_ack, ack_fields),
-};
 static const struct message_type record_types[CL_RECORDS] = {
     [CL_RECORD_CHANNEL] = MESSAGE_TYPE("CHANNEL", cl_channel, channel_fields),
     [CL_RECORD_COMPLETE] = MESSAGE_TYPE("COMPLETE", cl_complete, complete_fields),
 };
-const struct message_table cl_messages = {.types = message_types, .count = CL_MESSAGES};
 const struct message_table cl_records = {.types = record_types, .count = CL_RECORDS};
 
 uint64_t cl_store(struct cl_member *self, struct effects *out, enum cl_record type, const void *body)
@@ -268,10 +261,7 @@ static void on_message(struct cl_member *self, const struct event_message *messa
 {
     if (message->slot != CL_SLOT_CHANNELS)
         return;
-    if (message->type == CL_DATA)
-        fifo_on_data(self->fifo, message);
-    else if (message->type == CL_ACK)
-        fifo_on_ack(self->fifo, message, self->now_ns, out);
+    fifo_on_message(self->fifo, message, self->now_ns, out);
     begin_anew_with(self, message->from.node, out);
 }
 
@@ -410,11 +400,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     buffer_init(&self->gathering.question, heap);
     buffer_init(&self->gathering.parts, heap);
     self->fifo = fifo_create(heap, spec,
-                             &(struct fifo_config){.messages = &cl_messages,
-                                                   .data_type = CL_DATA,
-                                                   .ack_type = CL_ACK,
-                                                   .slot = CL_SLOT_CHANNELS,
-                                                   .timer_name = CL_TIMER_CHANNELS,
+                             &(struct fifo_config){.slot = CL_SLOT_CHANNELS,
                                                    .unordered = cl_ablated(self, CL_NON_FIFO)});
     return self;
 }
@@ -442,10 +428,9 @@ static bool progress(const void *state, uint32_t place, struct member_progress *
     return false; /* members do not follow one another */
 }
 
-static const struct timer_kind timers[] = {{"period", CL_SLOT_OWN, CL_TIMER_PERIOD, false},
-                                           {"give-up", CL_SLOT_OWN, CL_TIMER_GIVE_UP, false},
-                                           {"markers", CL_SLOT_OWN, CL_TIMER_MARKERS, false},
-                                           {"channels", CL_SLOT_CHANNELS, CL_TIMER_CHANNELS, true},
+static const struct timer_kind timers[] = {{"period", CL_TIMER_PERIOD, false},
+                                           {"give-up", CL_TIMER_GIVE_UP, false},
+                                           {"markers", CL_TIMER_MARKERS, false},
                                            {0}};
 
 static const char *const ablations[] = {
@@ -466,9 +451,9 @@ const struct protocol chandy_lamport_protocol = {
     .masks = MASKS_NOTHING,
     .members_for_k = MEMBERS_ANY,
     .maturity = MATURITY_LAB,
-    .messages = {.types = message_types, .count = CL_MESSAGES},
     .records = {.types = record_types, .count = CL_RECORDS},
     .timers = timers,
+    .parts = {[CL_SLOT_CHANNELS] = &fifo_part},
     .ablations = ablations,
     .heap_size = heap_bytes,
     .effects_max = effects_max,

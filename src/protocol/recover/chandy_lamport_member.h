@@ -14,9 +14,6 @@
 #include "protocol/cast/fifo_channel.h"
 #include "protocol/recover/chandy_lamport.h"
 
-/* Both messages are the channels'. */
-enum cl_message { CL_DATA, CL_ACK, CL_MESSAGES };
-
 /* A message that was in the channel from `from` when the snapshot was taken. */
 #define CL_CHANNEL_FIELDS(FIELD, S) \
     FIELD(S, NODE, initiator) FIELD(S, U64, number) FIELD(S, NODE, from) FIELD(S, BYTES, bundle)
@@ -34,7 +31,7 @@ enum cl_frame {
 };
 
 enum { CL_SLOT_OWN, CL_SLOT_CHANNELS };
-enum { CL_TIMER_PERIOD, CL_TIMER_GIVE_UP, CL_TIMER_MARKERS, CL_TIMER_CHANNELS };
+enum { CL_TIMER_PERIOD, CL_TIMER_GIVE_UP, CL_TIMER_MARKERS };
 
 enum {
     CL_QUESTION_BYTES_MAX = 4096,
@@ -115,7 +112,6 @@ static inline bool cl_ablated(const struct cl_member *self, enum chandy_lamport_
     return (self->spec->ablations & ((uint32_t)ABLATION_PROTOCOL_FIRST << ablation)) != 0;
 }
 
-extern const struct message_table cl_messages;
 extern const struct message_table cl_records;
 
 /* What a RESULT answers is told by its tag's last bit. */

@@ -172,7 +172,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     return self;
 }
 
-static const struct timer_kind timers[] = {{"digest", 0, AE_TIMER_DIGEST, true}, {0}};
+static const struct timer_kind timers[] = {{"digest", AE_TIMER_DIGEST, true}, {0}};
 
 static const char *const ablations[] = {
     [AE_ACK_BEFORE_STORED] = "ack-before-stored",

@@ -1,10 +1,10 @@
 /* Anti-entropy: every member takes updates at any time, and all of them come to hold the same.
  *
  * Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and Terry, "Epidemic algorithms for replicated
- * database maintenance" (PODC 1987), sections 1.2 (direct mail) and 1.3 (anti-entropy by push and pull); Terry, Theimer,
- * Petersen, Demers, Spreitzer and Hauser, "Managing update conflicts in Bayou" (SOSP 1995), section 4, for the version
- * vectors; Shapiro, Preguiça, Baquero and Zawirski, "Conflict-free replicated data types" (SSS 2011), for asking at the
- * source; Brewer, "CAP twelve years later" (2012).
+ * database maintenance" (PODC 1987), sections 1.2 (direct mail) and 1.3 (anti-entropy by push and pull); Terry,
+ * Theimer, Petersen, Demers, Spreitzer and Hauser, "Managing update conflicts in Bayou" (SOSP 1995), section 4, for the
+ * version vectors; Shapiro, Preguiça, Baquero and Zawirski, "Conflict-free replicated data types" (SSS 2011), for
+ * asking at the source; Brewer, "CAP twelve years later" (2012).
  *
  * The question: where are the copies, and how equal are they? A member that is up answers every request by itself,
  * whoever else can be reached: the available side of CAP. The price is that two members may answer what one of them

@@ -337,7 +337,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     return self;
 }
 
-static const struct timer_kind timers[] = {{"look", 0, LOOK_TIMER, false}, {0}};
+static const struct timer_kind timers[] = {{"look", LOOK_TIMER, false}, {0}};
 
 static const char *const ablations[] = {"believe-first", "looks-by-k+1", NULL};
 
