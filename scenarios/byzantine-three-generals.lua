@@ -2,6 +2,7 @@
 -- has said something else. It cannot tell which of the two lies: in the run in which member 2 is the traitor it would
 -- have heard the same. So the value of a loyal member is lost; no protocol without signatures can do better (Pease,
 -- Shostak and Lamport 1980, section 4).
+-- Disagrees with --break no-second-round: BV-2
 scenario "three members, one traitor: a loyal member's value cannot be known"
 
 -- A script of the adversary's that lies about what the others have said.

@@ -1,6 +1,7 @@
 -- Three members, one traitor: too few for messages that anybody can change on the way. With signatures they are enough:
 -- what member 3 changes of another's word fails its signature and is not believed (Lamport, Shostak and Pease 1982,
 -- section 4). Without the check of signatures a loyal member's value gets lost.
+-- Disagrees with --break accept-forged: IC2
 scenario "with signatures three members agree although one is a traitor"
 
 -- A script of the adversary's that changes what the others have signed.

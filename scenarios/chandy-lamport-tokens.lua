@@ -1,6 +1,8 @@
 -- Six tokens travel among three processes without rest. A snapshot is taken while some are on their way: what it
 -- records of processes and channels together is a state that could have been, so it holds every token. Chandy and
 -- Lamport 1985.
+-- Disagrees with --break channel-not-recorded: CL-2
+-- Disagrees with --break marker-not-first: CL-1
 scenario "a snapshot of tokens in flight finds all of them, in processes and channels"
 
 group { protocol = "chandy-lamport", nodes = 3, latency = "20ms" }

@@ -2,6 +2,7 @@
 -- others may not, as they cannot know what P2 has heard. If P2 lives to tell, all decide alike; if it dies first, the
 -- others decide without ever having heard of P1's proposal, and only correct members agree (Cachin, Guerraoui and
 -- Rodrigues 2011, 5.1).
+-- Disagrees with --break decide-at-once: FLD-2
 scenario "who has heard all decides at once; if it dies before it has told, the others may decide otherwise"
 
 local function story(p2_dies, decision)

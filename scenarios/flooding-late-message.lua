@@ -2,6 +2,7 @@
 -- take, and so does what P1 says to P2 and P3. Rounds end by time, so the three decide without P1's value, and P1 with
 -- it. To wait is no way out, since P1 might have crashed and said nothing (Dolev, Dwork and Stockmeyer 1987: where
 -- messages are neither bounded in delay nor ordered, one crash keeps every protocol from agreeing).
+-- Disagrees with --break one-round-less: FLD-2
 scenario "delays without a bound: the rounds end before the messages that matter have come"
 
 group { protocol = "flooding", nodes = 4 }

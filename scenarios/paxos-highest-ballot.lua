@@ -1,6 +1,7 @@
 -- Two leaders have proposed different values in one slot, and each was accepted by a minority. The third hears of
 -- both and must take the one of the higher ballot, not the one that it hears of first: the other cannot be chosen any
 -- more, this one may have been (P2c, Lamport 2001, 2.2).
+-- Disagrees with --break choose-first-seen: GET x
 scenario "of two reported values that of the highest ballot is taken"
 
 group { protocol = "paxos", nodes = 5, elections = { "100ms", "1s", "1s", "1s", "250ms" } }

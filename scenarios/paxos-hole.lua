@@ -2,6 +2,7 @@
 -- one that nobody but the leader has. The next leader hears of the first in phase 1, must propose it again, and fills
 -- the hole with a no-op: nobody of its majority has accepted anything there, so nothing was chosen (Lamport 2001,
 -- section 3).
+-- Disagrees with --break no-gap-filling: applied>=3
 scenario "a hole that a leader left is filled with a no-op, and what lies behind it is kept"
 
 group { protocol = "paxos", nodes = 5 }

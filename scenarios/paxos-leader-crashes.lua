@@ -2,6 +2,7 @@
 -- have it. Whoever comes next asks a majority. What a majority accepted is among what it hears of and stays; what
 -- only the dead leader has is not, and is as if it had never been; of what lies between it takes over what it hears
 -- of.
+-- Disagrees with --break choose-own-value: GET x
 scenario "the leader crashes at each point of a proposal"
 
 local function crashes(after, survives)

@@ -1,5 +1,6 @@
 -- With two servers a majority is both: when either is away, or only seems to be,
 -- nothing is decided. If the survivor went on alone, so might the other one, and they would disagree.
+-- Disagrees with --break quorum-too-small: PAX-D
 scenario "two servers of which one is suspected: neither goes on alone"
 
 group { protocol = "paxos", nodes = 2 }

@@ -1,6 +1,7 @@
 -- A primary that lies (Castro and Liskov 1999, 4.2): it gives one number to a request before S2 and to the same request
 -- at another time before S3, and S4 hears nothing. Neither has 2k backups that heard the same, so nothing prepares; the
 -- backups lose their patience, and the next primary has the request executed, once and alike everywhere.
+-- Disagrees with --break no-prepare-phase: never any stores PREPARED with view=1
 scenario "an equivocating primary gets nothing prepared, and loses its office"
 
 group { protocol = "pbft", nodes = 4 }

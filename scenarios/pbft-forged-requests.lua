@@ -1,6 +1,7 @@
 -- A traitor among the replicas makes requests in the name of another node's session, with the numbers that that node
 -- is going to use. Were one executed, the node's client would get the answer to a command that it never gave. A request
 -- must bear the proof of the node it names (Castro and Liskov 1999, 4.1), so nobody takes them.
+-- Disagrees with --break request-unproven: INCR n
 scenario "nobody asks in another's name"
 
 group { protocol = "pbft", nodes = 4 }

@@ -1,6 +1,8 @@
 -- Castro and Liskov's figure 1 (OSDI 1999): four replicas of which one is silent. The primary gives the request a
 -- number (PRE-PREPARE), the backups say what they heard (PREPARE), all say that enough heard the same (COMMIT), and
 -- execute. Nobody commits before 2k backups have prepared, nor executes before 2k+1 members have committed.
+-- Disagrees with --break no-prepare-phase: never S2 sends COMMIT
+-- Disagrees with --break commit-quorum-2k: never S2 delivers
 scenario "three phases order a request, though one of four replicas says nothing"
 
 group { protocol = "pbft", nodes = 4 }

@@ -1,6 +1,7 @@
 -- A replica that was away (Castro and Liskov 2002, 4.2 and 5.3.2): the others have a stable checkpoint behind what it
 -- knows, and have forgotten the messages before it. It takes a state for which k+1 of them vouch, S1, whose state is
 -- wrong, not being enough, and goes on from there.
+-- Disagrees with --break checkpoint-without-proof: never S4 notes adopts the state after
 scenario "a replica that was away takes the state for which k+1 vouch"
 
 group { protocol = "pbft", nodes = 4 }

@@ -1,6 +1,7 @@
 -- Castro and Liskov 1999, 4.3: every K-th number (16 here) the replicas take a checkpoint and tell its digest. With
 -- 2k+1 equal ones it is stable, and what lies below is forgotten. While nobody hears of the others' checkpoints nothing
 -- becomes stable, so the primary stops at the high water mark, 2K above, however much it is asked.
+-- Disagrees with --break checkpoint-without-proof: never any notes stable
 scenario "numbers end at the high water mark until a checkpoint is stable"
 
 group { protocol = "pbft", nodes = 4 }

@@ -2,6 +2,8 @@
 -- that, because a leader that never had it may still be elected and replace it. Only an entry of the leader's own
 -- term is committed by counting, and with it everything before it (3.6.2). The figure's entry of term 3 is here the
 -- empty one that begins S5's term.
+-- Disagrees with --break commit-old-term: S1 has commit=0
+-- Disagrees with --break vote-any-log: S3 sends VOTE_ACK to S5
 scenario "an entry of an old term on a majority is not committed by counting"
 
 -- From here on nobody else's requests for votes arrive.

@@ -1,6 +1,7 @@
 -- A leader that a partition leaves with the minority believes for a while that it still leads. It must neither
 -- commit nor answer reads from its own state, because the majority may have a newer leader and newer data. Ongaro
 -- 2014, 6.2 (a leader that hears no majority steps down) and 6.4 (reads need a round).
+-- Disagrees with --break read-without-round: GET x
 scenario "a leader that is cut off neither commits nor serves reads"
 
 group { protocol = "raft", nodes = 5 }

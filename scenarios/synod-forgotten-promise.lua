@@ -3,6 +3,9 @@
 -- would be a majority for one value, while P2 and P3, a majority as well, have let P2 propose another (Lamport
 -- 2001, 2.2 and 2.5: what an acceptor must remember). The same if it loses its disk; but then it knows that it has
 -- forgotten, and says nothing.
+-- Disagrees with --break promise-forgotten-on-restart: PAX-4
+-- Disagrees with --break promise-not-stored: PAX-4
+-- Disagrees with --break amnesiac-votes: PAX-4
 scenario "an acceptor that forgets its promise in a crash lets two values be decided"
 
 local function story(rules_off, loses_disk)

@@ -1,6 +1,7 @@
 -- Triple modular redundancy: three members execute each command, and a gateway (G4) believes what two of them answer
 -- alike. Wherever the one stands that answers wrongly, also where the order is made, its answer is masked, and it is
 -- told of (Schneider 1990, section 3; TMR with triplicated voters: each gateway is one).
+-- Disagrees with --break believe-first: INCR n with 12
 scenario "one of three members answers wrongly: masked, and reported"
 
 group { protocol = "raft", nodes = 3, gateways = 1, vote = 3 }

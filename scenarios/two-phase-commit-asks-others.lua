@@ -1,5 +1,6 @@
 -- The coordinator dies while it tells the decision: P2 has heard it, P3 and P4 have not. They are READY and ask the
 -- others; P2 knows, so nobody is blocked (cooperative termination; Bernstein, Hadzilacos and Goodman 1987, 7.4).
+-- Disagrees with --break decide-alone: AC1
 scenario "one participant has heard the decision: the others learn it without the coordinator"
 
 group { protocol = "two-phase-commit", nodes = 4 }

@@ -10,11 +10,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 SOURCE = os.environ["LOCKSTEP_SOURCE"]
 
-# Those that the laboratory promises.
+# Names that users rely on. A new scenario needs no line here: all in the folder are checked.
 PROMISED = [
     "byzantine-four-generals", "byzantine-majority-of-vectors", "byzantine-three-generals", "byzantine-three-oral",
     "byzantine-three-signed", "flooding-chain-of-crashes", "flooding-early-decision", "flooding-false-suspicion",
@@ -32,51 +33,11 @@ PROMISED = [
     "two-phase-commit-votes-no", "synod-duelling-proposers", "synod-forgotten-promise",
 ]
 
-# A rule switched off, and what the scenario says then.
-BROKEN = [
-    ("byzantine-four-generals", "no-second-round", "BV-2"),
-    ("byzantine-three-generals", "no-second-round", "BV-2"),
-    ("byzantine-three-oral", "one-round-less", "IC1"),
-    ("byzantine-three-oral", "last-word", "IC2"),
-    ("byzantine-three-signed", "accept-forged", "IC2"),
-    ("flooding-chain-of-crashes", "one-round-less", "FLD-2"),
-    ("flooding-early-decision", "decide-at-once", "P3 has decision=none"),
-    ("tmr-one-liar", "believe-first", "INCR n with 12"),
-    ("pbft-lying-replica", "believe-first", "INCR n with 11"),
-    ("pbft-stale-look", "looks-by-k+1", "EXISTS x with 1"),
-    ("flooding-false-suspicion", "choose-own", "FLD-2"),
-    ("flooding-late-message", "one-round-less", "FLD-2"),
-    ("flp-duelling-proposers", "accept-lower-ballot", "PAX-2"),
-    ("flp-duelling-proposers", "quorum-too-small", "delivers with index>=1"),
-    ("paxos-two-servers", "quorum-too-small", "PAX-D"),
-    ("cap-partition-available", "wait-for-others", "CAP-AP"),
-    ("cap-partition-available", "digest-not-exchanged", "4 has from2=2"),
-    ("raft-stale-leader", "read-without-round", "GET x"),
-    ("raft-figure-8", "commit-old-term", "S1 has commit=0"),
-    ("raft-figure-8", "vote-any-log", "S3 sends VOTE_ACK to S5"),
-    ("paxos-highest-ballot", "choose-first-seen", "GET x"),
-    ("paxos-hole", "no-gap-filling", "applied>=3"),
-    ("paxos-late-accept", "accept-lower-ballot", "NACK"),
-    ("paxos-leader-crashes", "choose-own-value", "GET x"),
-    ("paxos-stale-leader", "read-without-round", "GET x"),
-    ("synod-duelling-proposers", "no-back-off", "P1 notes decided"),
-    ("synod-forgotten-promise", "promise-forgotten-on-restart", "PAX-4"),
-    ("synod-forgotten-promise", "promise-not-stored", "PAX-4"),
-    ("synod-forgotten-promise", "amnesiac-votes", "PAX-4"),
-    ("pbft-normal-case", "no-prepare-phase", "never S2 sends COMMIT"),
-    ("pbft-normal-case", "commit-quorum-2k", "never S2 delivers"),
-    ("pbft-equivocating-primary", "no-prepare-phase", "never any stores PREPARED with view=1"),
-    ("pbft-forged-requests", "request-unproven", "INCR n"),
-    ("pbft-ignored-client", "view-change-without-certificates", "never S2 sends NEW_VIEW"),
-    ("pbft-prepared-is-kept", "view-change-without-certificates", "never S2 sends NEW_VIEW"),
-    ("pbft-state-transfer", "checkpoint-without-proof", "never S4 notes adopts the state after"),
-    ("pbft-three-replicas", "no-prepare-phase", "PBFT-1"),
-    ("pbft-water-marks", "checkpoint-without-proof", "never any notes stable"),
-    ("two-phase-commit-blocks", "decide-alone", "blocked: asks for the decision"),
-    ("two-phase-commit-asks-others", "decide-alone", "AC1"),
-    ("chandy-lamport-tokens", "channel-not-recorded", "CL-2"),
-    ("chandy-lamport-tokens", "marker-not-first", "CL-1"),
-]
+SCRIPTS = {path.stem: path.read_text(encoding="utf-8") for path in sorted(Path(SOURCE, "scenarios").glob("*.lua"))}
+
+# A script says itself without which rule it disagrees, and what its report has then.
+BROKEN = [(name, rule, says) for name, text in SCRIPTS.items()
+          for rule, says in re.findall(r"^-- Disagrees with --break (\S+): (.+)$", text, re.M)]
 
 failures = []
 
@@ -126,7 +87,7 @@ def each_is_a_story():
 
 
 def same_twice():
-    for name in PROMISED:
+    for name in SCRIPTS:
         first, second = run(name), run(name)
         check(first == second, f"{name} is not the same twice")
         check("  NO  " not in first[1] and "agrees: " in first[1], f"{name} says {first[1]}")
@@ -135,11 +96,13 @@ def same_twice():
 def seeds_do_not_matter():
     """A story forces what it tells: it holds whatever is drawn."""
     for seed in range(2, 12):
-        status, out, err = run("--quiet", "--seed", str(seed), *PROMISED)
+        status, out, err = run("--quiet", "--seed", str(seed), *SCRIPTS)
         check(status == 0, f"with seed {seed}: {out}{err}")
 
 
 def disagree_when_broken():
+    claims = sum(text.count("-- Disagrees") for text in SCRIPTS.values())
+    check(0 < len(BROKEN) == claims, "a line is not of the form '-- Disagrees with --break RULE: TEXT'")
     for name, rule, says in BROKEN:
         status, out, err = run("--quiet", "--break", rule, name)
         check(status == 1, f"{name} without {rule} ends with {status}: {out}{err}")
