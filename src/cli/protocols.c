@@ -56,6 +56,24 @@ static void print_words(const struct protocol *protocol)
     putchar(']');
 }
 
+/* What becomes of a run when a rule is switched off. */
+static void print_rules(const struct exhibit *exhibit)
+{
+    static const char *const missed[] = {"runs", "explored", "test"};
+    fputs(", \"needs\": [", stdout);
+    for (const struct exhibit_need *at = exhibit->needs; at != NULL && at->rule != NULL; at++) {
+        fputs(at == exhibit->needs ? "{" : ", {", stdout);
+        print_string("rule", at->rule);
+        fputs(", ", stdout);
+        print_string("breaks", at->breaks);
+        printf(", \"missed\": \"%s\"}", missed[at->missed]);
+    }
+    fputs("], \"spares\": [", stdout);
+    for (const struct exhibit_spare *at = exhibit->spares; at != NULL && at->rule != NULL; at++)
+        printf("%s\"%s\"", at == exhibit->spares ? "" : ", ", at->rule);
+    putchar(']');
+}
+
 static void print_json(void)
 {
     putchar('[');
@@ -79,6 +97,7 @@ static void print_json(void)
         fputs(", ", stdout);
         print_string("summary", protocol->summary);
         print_words(protocol);
+        print_rules(exhibit_find(protocol->name));
         putchar('}');
     }
     puts("\n]");

@@ -205,8 +205,20 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"ack-before-stored", "AE-[12]|CAP-AP", MISSED_IN_RUNS},
+    {"deliver-out-of-order", "AE-1", MISSED_IN_RUNS},
+    {"execute-duplicates", "AE-1", MISSED_IN_RUNS},
+    {"digest-not-exchanged", "CAP-AP", MISSED_IN_RUNS},
+    {"wait-for-others", "CAP-AP", MISSED_IN_RUNS},
+    {"prune-too-early", "CAP-AP", MISSED_IN_RUNS},
+    {"ack-before-sync", "AE-[12]|CAP-AP", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit anti_entropy_exhibit = {
     .protocol = &anti_entropy_protocol,
+    .needs = needs,
     .service = "till",
     .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,
     .judge = {.create = create,

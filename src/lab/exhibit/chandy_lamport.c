@@ -151,8 +151,17 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"marker-not-first", "CL-[1-3]", MISSED_IN_RUNS},
+    {"channel-not-recorded", "CL-[1-3]", MISSED_IN_RUNS},
+    {"non-fifo", "CL-[1-3]", MISSED_IN_RUNS},
+    {"record-without-quiet", "CL-[1-3]", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit chandy_lamport_exhibit = {
     .protocol = &chandy_lamport_protocol,
+    .needs = needs,
     .service = "token",
     .faults = WORLD_PAUSE | WORLD_PARTITION | WORLD_LOSS | WORLD_DUPLICATE | WORLD_REORDER | WORLD_CORRUPT |
               WORLD_DELAY | WORLD_DISK | WORLD_CLOCK,

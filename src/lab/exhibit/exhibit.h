@@ -22,6 +22,19 @@ struct exhibit_judge {
     void (*finish)(void *self, struct world *world);
 };
 
+/* A rule that the laboratory must miss when it is switched off; tests/mutants_test.sh sees to that. Each of a
+ * protocol's own rules is a need or a spare. */
+enum exhibit_missed {
+    MISSED_IN_RUNS,
+    MISSED_EXPLORED, /* seeds hardly draw it */
+    MISSED_IN_TEST,  /* by the unit test that `breaks` names */
+};
+struct exhibit_need {
+    const char *rule;   /* as in `lockstep mutants`, without its owner */
+    const char *breaks; /* tags of the properties that it is there for, as an extended regular expression */
+    enum exhibit_missed missed;
+};
+
 /* A rule that breaks nothing when it is missing, as far as a run of this protocol is judged, and why. */
 struct exhibit_spare {
     const char *rule; /* as in `lockstep mutants`, without its owner; "node": all of node's */
@@ -58,6 +71,7 @@ struct exhibit_terms {
 
 struct exhibit {
     const struct protocol *protocol;
+    const struct exhibit_need *needs; /* ends with one without a rule; NULL: none */
 
     const char *service; /* that it is shown with */
     const char *history; /* the tag of "what clients saw is linearizable", where it has one of its own; else NULL */

@@ -65,17 +65,34 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored or del
     .usual = {.nodes = 4, .requests = EXHIBIT_AS_MANY, .timers = {EXPLORE_UNLIMITED}, .rounds = true,                  \
               .symmetry = true, .values = 2, .crashes = 2}
 
+static const struct exhibit_need flooding_needs[] = {
+    {"one-round-less", "FLD-2", MISSED_IN_RUNS},
+    {"choose-own", "FLD-2", MISSED_IN_RUNS},
+    {"tell-own-only", "FLD-2", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit flooding_exhibit = {
     EXHIBIT,
     .protocol = &flooding_protocol,
+    .needs = flooding_needs,
     .nodes = 3,
     .property = &uniform,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_CHANDRA},
 };
 
+static const struct exhibit_need flooding_early_needs[] = {
+    {"choose-own", "FLD-2", MISSED_IN_RUNS},
+    {"decide-at-once", "FLD-2", MISSED_IN_RUNS},
+    {"tell-own-only", "FLD-2", MISSED_EXPLORED},
+    {"one-round-less", "FLD-2", MISSED_EXPLORED},
+    {0},
+};
+
 const struct exhibit flooding_early_exhibit = {
     EXHIBIT,
     .protocol = &flooding_early_protocol,
+    .needs = flooding_early_needs,
     .nodes = 4,
     .property = &early,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_CHANDRA,

@@ -207,24 +207,47 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored or del
     .usual = {.nodes = (member_count), .requests = EXHIBIT_AS_MANY, .timers = {EXPLORE_UNLIMITED}, .rounds = true,     \
               .symmetry = true, .values = 2, .traitors = EXHIBIT_LAST_NODE}
 
+static const struct exhibit_need byzantine_vectors_needs[] = {
+    {"lecture-majority", "BV-2", MISSED_IN_RUNS},
+    {"no-second-round", "BV-2", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit byzantine_vectors_exhibit = {
     EXHIBIT(4),
     .protocol = &byzantine_vectors_protocol,
+    .needs = byzantine_vectors_needs,
     .property = &vectors_property,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_DWORK, .k_most = 1},
+};
+
+static const struct exhibit_need oral_messages_needs[] = {
+    {"one-round-less", "IC1", MISSED_IN_RUNS},
+    {"last-word", "IC[12]", MISSED_IN_RUNS},
+    {"wait-for-all", "IC0", MISSED_IN_RUNS},
+    {0},
 };
 
 const struct exhibit oral_messages_exhibit = {
     EXHIBIT(4),
     .protocol = &oral_messages_protocol,
+    .needs = oral_messages_needs,
     .property = &oral_property,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_DWORK, .k_most = 3},
 };
 
 /* Three are enough where messages are signed. */
+static const struct exhibit_need signed_messages_needs[] = {
+    {"accept-forged", "IC[12]", MISSED_IN_RUNS},
+    {"accept-short-chain", "IC[12]", MISSED_IN_RUNS},
+    {"one-round-less", "IC[12]", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit signed_messages_exhibit = {
     EXHIBIT(3),
     .protocol = &signed_messages_protocol,
+    .needs = signed_messages_needs,
     .property = &signed_property,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_DWORK, .signatures = true},
 };

@@ -204,8 +204,32 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"promise-not-stored", "PAX-[2-5D]|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"accept-not-stored", "PAX-[2-5D]", MISSED_IN_RUNS},
+    {"choose-own-value", "PAX-[1345D]|MPX-[12]|DIGEST", MISSED_IN_RUNS},
+    {"choose-first-seen", "PAX-[1345D]|MPX-[12]|DIGEST", MISSED_IN_RUNS},
+    {"accept-lower-ballot", "PAX-[1-5D]|MPX-[12]|DIGEST", MISSED_IN_RUNS},
+    {"quorum-too-small", "PAX-[1345D]", MISSED_IN_RUNS},
+    {"no-gap-filling", "PROGRESS", MISSED_IN_RUNS},
+    {"learn-before-quorum", "PAX-D", MISSED_IN_RUNS},
+    {"read-without-round", "MPX-4", MISSED_IN_RUNS},
+    {"amnesiac-promises", "PAX-[2-5D]", MISSED_IN_RUNS},
+    {"part-by-name", "PAX-[2-5D]|WHOLE", MISSED_IN_RUNS},
+    {"full-disk-leads", "PROGRESS", MISSED_IN_RUNS},
+    {"log-not-cut", "PROGRESS", MISSED_IN_RUNS},
+    {"begin-by-majority", "BIRTH|PROGRESS", MISSED_IN_RUNS},
+    {"damaged-end-cut", "PAX-[2-5D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"past-unnoticed", "PAX-[2-5D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"ack-before-sync", "PAX-[2-5D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"sessions-not-kept", "DIGEST|MPX-4", MISSED_IN_RUNS},
+    {"own-clock", "TIME", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit paxos_exhibit = {
     .protocol = &paxos_protocol,
+    .needs = needs,
     .service = "kv",
     .history = "MPX-4",
     .faults = WORLD_ALL_FAULTS,

@@ -236,8 +236,25 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"no-prepare-phase", "PBFT-[125]|DIGEST|AGREEMENT|PROGRESS", MISSED_IN_RUNS},
+    {"view-change-without-certificates", "PBFT-[125]|DIGEST|AGREEMENT|PROGRESS", MISSED_IN_RUNS},
+    {"commit-quorum-2k", "PBFT-[125]|DIGEST|AGREEMENT|PROGRESS", MISSED_IN_RUNS},
+    {"checkpoint-without-proof", "PBFT-[1-5]|DIGEST|AGREEMENT|INVARIANT|PROGRESS", MISSED_IN_RUNS},
+    {"request-unproven", "REPLY|PBFT-5|DIGEST|INVARIANT|PROGRESS", MISSED_IN_RUNS},
+    {"begin-by-majority", "BIRTH|PROGRESS", MISSED_IN_RUNS},
+    {"vote-not-stored", "PBFT-[1-6]|DIGEST|AGREEMENT|PROGRESS|STOP", MISSED_IN_RUNS},
+    {"believe-first", "PBFT-5|REPLY", MISSED_IN_RUNS},
+    {"own-clock", "TIME|PROGRESS", MISSED_IN_RUNS},
+    {"look-at-once", "pbft_client_test", MISSED_IN_TEST},
+    {"vote-after-amnesia", "pbft_recover_test", MISSED_IN_TEST},
+    {"count-unfilled", "pbft_recover_test", MISSED_IN_TEST},
+    {0},
+};
+
 const struct exhibit pbft_exhibit = {
     .protocol = &pbft_protocol,
+    .needs = needs,
     .service = "kv",
     .history = "PBFT-5",
     .faults = WORLD_FAULTS_ALL,

@@ -247,8 +247,30 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"vote-not-stored", "RAFT-[1-8]", MISSED_IN_RUNS},
+    {"commit-old-term", "RAFT-[1-8D]|DIGEST", MISSED_IN_RUNS},
+    {"read-without-round", "RAFT-8", MISSED_IN_RUNS},
+    {"vote-any-log", "RAFT-[1-8D]|DIGEST", MISSED_IN_RUNS},
+    {"truncate-always", "RAFT-[1-8D]|DIGEST|INVARIANT|PROGRESS", MISSED_IN_RUNS},
+    {"amnesiac-votes", "RAFT-[1-8D]|DIGEST", MISSED_IN_RUNS},
+    {"count-self-early", "RAFT-[1-8D]|DIGEST|PROGRESS", MISSED_IN_RUNS},
+    {"election-timer-not-rearmed", "PROGRESS", MISSED_IN_RUNS},
+    {"part-by-name", "RAFT-[1-8D]|WHOLE", MISSED_IN_RUNS},
+    {"full-disk-leads", "PROGRESS", MISSED_IN_RUNS},
+    {"log-not-cut", "PROGRESS", MISSED_IN_RUNS},
+    {"begin-by-majority", "BIRTH|PROGRESS", MISSED_IN_RUNS},
+    {"damaged-end-cut", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"past-unnoticed", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"ack-before-sync", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"sessions-not-kept", "DIGEST|RAFT-8", MISSED_IN_RUNS},
+    {"own-clock", "TIME", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit raft_exhibit = {
     .protocol = &raft_protocol,
+    .needs = needs,
     .service = "kv",
     .history = "RAFT-8",
     .faults = WORLD_ALL_FAULTS,

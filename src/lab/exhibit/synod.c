@@ -275,8 +275,23 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"promise-not-stored", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"accept-not-stored", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"promise-forgotten-on-restart", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"accept-below-promise", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"choose-own-value", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"choose-first-seen", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"quorum-too-small", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"amnesiac-votes", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {"no-back-off", "PROGRESS", MISSED_IN_RUNS},
+    {"ack-before-sync", "PAX-[1-5D]", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit synod_exhibit = {
     .protocol = &synod_protocol,
+    .needs = needs,
     .service = "proposal",
     .faults = WORLD_ALL_FAULTS,
     .judge = {.create = create,

@@ -350,8 +350,18 @@ static const struct exhibit_spare spares[] = {
     {0},
 };
 
+static const struct exhibit_need needs[] = {
+    {"vote-before-ready-stored", "AC-D|AC[1-5]", MISSED_IN_RUNS},
+    {"init-answers-abort-without-moving", "AC[1-5]", MISSED_IN_RUNS},
+    {"decide-alone", "AC[1-5]", MISSED_IN_RUNS},
+    {"send-before-decision-stored", "AC[1-5]", MISSED_IN_RUNS},
+    {"forget-before-all-acks", "AC[1-5]|INVARIANT|PROGRESS", MISSED_IN_RUNS},
+    {0},
+};
+
 const struct exhibit two_phase_commit_exhibit = {
     .protocol = &two_phase_commit_protocol,
+    .needs = needs,
     .service = "account",
     .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,
     .judge = {.create = create,
