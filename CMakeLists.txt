@@ -1,4 +1,4 @@
-# lockstep: one static library for each floor of src/ (docs: design, "Layout"), one test executable for each *_test.c.
+# lockstep: one static library for each floor of src/ (ARCHITECTURE.md), one test executable for each *_test.c.
 #
 # To build and run one module's tests only:   cmake --preset dev && ninja -C build-dev test_base
 #

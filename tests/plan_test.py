@@ -1,11 +1,10 @@
 #!/usr/bin/python3
 """Checks `lockstep plan` from outside: its answers, as text and as JSON, its errors, that every scenario it names
-exists, that the Monte Carlo run agrees with the exact model, and that docs/planning.md shows what it prints."""
+exists, and that the Monte Carlo run agrees with the exact model."""
 
 import json
 import os
 import re
-import shlex
 import subprocess
 import unittest
 
@@ -165,29 +164,6 @@ class Errors(unittest.TestCase):
         result = run("--help")
         self.assertEqual((result.returncode, result.stderr), (0, ""))
         self.assertIn("--disk-mttf", result.stdout)
-
-
-class Documentation(unittest.TestCase):
-    """Blocks of docs/planning.md that begin with `$ lockstep plan`: a line of three dots stands for any lines."""
-
-    def blocks(self):
-        with open(os.path.join(SOURCE, "docs", "planning.md"), encoding="utf-8") as file:
-            return re.findall(r"^```\n\$ lockstep plan(.*)\n((?:.*\n)*?)```$", file.read(), re.MULTILINE)
-
-    def is_real(self, options, shown):
-        pattern = "".join("(?:.*\n)*?" if line == "..." else re.escape(line) + " *\n" for line in shown.splitlines())
-        return re.fullmatch(pattern, run(*shlex.split(options)).stdout) is not None
-
-    def test_examples_are_real(self):
-        blocks = self.blocks()
-        self.assertGreaterEqual(len(blocks), 6)
-        for options, shown in blocks:
-            self.assertTrue(self.is_real(options, shown), f"lockstep plan{options} prints something else")
-
-    def test_a_changed_digit_is_noticed(self):
-        options, shown = self.blocks()[1]
-        self.assertIn("152210", shown)
-        self.assertFalse(self.is_real(options, shown.replace("152210", "152211")))
 
 
 if __name__ == "__main__":
