@@ -1,0 +1,58 @@
+#!/usr/bin/python3
+"""Checks that the pages' links, anchors and paths lead somewhere, that README.md lists every page, and that every page
+that code, messages or tests name is there. usage: manual_links_test.py"""
+import re
+import unittest
+from pathlib import Path
+
+SOURCE = Path(__file__).resolve().parent.parent
+PAGES = sorted(SOURCE.glob("docs/*.md"))
+FOLDERS = "bench cmake docs examples fuzz include packaging plugins scenarios src tests tools web".split()
+
+
+def read(path):
+    return path.read_text(encoding="utf-8", errors="replace")
+
+
+def prose(text):
+    return re.sub(r"(?ms)^```.*?^```$", "", text)
+
+
+def anchors(text):
+    """As GitHub makes them of headings."""
+    return [re.sub(r"[^\w -]", "", head.lower()).replace(" ", "-") for head in re.findall(r"(?m)^#+ (.*)", prose(text))]
+
+
+def dead_ends(text, folder):
+    for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", prose(text)):
+        name, _, anchor = link.partition("#")
+        if not (folder / name).exists() or anchor and anchor not in anchors(read(folder / name) if name else text):
+            yield link
+    for path in re.findall(rf"`((?:{'|'.join(FOLDERS)})/[\w./*-]+)[` ]", prose(text)):
+        if not any(SOURCE.glob(path)):
+            yield path
+
+
+class Links(unittest.TestCase):
+    def test_links_lead_somewhere(self):
+        for page in [*SOURCE.glob("*.md"), *PAGES]:
+            with self.subTest(page.name):
+                self.assertEqual(list(dead_ends(read(page), page.parent)), [])
+
+    def test_dead_ends_are_noticed(self):
+        text = "# A `b`, c\n[1](#a-b-c) [2](#d) [3](gone.md) [4](README.md#lockstep) [5](README.md#e) `src/gone.c`"
+        self.assertEqual(list(dead_ends(text, SOURCE)), ["#d", "gone.md", "README.md#e", "src/gone.c"])
+
+    def test_the_readme_lists_every_page(self):
+        self.assertEqual([page.name for page in PAGES if f"(docs/{page.name})" not in read(SOURCE / "README.md")], [])
+
+    def test_pages_that_are_named_exist(self):
+        paths = [*SOURCE.glob("*.md"), *(path for folder in FOLDERS for path in (SOURCE / folder).rglob("*"))]
+        files = [path for path in paths if path.is_file() and not {"node_modules", "__pycache__"} & set(path.parts)]
+        named = [(str(file), page) for file in files for page in re.findall(r"docs/[\w-]+\.md", read(file))]
+        self.assertTrue(named)
+        self.assertEqual([(file, page) for file, page in named if not (SOURCE / page).exists()], [])
+
+
+if __name__ == "__main__":
+    unittest.main()
