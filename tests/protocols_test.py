@@ -3,9 +3,9 @@
 
 usage: protocols_test.py [--self-test]
 
-Each line of src/protocol/protocol_list.h needs code, header and test below src/protocol/, an exhibit in src/lab/exhibit/,
-timers, a scenario whose group runs it, and a section of docs/protocols.md that says more than its card. With
-LOCKSTEP_PROGRAM, the cards must be what tools/gen_protocols.py makes of that program.
+Each line of src/protocol/protocol_list.h needs code, header and test below src/protocol/, an exhibit in
+src/lab/exhibit/, timers, a scenario whose group runs it, and a section of docs/protocols.md that says more than its
+card. With LOCKSTEP_PROGRAM, the cards must be what tools/gen_protocols.py makes of that program.
 """
 
 import glob

@@ -57,7 +57,7 @@ def card(protocol: Protocol) -> str:
     scenarios = files_with("scenarios/*.lua", f'protocol = "{name}"')
     delivery = [f"order: {protocol['order']}"]
     delivery += [quality if protocol[quality] else f"not {quality}" for quality in ("atomic", "durable")]
-    return protocol["summary"] + "\n\n" + markdown([name, "{question}, {maturity}".format(**protocol)], [
+    return f"{protocol['summary']}\n\n" + markdown([name, "{question}, {maturity}".format(**protocol)], [
         ["delivery", "; ".join(delivery)],
         ["masks", "{masks}; members: {members}".format(**protocol)],
         ["`--faults all`", ", ".join(protocol["faults"]) or "none"],
