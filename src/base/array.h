@@ -35,7 +35,8 @@
 #define array_append(heap, list, count, capacity, ...)                                                                 \
     (array_reserve(heap, list, capacity, *(count) + 1) && ((*(list))[(*(count))++] = (__VA_ARGS__), true))
 
-/* For the macros: doubles the capacity until it is enough. `list` is the address of the pointer to the elements. */
+/* For the macros, and for elements without a type: doubles the capacity until it is enough. `list` is the address of
+ * the pointer to the elements. */
 bool array_grow(struct heap *heap, void *list, uint32_t *capacity, uint64_t need, size_t element_size);
 
 #endif

@@ -64,11 +64,11 @@ static inline uint32_t map_get(const struct map *map, uint64_t key)
     return map->count == 0 ? MAP_NONE : map_slot(map, key)->value;
 }
 
-/* Where the value of a key is, until the next call that may add one; NULL when the heap is full. A new key has
- * MAP_NONE, and is there once the caller has written another value; that may change, but never back to MAP_NONE. */
+/* Where the value of a key is, until the next call that may add one. A new key has MAP_NONE, and is there once the
+ * caller has written another value; that may change, but never back to MAP_NONE. NULL for a new key in a full heap. */
 static inline uint32_t *map_at(struct map *map, uint64_t key)
 {
-    if (map->count >= map->slot_count / 2 && !map_reserve(map, (uint64_t)map->count + 1))
+    if (map->count >= map->slot_count / 2 && map_get(map, key) == MAP_NONE && !map_reserve(map, map->count + 1))
         return NULL;
     struct map_slot *slot = map_slot(map, key);
     if (slot->value == MAP_NONE) {

@@ -82,6 +82,7 @@ static void a_full_heap_loses_no_key(void **state)
         *value = count++;
     assert_false(map_reserve(&map, UINT64_MAX));
     assert_true(count >= 4096);
+    assert_non_null(map_at(&map, 7));
     for (uint32_t i = 0; i <= count; i++)
         assert_int_equal(map_get(&map, i), i < count ? i : MAP_NONE);
 }
