@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "check/causal/causal_internal.h"
 
 enum { TOLD_MAX = 8, TOLD_SIZE = 100 };
@@ -13,16 +14,7 @@ bool causal_suspect(struct causal_suspects *suspects, uint32_t operation)
 {
     if (operation >= CAUSAL_THIN_AIR)
         return true;
-    if (suspects->count == suspects->capacity) {
-        uint32_t capacity = suspects->capacity > 0 ? 2 * suspects->capacity : 64;
-        uint32_t *list = heap_resize(suspects->heap, suspects->list, capacity * sizeof *list);
-        if (list == NULL)
-            return false;
-        suspects->list = list;
-        suspects->capacity = capacity;
-    }
-    suspects->list[suspects->count++] = operation;
-    return true;
+    return array_append(suspects->heap, &suspects->list, &suspects->count, &suspects->capacity, operation);
 }
 
 /* ---- chains ---- */
@@ -42,14 +34,8 @@ struct chain {
 
 static bool hop(struct chain *chain, uint32_t session, uint32_t reach, uint32_t read, uint32_t parent)
 {
-    if (chain->count == chain->capacity) {
-        uint32_t capacity = chain->capacity > 0 ? 2 * chain->capacity : 64;
-        struct hop *hops = heap_resize(chain->causal->heap, chain->hops, capacity * sizeof *hops);
-        if (hops == NULL)
-            return false;
-        chain->hops = hops;
-        chain->capacity = capacity;
-    }
+    if (!array_reserve(chain->causal->heap, &chain->hops, &chain->capacity, chain->count + 1))
+        return false;
     chain->hops[chain->count++] = (struct hop){read, parent, session, reach};
     return true;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/map.h"
 #include "check/causal/causal_internal.h"
 
 void causal_out_of_memory(struct verdict *out)
@@ -49,43 +50,6 @@ static enum function function_cached(const struct record *record, struct functio
     return entry->function;
 }
 
-/* ---- a map from two numbers to one ---- */
-
-struct pair_map {
-    uint64_t *keys; /* first << 32 | second, plus 1; 0: empty */
-    uint32_t *values;
-    uint32_t mask;
-};
-
-static bool pair_map_init(struct pair_map *map, struct heap *heap, uint32_t entries)
-{
-    uint32_t size = 16;
-    while (size < 2 * (uint64_t)entries)
-        size *= 2;
-    map->mask = size - 1;
-    map->keys = heap_alloc_zero(heap, size * sizeof *map->keys);
-    map->values = heap_alloc(heap, size * sizeof *map->values);
-    return map->keys != NULL && map->values != NULL;
-}
-
-static void pair_map_free(struct pair_map *map, struct heap *heap)
-{
-    heap_free(heap, map->keys);
-    heap_free(heap, map->values);
-}
-
-/* The entry of a pair; `*fresh` when it is new. */
-static uint32_t *pair_map_at(struct pair_map *map, uint32_t first, uint32_t second, bool *fresh)
-{
-    uint64_t key = ((uint64_t)first << 32 | second) + 1;
-    uint32_t slot = (uint32_t)((key * UINT64_C(0x9fb21c651e98df25)) >> 32) & map->mask;
-    while (map->keys[slot] != 0 && map->keys[slot] != key)
-        slot = (slot + 1) & map->mask;
-    *fresh = map->keys[slot] == 0;
-    map->keys[slot] = key;
-    return &map->values[slot];
-}
-
 /* ---- reading ---- */
 
 struct reading {
@@ -93,7 +57,7 @@ struct reading {
     const struct record *record;
     struct functions functions[4];
     uint32_t *keys;  /* by value id: number of the key + 1; the last one is of operations without a key */
-    struct pair_map written; /* key and value: the operation of the record that wrote it */
+    struct map written; /* key and value: the operation of the record that wrote it */
     uint32_t *state; /* by operation of the record: of a write whether it was read; then its place in the list */
     struct verdict *out;
 };
@@ -114,6 +78,11 @@ static uint32_t key_number(struct reading *reading, uint32_t key)
     if (*number == 0)
         *number = ++reading->causal->key_count;
     return *number - 1;
+}
+
+static uint64_t pair_of(struct reading *reading, uint32_t key, uint32_t value)
+{
+    return (uint64_t)key_number(reading, key) << 32 | value;
 }
 
 static bool unsupported(struct reading *reading, uint32_t operation, const char *why)
@@ -152,11 +121,10 @@ static bool gather_writes(struct reading *reading)
             return unsupported(reading, i, "this level is checked for reads and writes of registers only");
         if (function != FUNCTION_WRITE)
             continue;
-        bool fresh;
         if (record_beyond_initial(record, operation->called) == VALUE_NONE)
             return unsupported(reading, i, "what is there at first is written, so a read does not tell what it saw");
-        uint32_t *entry = pair_map_at(&reading->written, key_number(reading, operation->key), operation->called, &fresh);
-        if (!fresh)
+        uint32_t *entry = map_at(&reading->written, pair_of(reading, operation->key, operation->called));
+        if (*entry != MAP_NONE)
             return unsupported(reading, i, "a value is written to a key twice, so a read does not tell what it saw");
         *entry = i;
     }
@@ -167,12 +135,10 @@ static bool gather_writes(struct reading *reading)
 static uint32_t seen_by(struct reading *reading, uint32_t read)
 {
     const struct record_operation *operation = &reading->record->operations[read];
-    bool fresh;
-    uint32_t *entry = pair_map_at(&reading->written, key_number(reading, operation->key), operation->answered, &fresh);
-    if (fresh)
-        *entry = record_beyond_initial(reading->record, operation->answered) == VALUE_NONE ? CAUSAL_INITIAL
-                                                                                           : CAUSAL_THIN_AIR;
-    return *entry;
+    uint32_t write = map_get(&reading->written, pair_of(reading, operation->key, operation->answered));
+    if (write != MAP_NONE)
+        return write;
+    return record_beyond_initial(reading->record, operation->answered) == VALUE_NONE ? CAUSAL_INITIAL : CAUSAL_THIN_AIR;
 }
 
 static bool gather_reads(struct reading *reading)
@@ -296,8 +262,9 @@ bool causal_init(struct causal *causal, const struct record *record, struct heap
     struct reading reading = {.causal = causal, .record = record, .out = out};
     reading.keys = heap_alloc_zero(heap, ((size_t)record_value_count(record) + 1) * sizeof *reading.keys);
     reading.state = heap_alloc_zero(heap, ((size_t)record->operation_count + 1) * sizeof *reading.state);
+    map_init(&reading.written, heap);
     bool room = reading.keys != NULL && reading.state != NULL &&
-                pair_map_init(&reading.written, heap, record->operation_count);
+                map_reserve(&reading.written, record->operation_count);
     bool good = room && gather_writes(&reading) && gather_reads(&reading);
     if (good) {
         room = count_operations(&reading) && place_operations(&reading);
@@ -307,7 +274,7 @@ bool causal_init(struct causal *causal, const struct record *record, struct heap
     }
     heap_free(heap, reading.keys);
     heap_free(heap, reading.state);
-    pair_map_free(&reading.written, heap);
+    map_free(&reading.written);
     if (!room)
         causal_out_of_memory(out);
     if (!room || !good)

@@ -2,6 +2,7 @@
  * (Kahn). Sessions are sequences, so each needs one pointer, and a session that cannot go on waits for one other. */
 #include <string.h>
 
+#include "base/array.h"
 #include "check/causal/causal_internal.h"
 
 void causal_edges_init(struct causal_edges *edges, struct heap *heap)
@@ -17,24 +18,13 @@ void causal_edges_free(struct causal_edges *edges)
     causal_edges_init(edges, edges->heap);
 }
 
-static bool widen(struct heap *heap, uint32_t **list, uint32_t capacity)
-{
-    uint32_t *larger = heap_resize(heap, *list, capacity * sizeof *larger);
-    if (larger == NULL)
-        return false;
-    *list = larger;
-    return true;
-}
-
 bool causal_edge(struct causal_edges *edges, uint32_t from, uint32_t to, uint32_t reason)
 {
-    if (edges->count == edges->capacity) {
-        uint32_t capacity = edges->capacity > 0 ? 2 * edges->capacity : 1024;
-        if (!widen(edges->heap, &edges->from, capacity) || !widen(edges->heap, &edges->to, capacity) ||
-            !widen(edges->heap, &edges->reason, capacity))
-            return false;
-        edges->capacity = capacity;
-    }
+    uint32_t need = edges->count + 1, from_capacity = edges->capacity, to_capacity = edges->capacity;
+    if (!array_reserve(edges->heap, &edges->from, &from_capacity, need) ||
+        !array_reserve(edges->heap, &edges->to, &to_capacity, need) ||
+        !array_reserve(edges->heap, &edges->reason, &edges->capacity, need))
+        return false;
     edges->from[edges->count] = from;
     edges->to[edges->count] = to;
     edges->reason[edges->count++] = reason;

@@ -10,12 +10,12 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/heap.h"
+#include "base/map.h"
 
 /* No id. */
 #define INTERN_NONE UINT32_MAX
 
 struct intern_entry {
-    uint64_t hash;
     uint64_t offset; /* in `bytes` */
     uint32_t size;
     bool integer;   /* its text is that of an integer, */
@@ -27,8 +27,7 @@ struct intern {
     struct buffer bytes, joined;
     struct intern_entry *entries;
     uint32_t count, capacity;
-    uint32_t *slots;     /* id + 1, or 0; open addressing */
-    uint32_t slot_count; /* a power of two, or 0 */
+    struct map ids; /* by the hash of the bytes */
 };
 
 /* Empty; allocates nothing yet. */

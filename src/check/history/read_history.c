@@ -6,9 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "check/history/read_internal.h"
-
-enum { OPEN_MIN = 64 };
 
 /* The operation that each process has open, or RECORD_NEVER. */
 struct openings {
@@ -87,17 +86,11 @@ static bool member(struct reading *reading, struct span name, struct event *even
 static bool open_room(struct reading *reading, uint32_t process)
 {
     struct openings *openings = reading->context;
-    if (process < openings->count)
-        return true;
-    uint32_t count = openings->count == 0 ? OPEN_MIN : openings->count;
-    while (count <= process)
-        count *= 2;
-    uint32_t *open = heap_resize(reading->record->heap, openings->open, count * sizeof *open);
-    if (open == NULL)
+    uint32_t before = openings->count;
+    if (!array_reserve(reading->record->heap, &openings->open, &openings->count, (uint64_t)process + 1))
         return read_fail(reading, "there is not enough memory");
-    for (uint32_t at = openings->count; at < count; at++)
-        open[at] = RECORD_NEVER;
-    *openings = (struct openings){open, count};
+    for (uint32_t at = before; at < openings->count; at++)
+        openings->open[at] = RECORD_NEVER;
     return true;
 }
 

@@ -5,21 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hash.h"
+#include "base/array.h"
 #include "base/panic.h"
 #include "check/history/record_internal.h"
-
-enum {
-    OPERATIONS_MIN = 256,
-    PROCESSES_MIN = 32,
-    PROCESS_SLOTS_MIN = 128,
-};
-
-/* Numbers of processes by name: open addressing, at most half full. */
-struct process_table {
-    uint32_t *slots; /* number + 1, or 0 */
-    uint32_t slot_count, used;
-};
 
 struct record *record_create(struct heap *heap)
 {
@@ -29,8 +17,8 @@ struct record *record_create(struct heap *heap)
     record->heap = heap;
     record->initial = VALUE_NONE;
     record->values = value_table_create(heap);
-    record->processes = heap_alloc_zero(heap, sizeof *record->processes);
-    if (record->values == NULL || record->processes == NULL) {
+    map_init(&record->processes, heap);
+    if (record->values == NULL) {
         record_free(record);
         return NULL;
     }
@@ -42,9 +30,7 @@ void record_free(struct record *record)
     if (record == NULL)
         return;
     value_table_free(record->values);
-    if (record->processes != NULL)
-        heap_free(record->heap, record->processes->slots);
-    heap_free(record->heap, record->processes);
+    map_free(&record->processes);
     heap_free(record->heap, record->process_names);
     heap_free(record->heap, record->operations);
     heap_free(record->heap, record);
@@ -53,9 +39,7 @@ void record_free(struct record *record)
 void record_clear(struct record *record)
 {
     value_table_clear(record->values);
-    if (record->processes->slot_count > 0)
-        memset(record->processes->slots, 0, record->processes->slot_count * sizeof *record->processes->slots);
-    record->processes->used = 0;
+    map_clear(&record->processes);
     record->process_count = 0;
     record->operation_count = record->event_count = 0;
     record->initial = VALUE_NONE;
@@ -64,80 +48,30 @@ void record_clear(struct record *record)
 
 /* ---- processes ---- */
 
-static uint32_t process_slot(const struct record *record, int64_t name)
-{
-    const struct process_table *table = record->processes;
-    uint32_t mask = table->slot_count - 1, slot = (uint32_t)hash_mix((uint64_t)name, 0) & mask;
-    while (table->slots[slot] != 0 && record->process_names[table->slots[slot] - 1] != name)
-        slot = (slot + 1) & mask;
-    return slot;
-}
-
-static bool process_slots_grow(struct record *record)
-{
-    struct process_table *table = record->processes;
-    struct process_table old = *table;
-    uint32_t slot_count = old.slot_count == 0 ? PROCESS_SLOTS_MIN : old.slot_count * 2;
-    uint32_t *slots = slot_count == 0 ? NULL : heap_alloc_zero(record->heap, slot_count * sizeof *slots);
-    if (slots == NULL)
-        return false;
-    table->slots = slots;
-    table->slot_count = slot_count;
-    for (uint32_t at = 0; at < old.slot_count; at++)
-        if (old.slots[at] != 0)
-            slots[process_slot(record, record->process_names[old.slots[at] - 1])] = old.slots[at];
-    heap_free(record->heap, old.slots);
-    return true;
-}
-
 static bool process_names_room(struct record *record, uint32_t count)
 {
-    if (count <= record->process_capacity)
-        return true;
-    uint64_t capacity = record->process_capacity == 0 ? PROCESSES_MIN : record->process_capacity;
-    while (capacity < count)
-        capacity *= 2;
-    if (capacity > UINT32_MAX)
-        return false;
-    int64_t *names = heap_resize(record->heap, record->process_names, capacity * sizeof *names);
-    if (names == NULL)
-        return false;
-    record->process_names = names;
-    record->process_capacity = (uint32_t)capacity;
-    return true;
+    return array_reserve(record->heap, &record->process_names, &record->process_capacity, count);
 }
 
 uint32_t record_process(struct record *record, int64_t name)
 {
-    struct process_table *table = record->processes;
-    if ((table->used + 1 > table->slot_count / 2 && !process_slots_grow(record)) ||
-        !process_names_room(record, record->process_count + 1)) {
+    uint32_t *number = map_at(&record->processes, (uint64_t)name);
+    if (number == NULL || !process_names_room(record, record->process_count + 1)) {
         record->incomplete = true;
         return RECORD_NEVER;
     }
-    uint32_t slot = process_slot(record, name);
-    if (table->slots[slot] != 0)
-        return table->slots[slot] - 1;
-    record->process_names[record->process_count] = name;
-    table->slots[slot] = ++record->process_count;
-    table->used++;
-    return record->process_count - 1;
+    if (*number == MAP_NONE) {
+        *number = record->process_count++;
+        record->process_names[*number] = name;
+    }
+    return *number;
 }
 
 /* ---- operations ---- */
 
 static bool operations_room(struct record *record)
 {
-    if (record->operation_count < record->operation_capacity)
-        return true;
-    uint32_t capacity = record->operation_capacity == 0 ? OPERATIONS_MIN : record->operation_capacity * 2;
-    struct record_operation *operations =
-        capacity == 0 ? NULL : heap_resize(record->heap, record->operations, capacity * sizeof *operations);
-    if (operations == NULL)
-        return false;
-    record->operations = operations;
-    record->operation_capacity = capacity;
-    return true;
+    return array_reserve(record->heap, &record->operations, &record->operation_capacity, record->operation_count + 1);
 }
 
 /* Names processes up to this one by their numbers. */

@@ -21,6 +21,7 @@
 
 #include "base/bytes.h"
 #include "base/heap.h"
+#include "base/map.h"
 
 enum value_kind { VALUE_NULL, VALUE_FALSE, VALUE_TRUE, VALUE_INTEGER, VALUE_REAL, VALUE_TEXT, VALUE_LIST, VALUE_MAP };
 
@@ -51,7 +52,6 @@ struct record_operation {
 };
 
 struct value_table;   /* record_value.c */
-struct process_table; /* record.c */
 
 struct record {
     struct heap *heap; /* borrowed */
@@ -62,7 +62,7 @@ struct record {
     uint32_t process_count; /* numbers of processes are 0 to this */
     uint32_t process_capacity;
     int64_t *process_names; /* what the file calls each */
-    struct process_table *processes; /* record.c */
+    struct map processes;   /* numbers by name */
     uint32_t initial;  /* the value that registers and keys hold at first; VALUE_NONE: nothing, or null */
     bool untimed;      /* only ends are known: nobody can tell which operations overlapped */
     bool unattributed; /* nobody can tell which process did what: all seem to be of one */

@@ -1,28 +1,27 @@
-/* Interned values: entries in the order of appearance, and open addressing with linear probes over their numbers. At
- * most half of the slots are in use. Texts lie in one buffer, elements of lists and maps in another. */
+/* Interned values: entries in the order of appearance, and a map to their numbers. Texts lie in one buffer, elements
+ * of lists and maps in another. */
 #include <inttypes.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buffer.h"
 #include "base/hash.h"
+#include "base/map.h"
 #include "base/number.h"
 #include "check/history/record_internal.h"
 
 enum {
-    SLOTS_MIN = 256,
-    ENTRIES_MIN = 128,
     PRINT_DEPTH_MAX = 64, /* deeper lists are shown as "..."; readers go no deeper */
 };
 
 static const uint64_t HASH_KEY[2] = {UINT64_C(0x6c6f636b73746570), UINT64_C(0x76616c7565732121)};
 
 struct entry {
-    uint32_t hash;
-    uint32_t size;  /* bytes of a text, elements of a list */
     uint64_t datum; /* a number's bits, or the place of what it holds */
+    uint32_t size;  /* bytes of a text, elements of a list */
     uint8_t kind;
 };
 
@@ -31,8 +30,7 @@ struct value_table {
     struct buffer texts, elements;
     struct entry *entries;
     uint32_t count, capacity;
-    uint32_t *slots; /* id + 1, or 0 */
-    uint32_t slot_count;
+    struct map ids; /* by hash_of() */
 };
 
 struct value_table *value_table_create(struct heap *heap)
@@ -41,6 +39,7 @@ struct value_table *value_table_create(struct heap *heap)
     if (table == NULL)
         return NULL;
     table->heap = heap;
+    map_init(&table->ids, heap);
     buffer_init(&table->texts, heap);
     buffer_init(&table->elements, heap);
     return table;
@@ -53,7 +52,7 @@ void value_table_free(struct value_table *table)
     buffer_free(&table->texts);
     buffer_free(&table->elements);
     heap_free(table->heap, table->entries);
-    heap_free(table->heap, table->slots);
+    map_free(&table->ids);
     heap_free(table->heap, table);
 }
 
@@ -62,37 +61,7 @@ void value_table_clear(struct value_table *table)
     table->count = 0;
     buffer_clear(&table->texts);
     buffer_clear(&table->elements);
-    if (table->slot_count > 0)
-        memset(table->slots, 0, table->slot_count * sizeof *table->slots);
-}
-
-static bool slots_grow(struct value_table *table)
-{
-    uint32_t slot_count = table->slot_count == 0 ? SLOTS_MIN : table->slot_count * 2;
-    uint32_t *slots = slot_count == 0 ? NULL : heap_alloc_zero(table->heap, slot_count * sizeof *slots);
-    if (slots == NULL)
-        return false;
-    for (uint32_t id = 0; id < table->count; id++) {
-        uint32_t slot = table->entries[id].hash & (slot_count - 1);
-        while (slots[slot] != 0)
-            slot = (slot + 1) & (slot_count - 1);
-        slots[slot] = id + 1;
-    }
-    heap_free(table->heap, table->slots);
-    table->slots = slots;
-    table->slot_count = slot_count;
-    return true;
-}
-
-static bool entries_grow(struct value_table *table)
-{
-    uint32_t capacity = table->capacity == 0 ? ENTRIES_MIN : table->capacity * 2;
-    struct entry *entries = heap_resize(table->heap, table->entries, capacity * sizeof *entries);
-    if (entries == NULL)
-        return false;
-    table->entries = entries;
-    table->capacity = capacity;
-    return true;
+    map_clear(&table->ids);
 }
 
 /* What is looked for: numbers are compared by `datum`, the others by their bytes. */
@@ -119,55 +88,41 @@ static bool entry_is(const struct value_table *table, const struct entry *entry,
     return sought->byte_count == 0 || memcmp(entry_bytes(table, entry), sought->bytes, sought->byte_count) == 0;
 }
 
-static uint32_t hash_of(const struct sought *sought)
+static uint64_t hash_of(const struct sought *sought)
 {
     uint64_t bits = sought->bytes == NULL ? sought->datum : hash_keyed(HASH_KEY, sought->bytes, sought->byte_count);
-    uint64_t wide = hash_mix(bits, sought->kind);
-    return (uint32_t)(wide ^ wide >> 32);
-}
-
-/* The slot of a value, or the free one where it belongs. There are slots. */
-static uint32_t slot_of(const struct value_table *table, const struct sought *sought, uint32_t hash)
-{
-    uint32_t mask = table->slot_count - 1, slot = hash & mask;
-    for (; table->slots[slot] != 0; slot = (slot + 1) & mask) {
-        const struct entry *entry = &table->entries[table->slots[slot] - 1];
-        if (entry->hash == hash && entry_is(table, entry, sought))
-            break;
-    }
-    return slot;
+    return hash_mix(bits, sought->kind);
 }
 
 /* The id of a value that is known, or VALUE_NONE. */
 static uint32_t value_find(const struct record *record, const struct sought *sought)
 {
     const struct value_table *table = record->values;
-    uint32_t entry = table->slot_count == 0 ? 0 : table->slots[slot_of(table, sought, hash_of(sought))];
-    return entry == 0 ? VALUE_NONE : entry - 1;
+    uint32_t id;
+    for (uint64_t hash = hash_of(sought); (id = map_get(&table->ids, hash)) != MAP_NONE; hash++)
+        if (entry_is(table, &table->entries[id], sought))
+            return id;
+    return VALUE_NONE;
 }
 
 static uint32_t value_id(struct record *record, const struct sought *sought)
 {
     struct value_table *table = record->values;
-    uint32_t hash = hash_of(sought);
-    if (table->count + 1 <= table->slot_count / 2 || slots_grow(table)) {
-        uint32_t slot = slot_of(table, sought, hash);
-        if (table->slots[slot] != 0)
-            return table->slots[slot] - 1;
-        struct buffer *buffer = sought->kind == VALUE_TEXT ? &table->texts : &table->elements;
-        uint64_t place = buffer->size;
-        if ((table->count < table->capacity || entries_grow(table)) &&
-            (sought->bytes == NULL || buffer_append(buffer, sought->bytes, sought->byte_count))) {
-            table->entries[table->count] = (struct entry){.hash = hash,
-                                                          .size = sought->size,
-                                                          .datum = sought->bytes == NULL ? sought->datum : place,
-                                                          .kind = (uint8_t)sought->kind};
-            table->slots[slot] = ++table->count;
-            return table->count - 1;
-        }
+    uint32_t *id;
+    for (uint64_t hash = hash_of(sought); (id = map_at(&table->ids, hash)) != NULL && *id != MAP_NONE; hash++)
+        if (entry_is(table, &table->entries[*id], sought))
+            return *id;
+    struct buffer *buffer = sought->kind == VALUE_TEXT ? &table->texts : &table->elements;
+    const struct entry entry = {.datum = sought->bytes == NULL ? sought->datum : buffer->size,
+                                .size = sought->size,
+                                .kind = (uint8_t)sought->kind};
+    if (id == NULL || (sought->bytes != NULL && !buffer_append(buffer, sought->bytes, sought->byte_count)) ||
+        !array_append(table->heap, &table->entries, &table->count, &table->capacity, entry)) {
+        record->incomplete = true;
+        return VALUE_NONE;
     }
-    record->incomplete = true;
-    return VALUE_NONE;
+    *id = table->count - 1;
+    return *id;
 }
 
 uint32_t record_null(struct record *record)

@@ -13,8 +13,9 @@
 /* An array on the heap that grows and is kept from check to check. */
 struct vector {
     void *data;
-    size_t capacity; /* bytes */
+    uint32_t capacity; /* in units */
 };
+enum { VECTOR_UNIT_SIZE = 64 };
 
 /* Makes room for so many bytes, keeping what is there; false when the heap is full. */
 bool vector_room(struct heap *heap, struct vector *vector, size_t size);

@@ -4,21 +4,13 @@
  * of values that nobody saw: each can be taken out of any linearization. */
 #include <string.h>
 
+#include "base/array.h"
 #include "check/object/linearizable_internal.h"
 
 bool vector_room(struct heap *heap, struct vector *vector, size_t size)
 {
-    if (size <= vector->capacity)
-        return true;
-    size_t capacity = vector->capacity < 512 ? 512 : vector->capacity;
-    while (capacity < size)
-        capacity *= 2;
-    void *data = heap_resize(heap, vector->data, capacity);
-    if (data == NULL)
-        return false;
-    vector->data = data;
-    vector->capacity = capacity;
-    return true;
+    size_t need = (size + VECTOR_UNIT_SIZE - 1) / VECTOR_UNIT_SIZE;
+    return need <= vector->capacity || array_grow(heap, &vector->data, &vector->capacity, need, VECTOR_UNIT_SIZE);
 }
 
 bool linearizable_sort(struct linearizable *checker, const struct history *history)

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hash.h"
+#include "base/map.h"
 #include "check/object/object_internal.h"
 
 /* What a function takes. */
@@ -326,28 +326,21 @@ static bool number_objects(struct objects *objects, uint32_t *object_of)
 {
     const struct record *record = objects->record;
     bool by_element = is_by_element(objects);
-    uint64_t slot_count = 64;
-    while (slot_count < 2 * (uint64_t)record->operation_count)
-        slot_count *= 2;
-    struct slot {
-        uint64_t name;
-        uint32_t number, used;
-    } *slots = heap_alloc_zero(objects->heap, slot_count * sizeof *slots);
-    if (slots == NULL)
-        return false;
+    struct map numbers;
+    map_init(&numbers, objects->heap);
     objects->count = 0;
-    for (uint32_t at = 0; at < record->operation_count; at++) {
+    uint32_t at = 0;
+    for (; at < record->operation_count; at++) {
         const struct record_operation *operation = &record->operations[at];
-        uint64_t name = (uint64_t)operation->key << 32 | (by_element ? operation->called : 0);
-        uint64_t slot = hash_mix(name, 0) & (slot_count - 1);
-        while (slots[slot].used != 0 && slots[slot].name != name)
-            slot = (slot + 1) & (slot_count - 1);
-        if (slots[slot].used == 0)
-            slots[slot] = (struct slot){.name = name, .number = objects->count++, .used = 1};
-        object_of[at] = slots[slot].number;
+        uint32_t *number = map_at(&numbers, (uint64_t)operation->key << 32 | (by_element ? operation->called : 0));
+        if (number == NULL)
+            break;
+        if (*number == MAP_NONE)
+            *number = objects->count++;
+        object_of[at] = *number;
     }
-    heap_free(objects->heap, slots);
-    return true;
+    map_free(&numbers);
+    return at == record->operation_count;
 }
 
 /* Where each object's operations begin, one place further than they will. */

@@ -26,9 +26,10 @@ void sequence_free(struct sequence *sequence)
 {
     void *blocks[] = {sequence->steps,   sequence->chains,  sequence->chain_starts, sequence->open,
                       sequence->trail,   sequence->values,  sequence->readers,      sequence->writers,
-                      sequence->at_hand, sequence->visited.data, sequence->slots.data, sequence->stack.data};
+                      sequence->at_hand, sequence->visited.data, sequence->stack.data};
     for (size_t at = 0; at < sizeof blocks / sizeof blocks[0]; at++)
         heap_free(sequence->heap, blocks[at]);
+    map_free(&sequence->numbers);
 }
 
 static bool is_passive(const struct sequence *sequence, uint32_t at)
@@ -169,6 +170,7 @@ bool sequence_prepare(struct sequence *sequence, struct object_search *tools, co
     *sequence = (struct sequence){.heap = tools->checker->heap,
                                   .history = tools->history,
                                   .model = object_model(all->objects->type)};
+    map_init(&sequence->numbers, sequence->heap);
     if (!sequence_alloc(sequence, all) || !object_load(all, tools->history))
         return false;
     sequence->initial = object_initial(all->objects, tools->history);

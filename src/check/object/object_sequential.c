@@ -13,7 +13,6 @@
 #include "check/object/object_sequential.h"
 
 enum {
-    SLOTS_MIN = 1024,
     STEPS_PER_LOOK = 256, /* at the clock */
 };
 
@@ -69,29 +68,17 @@ static uint32_t *visited_at(const struct sequence *sequence, uint32_t number)
     return (uint32_t *)sequence->visited.data + number * sequence->stride;
 }
 
-static uint32_t slot_find(const struct sequence *sequence, const uint32_t *configuration)
+/* Where the number of a configuration is kept, as map_at() gives it. */
+static uint32_t *number_of(struct sequence *sequence, const uint32_t *configuration)
 {
-    const uint32_t *slots = sequence->slots.data;
     uint64_t hash = 0;
     for (size_t at = 0; at < sequence->stride; at++)
         hash = (hash ^ hash >> 29 ^ configuration[at]) * UINT64_C(0xbf58476d1ce4e5b9);
-    uint32_t slot = (uint32_t)(hash ^ hash >> 32) & (sequence->slot_count - 1);
-    while (slots[slot] != 0 && memcmp(visited_at(sequence, slots[slot] - 1), configuration,
-                                      sequence->stride * sizeof *configuration) != 0)
-        slot = (slot + 1) & (sequence->slot_count - 1);
-    return slot;
-}
-
-static bool slots_grow(struct sequence *sequence)
-{
-    uint32_t count = sequence->slot_count == 0 ? SLOTS_MIN : sequence->slot_count * 2;
-    if (count == 0 || !vector_room(sequence->heap, &sequence->slots, count * sizeof(uint32_t)))
-        return false;
-    memset(sequence->slots.data, 0, count * sizeof(uint32_t));
-    sequence->slot_count = count;
-    for (uint32_t number = 0; number < sequence->visited_count; number++)
-        ((uint32_t *)sequence->slots.data)[slot_find(sequence, visited_at(sequence, number))] = number + 1;
-    return true;
+    uint32_t *number;
+    while ((number = map_at(&sequence->numbers, hash)) != NULL && *number != MAP_NONE &&
+           memcmp(visited_at(sequence, *number), configuration, sequence->stride * sizeof *configuration) != 0)
+        hash++;
+    return number;
 }
 
 /* Executes what changes nothing and fits. */
@@ -124,20 +111,18 @@ static void enter(struct sequence *sequence)
     sequence->found = is_complete(sequence);
     if (sequence->found)
         return;
+    uint32_t *number = number_of(sequence, sequence->at_hand);
     sequence->full =
-        (sequence->visited_count >= sequence->slot_count / 2 && !slots_grow(sequence)) ||
+        number == NULL ||
         !vector_room(sequence->heap, &sequence->visited,
                      ((size_t)sequence->visited_count + 1) * sequence->stride * sizeof(uint32_t)) ||
         !vector_room(sequence->heap, &sequence->stack, ((size_t)sequence->depth + 1) * sizeof(struct sequence_frame));
-    if (sequence->full)
-        return;
-    uint32_t *slot = (uint32_t *)sequence->slots.data + slot_find(sequence, sequence->at_hand);
-    if (*slot != 0)
+    if (sequence->full || *number != MAP_NONE)
         return;
     memcpy(visited_at(sequence, sequence->visited_count), sequence->at_hand, sequence->stride * sizeof(uint32_t));
     ((struct sequence_frame *)sequence->stack.data)[sequence->depth++] =
         (struct sequence_frame){.configuration = sequence->visited_count, .trail_count = sequence->trail_count};
-    *slot = ++sequence->visited_count;
+    *number = sequence->visited_count++;
 }
 
 /* The candidate of a number: first each process' next operation, then those that may have happened. */

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_CHECK_OBJECT_SEQUENTIAL_H
 #define LOCKSTEP_CHECK_OBJECT_SEQUENTIAL_H
 
+#include "base/map.h"
 #include "check/object/object_internal.h"
 
 #define SEQUENCE_NONE UINT32_MAX
@@ -31,8 +32,9 @@ struct sequence {
     uint32_t *at_hand; /* a configuration */
     uint32_t *trail;   /* operations on the way to it */
     uint32_t trail_count, depth;
-    struct vector visited, slots, stack;
-    uint32_t visited_count, slot_count;
+    struct vector visited, stack;
+    struct map numbers; /* of those visited, by their hash */
+    uint32_t visited_count;
     bool full, found;
 };
 

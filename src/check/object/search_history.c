@@ -2,10 +2,9 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/number.h"
 #include "base/panic.h"
-
-enum { OPERATIONS_MIN = 256 };
 
 static const struct {
     const char *name;
@@ -46,18 +45,6 @@ void history_clear(struct history *history)
     history->incomplete = false;
 }
 
-static bool operations_grow(struct history *history)
-{
-    uint32_t capacity = history->operation_capacity == 0 ? OPERATIONS_MIN : history->operation_capacity * 2;
-    struct history_operation *operations =
-        heap_resize(history->heap, history->operations, capacity * sizeof *operations);
-    if (operations == NULL)
-        return false;
-    history->operations = operations;
-    history->operation_capacity = capacity;
-    return true;
-}
-
 /* Appends an operation that has no places yet. */
 static uint32_t operation_add(struct history *history, const struct history_call *call, int64_t now_ns)
 {
@@ -65,8 +52,8 @@ static uint32_t operation_add(struct history *history, const struct history_call
     uint32_t argument = intern_id(&history->values, call->argument);
     uint32_t expected = intern_id(&history->values, call->expected);
     bool full = key == INTERN_NONE || argument == INTERN_NONE || expected == INTERN_NONE;
-    if (!full && history->operation_count == history->operation_capacity)
-        full = !operations_grow(history);
+    full = full || !array_reserve(history->heap, &history->operations, &history->operation_capacity,
+                                  history->operation_count + 1);
     if (full) {
         history->incomplete = true;
         return HISTORY_NONE;

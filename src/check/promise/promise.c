@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/panic.h"
 #include "check/promise/promise_internal.h"
 
@@ -81,15 +82,9 @@ void observe(struct observations *observations, enum observed kind, uint32_t pro
              int64_t time_ns)
 {
     invariant(process < PROMISE_PROCESSES_MAX, "observed processes are numbered 0 to 63");
-    if (observations->count == observations->capacity) {
-        uint32_t capacity = observations->capacity > 0 ? 2 * observations->capacity : 256;
-        struct observation *list = heap_resize(observations->heap, observations->list, capacity * sizeof *list);
-        if (list == NULL) {
-            observations->incomplete = true;
-            return;
-        }
-        observations->list = list;
-        observations->capacity = capacity;
+    if (!array_reserve(observations->heap, &observations->list, &observations->capacity, observations->count + 1)) {
+        observations->incomplete = true;
+        return;
     }
     observations->processes |= UINT64_C(1) << process;
     observations->list[observations->count++] = (struct observation){
@@ -145,86 +140,17 @@ uint64_t promise_correct(const struct observations *observations)
     return observations->processes & ~down;
 }
 
-/* ---- maps ---- */
-
-void promise_map_init(struct promise_map *map, struct heap *heap) { *map = (struct promise_map){.heap = heap}; }
-
-void promise_map_free(struct promise_map *map)
-{
-    heap_free(map->heap, map->keys);
-    heap_free(map->heap, map->values);
-    promise_map_init(map, map->heap);
-}
-
-static uint32_t slot_of(const struct promise_map *map, uint64_t key)
-{
-    uint64_t hash = key * UINT64_C(0x9e3779b97f4a7c15);
-    uint32_t slot = (uint32_t)(hash >> 32) & (map->capacity - 1);
-    while (map->values[slot] != PROMISE_NO && map->keys[slot] != key)
-        slot = (slot + 1) & (map->capacity - 1);
-    return slot;
-}
-
-uint32_t *promise_map_find(const struct promise_map *map, uint64_t key)
-{
-    if (map->capacity == 0)
-        return NULL;
-    uint32_t slot = slot_of(map, key);
-    return map->values[slot] == PROMISE_NO ? NULL : &map->values[slot];
-}
-
-static bool grow(struct promise_map *map)
-{
-    struct promise_map larger = {.heap = map->heap, .capacity = map->capacity > 0 ? 2 * map->capacity : 64};
-    larger.keys = heap_alloc(map->heap, larger.capacity * sizeof *larger.keys);
-    larger.values = heap_alloc(map->heap, larger.capacity * sizeof *larger.values);
-    if (larger.keys == NULL || larger.values == NULL) {
-        promise_map_free(&larger);
-        return false;
-    }
-    memset(larger.values, 0xff, larger.capacity * sizeof *larger.values);
-    for (uint32_t i = 0; i < map->capacity; i++) {
-        if (map->values[i] == PROMISE_NO)
-            continue;
-        uint32_t slot = slot_of(&larger, map->keys[i]);
-        larger.keys[slot] = map->keys[i];
-        larger.values[slot] = map->values[i];
-    }
-    larger.used = map->used;
-    promise_map_free(map);
-    *map = larger;
-    return true;
-}
-
-uint32_t *promise_map_get(struct promise_map *map, uint64_t key)
-{
-    if (2 * (map->used + 1) > map->capacity && !grow(map))
-        return NULL;
-    uint32_t slot = slot_of(map, key);
-    if (map->values[slot] == PROMISE_NO) {
-        map->keys[slot] = key;
-        map->used++;
-    }
-    return &map->values[slot];
-}
-
 /* ---- messages ---- */
 
 static struct promise_message *message_of(struct promise_messages *messages, uint64_t id)
 {
-    uint32_t *place = promise_map_get(&messages->map, id);
+    uint32_t *place = map_at(&messages->map, id);
     if (place == NULL)
         return NULL;
-    if (*place != PROMISE_NO)
+    if (*place != MAP_NONE)
         return &messages->list[*place];
-    if (messages->count == messages->capacity) {
-        uint32_t capacity = messages->capacity > 0 ? 2 * messages->capacity : 64;
-        struct promise_message *list = heap_resize(messages->map.heap, messages->list, capacity * sizeof *list);
-        if (list == NULL)
-            return NULL;
-        messages->list = list;
-        messages->capacity = capacity;
-    }
+    if (!array_reserve(messages->map.heap, &messages->list, &messages->capacity, messages->count + 1))
+        return NULL;
     *place = messages->count;
     messages->list[messages->count] = (struct promise_message){.id = id, .sent = PROMISE_NO, .sender = PROMISE_NO};
     return &messages->list[messages->count++];
@@ -234,7 +160,7 @@ bool promise_messages_init(struct promise_messages *messages, const struct obser
                            struct heap *heap)
 {
     *messages = (struct promise_messages){0};
-    promise_map_init(&messages->map, heap);
+    map_init(&messages->map, heap);
     for (uint32_t i = 0; i < observations->count; i++) {
         const struct observation *seen = &observations->list[i];
         bool names = seen->kind == OBSERVED_SEND || seen->kind == OBSERVED_RECEIVE || seen->kind == OBSERVED_DELIVER ||
@@ -259,15 +185,15 @@ bool promise_messages_init(struct promise_messages *messages, const struct obser
 void promise_messages_free(struct promise_messages *messages)
 {
     heap_free(messages->map.heap, messages->list);
-    promise_map_free(&messages->map);
+    map_free(&messages->map);
     *messages = (struct promise_messages){.map = messages->map};
 }
 
 uint32_t promise_message(const struct promise_messages *messages, uint64_t id)
 {
-    const uint32_t *place = promise_map_find(&messages->map, id);
-    invariant(place != NULL, "a message that is asked for was observed");
-    return *place;
+    uint32_t place = map_get(&messages->map, id);
+    invariant(place != MAP_NONE, "a message that is asked for was observed");
+    return place;
 }
 
 /* ---- the list ---- */

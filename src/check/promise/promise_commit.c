@@ -7,6 +7,7 @@
  *
  * Participants of a transaction are the processes that voted in it; AC3 asks that no participant committed without a yes
  * of all that belong to the run, unless fewer take part: then the votes that were cast must all be yes. */
+#include "base/array.h"
 #include "check/promise/promise_internal.h"
 
 struct transaction {
@@ -16,26 +17,20 @@ struct transaction {
 };
 
 struct transactions {
-    struct promise_map map;
+    struct map map;
     struct transaction *list;
     uint32_t count, capacity;
 };
 
 static struct transaction *find(struct transactions *all, uint64_t id)
 {
-    uint32_t *place = promise_map_get(&all->map, id);
+    uint32_t *place = map_at(&all->map, id);
     if (place == NULL)
         return NULL;
-    if (*place != PROMISE_NO)
+    if (*place != MAP_NONE)
         return &all->list[*place];
-    if (all->count == all->capacity) {
-        uint32_t capacity = all->capacity > 0 ? 2 * all->capacity : 64;
-        struct transaction *list = heap_resize(all->map.heap, all->list, capacity * sizeof *list);
-        if (list == NULL)
-            return NULL;
-        all->list = list;
-        all->capacity = capacity;
-    }
+    if (!array_reserve(all->map.heap, &all->list, &all->capacity, all->count + 1))
+        return NULL;
     *place = all->count;
     all->list[all->count] = (struct transaction){
         .id = id, .first_decision = PROMISE_NO, .first_no = PROMISE_NO, .first_vote = PROMISE_NO};
@@ -105,7 +100,7 @@ static void check_end(const struct observations *observations, const struct tran
 void promise_check_atomic_commit(const struct observations *observations, struct heap *heap, struct verdict *out)
 {
     struct transactions all = {0};
-    promise_map_init(&all.map, heap);
+    map_init(&all.map, heap);
     for (uint32_t i = 0; i < observations->count && out->kind == VERDICT_OK; i++) {
         const struct observation *seen = &observations->list[i];
         if (seen->kind != OBSERVED_VOTE && seen->kind != OBSERVED_DECIDE)
@@ -121,5 +116,5 @@ void promise_check_atomic_commit(const struct observations *observations, struct
     for (uint32_t i = 0; i < all.count && out->kind == VERDICT_OK; i++)
         check_end(observations, &all.list[i], heap, out);
     heap_free(heap, all.list);
-    promise_map_free(&all.map);
+    map_free(&all.map);
 }

@@ -5,18 +5,18 @@
 static void check_agreement(const struct observations *observations, uint64_t deciders, struct heap *heap,
                             struct verdict *out)
 {
-    struct promise_map first;
-    promise_map_init(&first, heap);
+    struct map first;
+    map_init(&first, heap);
     for (uint32_t i = 0; i < observations->count && out->kind == VERDICT_OK; i++) {
         const struct observation *seen = &observations->list[i];
         if (seen->kind != OBSERVED_DECIDE || (deciders >> seen->process & 1) == 0)
             continue;
-        uint32_t *place = promise_map_get(&first, seen->first);
+        uint32_t *place = map_at(&first, seen->first);
         if (place == NULL) {
             promise_unknown(out);
             break;
         }
-        if (*place == PROMISE_NO) {
+        if (*place == MAP_NONE) {
             *place = i;
             continue;
         }
@@ -27,7 +27,7 @@ static void check_agreement(const struct observations *observations, uint64_t de
                            (unsigned long long)seen->first, other->process, (unsigned long long)other->second,
                            seen->process, (unsigned long long)seen->second);
     }
-    promise_map_free(&first);
+    map_free(&first);
 }
 
 void promise_check_agreement(const struct observations *observations, struct heap *heap, struct verdict *out)
@@ -48,38 +48,38 @@ static uint64_t key_of(uint64_t instance, uint64_t other)
 
 void promise_check_validity(const struct observations *observations, struct heap *heap, struct verdict *out)
 {
-    struct promise_map proposed;
-    promise_map_init(&proposed, heap);
+    struct map proposed;
+    map_init(&proposed, heap);
     for (uint32_t i = 0; i < observations->count && out->kind == VERDICT_OK; i++) {
         const struct observation *seen = &observations->list[i];
         if (seen->kind == OBSERVED_PROPOSE) {
-            uint32_t *place = promise_map_get(&proposed, key_of(seen->first, seen->second));
+            uint32_t *place = map_at(&proposed, key_of(seen->first, seen->second));
             if (place == NULL)
                 promise_unknown(out);
             else
                 *place = i;
         } else if (seen->kind == OBSERVED_DECIDE &&
-                   promise_map_find(&proposed, key_of(seen->first, seen->second)) == NULL) {
+                   map_get(&proposed, key_of(seen->first, seen->second)) == MAP_NONE) {
             promise_broken(out, heap, "invented value", (uint32_t[3]){i, PROMISE_NO, PROMISE_NO},
                            "in instance %llu process %u decided %llu, which nobody had proposed",
                            (unsigned long long)seen->first, seen->process, (unsigned long long)seen->second);
         }
     }
-    promise_map_free(&proposed);
+    map_free(&proposed);
 }
 
 /* Notes who decided in which instance; a second decision breaks integrity if `twice` says so. */
-static void gather_decisions(const struct observations *observations, struct promise_map *decided, bool twice,
+static void gather_decisions(const struct observations *observations, struct map *decided, bool twice,
                              struct heap *heap, struct verdict *out)
 {
     for (uint32_t i = 0; i < observations->count && out->kind == VERDICT_OK; i++) {
         const struct observation *seen = &observations->list[i];
         if (seen->kind != OBSERVED_DECIDE)
             continue;
-        uint32_t *place = promise_map_get(decided, key_of(seen->first, seen->process));
+        uint32_t *place = map_at(decided, key_of(seen->first, seen->process));
         if (place == NULL)
             promise_unknown(out);
-        else if (*place == PROMISE_NO)
+        else if (*place == MAP_NONE)
             *place = i;
         else if (twice)
             promise_broken(out, heap, "decided twice", (uint32_t[3]){*place, i, PROMISE_NO},
@@ -91,14 +91,14 @@ static void gather_decisions(const struct observations *observations, struct pro
 
 void promise_check_integrity(const struct observations *observations, struct heap *heap, struct verdict *out)
 {
-    struct promise_map decided;
-    promise_map_init(&decided, heap);
+    struct map decided;
+    map_init(&decided, heap);
     gather_decisions(observations, &decided, true, heap, out);
-    promise_map_free(&decided);
+    map_free(&decided);
 }
 
 /* The first instance of those proposed in which a correct process did not decide. */
-static void find_undecided(const struct observations *observations, const struct promise_map *decided,
+static void find_undecided(const struct observations *observations, const struct map *decided,
                            struct heap *heap, struct verdict *out)
 {
     uint64_t correct = promise_correct(observations);
@@ -107,7 +107,7 @@ static void find_undecided(const struct observations *observations, const struct
         if (seen->kind != OBSERVED_PROPOSE)
             continue;
         for (uint32_t process = 0; process < PROMISE_PROCESSES_MAX; process++)
-            if ((correct >> process & 1) != 0 && promise_map_find(decided, key_of(seen->first, process)) == NULL)
+            if ((correct >> process & 1) != 0 && map_get(decided, key_of(seen->first, process)) == MAP_NONE)
                 promise_broken(out, heap, "no decision", (uint32_t[3]){i, PROMISE_NO, PROMISE_NO},
                                "in instance %llu the correct process %u never decided",
                                (unsigned long long)seen->first, process);
@@ -116,10 +116,10 @@ static void find_undecided(const struct observations *observations, const struct
 
 void promise_check_termination(const struct observations *observations, struct heap *heap, struct verdict *out)
 {
-    struct promise_map decided;
-    promise_map_init(&decided, heap);
+    struct map decided;
+    map_init(&decided, heap);
     gather_decisions(observations, &decided, false, heap, out);
     if (out->kind == VERDICT_OK)
         find_undecided(observations, &decided, heap, out);
-    promise_map_free(&decided);
+    map_free(&decided);
 }

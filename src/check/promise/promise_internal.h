@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_CHECK_PROMISE_INTERNAL_H
 #define LOCKSTEP_CHECK_PROMISE_INTERNAL_H
 
+#include "base/map.h"
 #include "check/promise/promise.h"
 
 /* Sets the verdict to ILLEGAL with the anomaly's name, up to three observations (UINT32_MAX: none) and a sentence. Only
@@ -18,20 +19,6 @@ uint64_t promise_correct(const struct observations *observations);
 /* Processes that crashed at any time. */
 uint64_t promise_crashed(const struct observations *observations);
 
-/* A map from a 64-bit number to a 32-bit one, for messages and instances; open addressing on the heap. */
-struct promise_map {
-    struct heap *heap;
-    uint64_t *keys;
-    uint32_t *values; /* PROMISE_NO: empty */
-    uint32_t used, capacity;
-};
-void promise_map_init(struct promise_map *map, struct heap *heap);
-void promise_map_free(struct promise_map *map);
-/* The value of a key, or NULL. */
-uint32_t *promise_map_find(const struct promise_map *map, uint64_t key);
-/* The value of a key, PROMISE_NO when it is new; NULL when memory ran out. The caller must set a new one. */
-uint32_t *promise_map_get(struct promise_map *map, uint64_t key);
-
 /* All messages of the observations, numbered densely in the order in which they first appear. */
 struct promise_message {
     uint64_t id;
@@ -40,7 +27,7 @@ struct promise_message {
     uint64_t delivered; /* set of processes that delivered it */
 };
 struct promise_messages {
-    struct promise_map map;
+    struct map map;
     struct promise_message *list;
     uint32_t count, capacity;
 };

@@ -1,5 +1,6 @@
 /* Mutual exclusion with fencing tokens: a lock has one holder at a time, each grant a higher token than the one before,
  * and a resource that has taken a request with a token takes none with a lower one. */
+#include "base/array.h"
 #include "check/promise/promise_internal.h"
 
 struct lock {
@@ -9,26 +10,20 @@ struct lock {
 };
 
 struct locks {
-    struct promise_map map;
+    struct map map;
     struct lock *list;
     uint32_t count, capacity;
 };
 
 static struct lock *find(struct locks *locks, uint64_t id)
 {
-    uint32_t *place = promise_map_get(&locks->map, id);
+    uint32_t *place = map_at(&locks->map, id);
     if (place == NULL)
         return NULL;
-    if (*place != PROMISE_NO)
+    if (*place != MAP_NONE)
         return &locks->list[*place];
-    if (locks->count == locks->capacity) {
-        uint32_t capacity = locks->capacity > 0 ? 2 * locks->capacity : 16;
-        struct lock *list = heap_resize(locks->map.heap, locks->list, capacity * sizeof *list);
-        if (list == NULL)
-            return NULL;
-        locks->list = list;
-        locks->capacity = capacity;
-    }
+    if (!array_reserve(locks->map.heap, &locks->list, &locks->capacity, locks->count + 1))
+        return NULL;
     *place = locks->count;
     locks->list[locks->count] = (struct lock){PROMISE_NO, PROMISE_NO, PROMISE_NO};
     return &locks->list[locks->count++];
@@ -67,7 +62,7 @@ static void on_access(const struct observations *all, struct lock *lock, uint32_
 void promise_check_mutual_exclusion(const struct observations *observations, struct heap *heap, struct verdict *out)
 {
     struct locks locks = {0};
-    promise_map_init(&locks.map, heap);
+    map_init(&locks.map, heap);
     for (uint32_t i = 0; i < observations->count && out->kind == VERDICT_OK; i++) {
         const struct observation *seen = &observations->list[i];
         if (seen->kind != OBSERVED_ACQUIRE && seen->kind != OBSERVED_RELEASE && seen->kind != OBSERVED_ACCESS)
@@ -83,5 +78,5 @@ void promise_check_mutual_exclusion(const struct observations *observations, str
             lock->held = PROMISE_NO; /* that of an older grant comes late and means nothing */
     }
     heap_free(heap, locks.list);
-    promise_map_free(&locks.map);
+    map_free(&locks.map);
 }

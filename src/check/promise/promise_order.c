@@ -3,6 +3,7 @@
  * A message to one process (`to` is not 0) is owed to that one only, but what it tells counts as cause for all. */
 #include <string.h>
 
+#include "base/array.h"
 #include "check/promise/promise_internal.h"
 
 enum { P = PROMISE_PROCESSES_MAX };
@@ -57,14 +58,8 @@ static void ordering_free(struct ordering *ordering)
 
 static bool append(struct ordering *ordering, struct sender *sender, uint32_t message)
 {
-    if (sender->count == sender->capacity) {
-        uint32_t capacity = sender->capacity > 0 ? 2 * sender->capacity : 64;
-        uint32_t *messages = heap_resize(ordering->heap, sender->messages, capacity * sizeof *messages);
-        if (messages == NULL)
-            return false;
-        sender->messages = messages;
-        sender->capacity = capacity;
-    }
+    if (!array_reserve(ordering->heap, &sender->messages, &sender->capacity, sender->count + 1))
+        return false;
     ordering->rank[message] = sender->count;
     sender->messages[sender->count++] = message;
     return true;

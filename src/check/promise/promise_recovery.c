@@ -5,6 +5,7 @@
  * its receiver's cut was sent after its sender's. */
 #include <string.h>
 
+#include "base/array.h"
 #include "check/promise/promise_internal.h"
 
 enum { P = PROMISE_PROCESSES_MAX };
@@ -95,22 +96,22 @@ static void each_line(const struct observations *all, struct heap *heap, struct 
                                     uint32_t begin, struct heap *heap, struct verdict *out))
 {
     struct promise_messages messages;
-    struct promise_map lines;
-    promise_map_init(&lines, heap);
+    struct map lines;
+    map_init(&lines, heap);
     bool room = promise_messages_init(&messages, all, heap);
     for (uint32_t i = 0; room && i < all->count && out->kind == VERDICT_OK; i++) {
         if (all->list[i].kind != OBSERVED_LINE)
             continue;
-        uint32_t *known = promise_map_get(&lines, all->list[i].second);
+        uint32_t *known = map_at(&lines, all->list[i].second);
         room = known != NULL;
-        if (!room || *known != PROMISE_NO)
+        if (!room || *known != MAP_NONE)
             continue;
         *known = i;
         judge(all, &messages, i, heap, out);
     }
     if (!room)
         promise_unknown(out);
-    promise_map_free(&lines);
+    map_free(&lines);
     promise_messages_free(&messages);
 }
 
@@ -222,14 +223,8 @@ static void merge(struct past *into, const struct past *from)
 static bool on_deliver(struct tracing *tracing, uint32_t place)
 {
     const struct observation *seen = &tracing->all->list[place];
-    if (tracing->event_count == tracing->event_capacity) {
-        uint32_t capacity = tracing->event_capacity > 0 ? 2 * tracing->event_capacity : 64;
-        struct delivery_event *events = heap_resize(tracing->heap, tracing->events, capacity * sizeof *events);
-        if (events == NULL)
-            return false;
-        tracing->events = events;
-        tracing->event_capacity = capacity;
-    }
+    if (!array_reserve(tracing->heap, &tracing->events, &tracing->event_capacity, tracing->event_count + 1))
+        return false;
     struct past *now = &tracing->now[seen->process];
     merge(now, &tracing->sent[promise_message(&tracing->messages, seen->first)]);
     now->of[seen->process] = ++tracing->count[seen->process];

@@ -1,6 +1,7 @@
 /* Virtual synchrony, after Chockler, Keidar and Vitenberg (2001), section 4: self inclusion, views that rise and are the
  * same everywhere, sending view delivery, and the same set of messages for those who go from one view to the next
  * together. */
+#include "base/array.h"
 #include "check/promise/promise_internal.h"
 
 enum { P = PROMISE_PROCESSES_MAX };
@@ -28,20 +29,7 @@ static uint64_t mix(uint64_t word)
     return word ^ word >> 33;
 }
 
-static struct stay *begin_stay(struct stays *stays)
-{
-    if (stays->count == stays->capacity) {
-        uint32_t capacity = stays->capacity > 0 ? 2 * stays->capacity : 64;
-        struct stay *list = heap_resize(stays->heap, stays->list, capacity * sizeof *list);
-        if (list == NULL)
-            return NULL;
-        stays->list = list;
-        stays->capacity = capacity;
-    }
-    return &stays->list[stays->count++];
-}
-
-static bool on_view(const struct observations *all, struct stays *stays, struct promise_map *first, uint32_t place,
+static bool on_view(const struct observations *all, struct stays *stays, struct map *first, uint32_t place,
                     struct verdict *out)
 {
     const struct observation *seen = &all->list[place];
@@ -49,10 +37,10 @@ static bool on_view(const struct observations *all, struct stays *stays, struct 
         promise_broken(out, stays->heap, "self inclusion", (uint32_t[3]){place, PROMISE_NO, PROMISE_NO},
                        "process %u installed view %llu without being in it", seen->process,
                        (unsigned long long)seen->first);
-    uint32_t *known = promise_map_get(first, seen->first);
+    uint32_t *known = map_at(first, seen->first);
     if (known == NULL)
         return false;
-    if (*known == PROMISE_NO)
+    if (*known == MAP_NONE)
         *known = place;
     else if (all->list[*known].second != seen->second)
         promise_broken(out, stays->heap, "two views of one number", (uint32_t[3]){*known, place, PROMISE_NO},
@@ -67,7 +55,7 @@ static bool on_view(const struct observations *all, struct stays *stays, struct 
                            (unsigned long long)seen->first, (unsigned long long)stays->list[before].view);
         stays->list[before].next = seen->first;
     }
-    struct stay *stay = begin_stay(stays);
+    struct stay *stay = array_push(stays->heap, &stays->list, &stays->count, &stays->capacity);
     if (stay == NULL)
         return false;
     *stay = (struct stay){.process = seen->process, .view = seen->first, .installed = place};
@@ -110,7 +98,7 @@ static void check_sets(struct stays *stays, struct verdict *out)
         }
 }
 
-static bool walk(const struct observations *all, struct stays *stays, struct promise_map *first,
+static bool walk(const struct observations *all, struct stays *stays, struct map *first,
                  const struct promise_messages *messages, uint64_t *sent_in, struct verdict *out)
 {
     for (uint32_t i = 0; i < all->count && out->kind == VERDICT_OK; i++) {
@@ -133,8 +121,8 @@ void promise_check_virtual_synchrony(const struct observations *observations, st
     struct stays stays = {.heap = heap};
     for (uint32_t i = 0; i < P; i++)
         stays.current[i] = PROMISE_NO;
-    struct promise_map first;
-    promise_map_init(&first, heap);
+    struct map first;
+    map_init(&first, heap);
     struct promise_messages messages;
     uint64_t *sent_in = NULL;
     if (promise_messages_init(&messages, observations, heap))
@@ -145,5 +133,5 @@ void promise_check_virtual_synchrony(const struct observations *observations, st
     heap_free(heap, sent_in);
     heap_free(heap, stays.list);
     promise_messages_free(&messages);
-    promise_map_free(&first);
+    map_free(&first);
 }

@@ -8,7 +8,7 @@
 
 struct txn_block {
     struct txn_block *next;
-    uint64_t unused; /* keeps what follows aligned */
+    struct map *map; /* what follows, if that is a map, whose slots go with it */
 };
 
 void *txn_take(struct txn_arena *arena, size_t count, size_t size)
@@ -26,10 +26,26 @@ void *txn_take(struct txn_arena *arena, size_t count, size_t size)
     return block + 1;
 }
 
+/* An empty map with room for `count` keys; NULL as of txn_take(). */
+static struct map *take_map(struct txn_arena *arena, uint32_t count)
+{
+    struct map *map = txn_take(arena, 1, sizeof *map);
+    if (map == NULL)
+        return NULL;
+    map_init(map, arena->heap);
+    arena->blocks->map = map;
+    if (map_reserve(map, count))
+        return map;
+    arena->full = true;
+    return NULL;
+}
+
 void txn_arena_free(struct txn_arena *arena)
 {
     for (struct txn_block *block = arena->blocks, *next; block != NULL; block = next) {
         next = block->next;
+        if (block->map != NULL)
+            map_free(block->map);
         heap_free(arena->heap, block);
     }
     arena->blocks = NULL;
@@ -37,49 +53,32 @@ void txn_arena_free(struct txn_arena *arena)
 
 /* ---- the index of writes ---- */
 
-static uint32_t slot_of(const struct txn_history *history, uint32_t key, uint32_t value)
-{
-    uint64_t hash = ((uint64_t)key << 32 | value) * UINT64_C(0x9e3779b97f4a7c15);
-    return (uint32_t)(hash >> 32) & history->slot_mask;
-}
-
 uint32_t txn_writer(const struct txn_history *history, uint32_t key, uint32_t value)
 {
-    for (uint32_t slot = slot_of(history, key, value);; slot = (slot + 1) & history->slot_mask) {
-        if (history->slots[slot] == 0)
-            return TXN_NONE;
-        const struct txn_micro *micro = &history->micros[history->slots[slot] - 1];
-        if (micro->key == key && micro->value == value)
-            return history->slots[slot] - 1;
-    }
+    uint32_t writer = map_get(history->writers, (uint64_t)key << 32 | value);
+    return writer == MAP_NONE ? TXN_NONE : writer;
 }
 
 /* Indexes all writes; `again` is the first that repeats another, or TXN_NONE. False when memory ran out. */
 static bool index_writes(struct txn_history *history, uint32_t *again)
 {
-    uint32_t writes = 0, slot_count = 16;
+    uint32_t writes = 0;
     for (uint32_t at = 0; at < history->micro_count; at++)
         writes += history->micros[at].function != TXN_READ;
-    while (slot_count < writes * UINT64_C(2))
-        slot_count *= 2;
-    history->slots = txn_take(history->arena, slot_count, sizeof *history->slots);
-    history->slot_mask = slot_count - 1;
+    history->writers = take_map(history->arena, writes);
     *again = TXN_NONE;
-    if (history->slots == NULL)
+    if (history->writers == NULL)
         return false;
     for (uint32_t at = 0; at < history->micro_count; at++) {
         const struct txn_micro *micro = &history->micros[at];
         if (micro->function == TXN_READ)
             continue;
-        uint32_t slot = slot_of(history, micro->key, micro->value);
-        for (; history->slots[slot] != 0; slot = (slot + 1) & history->slot_mask) {
-            const struct txn_micro *other = &history->micros[history->slots[slot] - 1];
-            if (other->key == micro->key && other->value == micro->value) {
-                *again = at;
-                return true;
-            }
+        uint32_t *writer = map_at(history->writers, (uint64_t)micro->key << 32 | micro->value);
+        if (*writer != MAP_NONE) {
+            *again = at;
+            return true;
         }
-        history->slots[slot] = at + 1;
+        *writer = at;
     }
     return true;
 }

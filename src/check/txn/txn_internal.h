@@ -8,6 +8,7 @@
 
 #include <stdarg.h>
 
+#include "base/map.h"
 #include "check/txn/txn.h"
 
 /* ---- memory: taken piece by piece, given back at once ---- */
@@ -56,9 +57,7 @@ struct txn_history {
     uint32_t key_count;
     bool lists;
     bool keep_writers; /* a part without some writes makes reads wrong that were right: only readers may be left out */
-    /* Who wrote this value to this key: micro-operation + 1 at a slot. */
-    uint32_t *slots;
-    uint32_t slot_mask;
+    struct map *writers; /* by key and value: the micro-operation that wrote it; of the arena */
     /* The versions of each key in order: its writes (micro-operations) begin at version_first[key]. */
     uint32_t *versions, *version_first;
 };

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/array.h"
+#include "base/map.h"
 #include "base/time.h"
 #include "check/txn/txn_internal.h"
 
@@ -24,9 +26,8 @@ struct frame {
 
 struct memory {
     uint64_t *words; /* of the dead ends: count, then the words */
-    size_t used, capacity;
-    size_t *slots; /* place + 1 */
-    size_t slot_count, count;
+    uint32_t used, capacity;
+    struct map places; /* among the words, by hash */
 };
 
 struct run {
@@ -103,63 +104,39 @@ static uint64_t hash_words(const uint64_t *words, size_t count)
     return hash ^ hash >> 32;
 }
 
-/* The slot of the key, which holds it or is empty. */
-static size_t *memory_slot(const struct memory *memory, const uint64_t *key, size_t count)
+/* Is the key remembered? If not, `hash` is what it belongs under. */
+static bool memory_has(const struct memory *memory, const uint64_t *key, size_t count, uint64_t *hash)
 {
-    for (size_t slot = hash_words(key, count);; slot++) {
-        size_t *at = &memory->slots[slot & (memory->slot_count - 1)];
-        if (*at == 0)
-            return at;
-        const uint64_t *words = memory->words + *at - 1;
-        if (words[0] == count && memcmp(words + 1, key, count * sizeof *key) == 0)
-            return at;
-    }
-}
-
-static bool memory_grow(struct run *run, size_t more)
-{
-    struct memory *memory = &run->memory;
-    while (memory->used + more > memory->capacity) {
-        size_t capacity = memory->capacity == 0 ? 4096 : memory->capacity * 2;
-        uint64_t *words = heap_resize(run->arena->heap, memory->words, capacity * sizeof *words);
-        if (words == NULL)
-            return false;
-        memory->words = words;
-        memory->capacity = capacity;
-    }
-    if ((memory->count + 1) * 2 <= memory->slot_count)
-        return true;
-    size_t *old = memory->slots, old_count = memory->slot_count;
-    memory->slot_count = old_count == 0 ? 1024 : old_count * 2;
-    memory->slots = heap_alloc_zero(run->arena->heap, memory->slot_count * sizeof *memory->slots);
-    for (size_t at = 0; memory->slots != NULL && at < old_count; at++)
-        if (old[at] != 0)
-            *memory_slot(memory, memory->words + old[at], memory->words[old[at] - 1]) = old[at];
-    heap_free(run->arena->heap, old);
-    return memory->slots != NULL;
+    uint32_t place;
+    for (*hash = hash_words(key, count); (place = map_get(&memory->places, *hash)) != MAP_NONE; ++*hash)
+        if (memory->words[place] == count && memcmp(memory->words + place + 1, key, count * sizeof *key) == 0)
+            return true;
+    return false;
 }
 
 static void remember(struct run *run, const struct frame *frame)
 {
+    struct memory *memory = &run->memory;
     size_t count = state_key(run, frame);
-    if (!memory_grow(run, count + 1)) {
+    uint64_t hash;
+    if (memory_has(memory, run->key, count, &hash))
+        return;
+    uint32_t *place = map_at(&memory->places, hash);
+    size_t need = memory->used + count + 1;
+    if (place == NULL || !array_reserve(run->arena->heap, &memory->words, &memory->capacity, need)) {
         run->memory_out = true;
         return;
     }
-    struct memory *memory = &run->memory;
-    size_t *slot = memory_slot(memory, run->key, count);
-    if (*slot != 0)
-        return;
-    *slot = memory->used + 1;
+    *place = memory->used;
     memory->words[memory->used] = count;
     memcpy(memory->words + memory->used + 1, run->key, count * sizeof *run->key);
-    memory->used += count + 1;
-    memory->count++;
+    memory->used = (uint32_t)need;
 }
 
 static bool is_dead(struct run *run, const struct frame *frame)
 {
-    return run->memory.count > 0 && *memory_slot(&run->memory, run->key, state_key(run, frame)) != 0;
+    uint64_t hash;
+    return run->memory.used > 0 && memory_has(&run->memory, run->key, state_key(run, frame), &hash);
 }
 
 /* ---- steps ---- */
@@ -243,6 +220,7 @@ enum txn_search_end txn_search_run(struct txn_search *search, struct txn_arena *
 {
     uint32_t count = search->item_count;
     struct run run = {.search = search, .arena = arena};
+    map_init(&run.memory.places, arena->heap);
     run.next = txn_take(arena, (size_t)count + 1, sizeof(uint32_t));
     run.previous = txn_take(arena, (size_t)count + 1, sizeof(uint32_t));
     run.entered = txn_take(arena, (size_t)count / 64 + 1, sizeof(uint64_t));
@@ -263,7 +241,7 @@ enum txn_search_end txn_search_run(struct txn_search *search, struct txn_arena *
         run.stop_ns = processor_ns() + search->bounds->time_ns_max;
     enum txn_search_end end = search_from(&run);
     heap_free(arena->heap, run.memory.words);
-    heap_free(arena->heap, run.memory.slots);
+    map_free(&run.memory.places);
     return end;
 }
 

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
+#include "base/map.h"
 #include "check/txn/txn.h"
 
 struct cell {
@@ -55,16 +57,7 @@ static bool cell_put(struct verifier *verifier, struct cell *cell, enum what wha
 {
     if (what == WRITES)
         cell->count = 0;
-    if (cell->count == cell->capacity) {
-        uint32_t capacity = cell->capacity == 0 ? 4 : cell->capacity * 2;
-        uint32_t *list = heap_resize(verifier->heap, cell->list, capacity * sizeof *list);
-        if (list == NULL)
-            return false;
-        cell->list = list;
-        cell->capacity = capacity;
-    }
-    cell->list[cell->count++] = value;
-    return true;
+    return array_append(verifier->heap, &cell->list, &cell->count, &cell->capacity, value);
 }
 
 static bool same_as(const struct verifier *verifier, const struct cell *cell, const uint32_t *parts, uint32_t size)
@@ -165,37 +158,27 @@ static bool verify_snapshots(struct verifier *verifier, const struct verdict *ve
     return true;
 }
 
-/* Who wrote a value to a key, by looking everywhere: place in the order, or `count` when nobody did. */
-struct written {
-    uint32_t key, value, place;
-};
-
-static uint32_t place_of(const struct written *table, uint32_t mask, uint32_t key, uint32_t value)
+/* Who first wrote a value to a key: place in the order, from 1, or 0 when nobody did. */
+static uint32_t place_of(const struct map *writers, uint32_t key, uint32_t value)
 {
-    for (uint32_t slot = key * 31 + value;; slot++) {
-        const struct written *at = &table[slot & mask];
-        if (at->place == 0)
-            return 0;
-        if (at->key == key && at->value == value)
-            return at->place;
-    }
+    uint32_t place = map_get(writers, (uint64_t)key << 32 | value);
+    return place == MAP_NONE ? 0 : place;
 }
 
 /* Every element was written by an earlier transaction of the order, or the own one; in lists in that order. */
-static bool read_is_later(struct verifier *verifier, const struct written *table, uint32_t mask, const uint32_t *parts,
-                          uint32_t place)
+static bool read_is_later(struct verifier *verifier, const struct map *writers, const uint32_t *parts, uint32_t place)
 {
     const struct record *record = verifier->record;
     uint32_t value = parts[2], count = 1, before = 0;
     const uint32_t *elements = &value;
     if (record_beyond_initial(record, value) == VALUE_NONE)
         return true;
-    if (place_of(table, mask, parts[1], value) == 0 && record_kind(record, value) == VALUE_LIST) {
+    if (place_of(writers, parts[1], value) == 0 && record_kind(record, value) == VALUE_LIST) {
         count = record_size_of(record, value);
         elements = record_elements_of(record, value);
     }
     for (uint32_t at = 0; at < count; at++) {
-        uint32_t writer = place_of(table, mask, parts[1], elements[at]);
+        uint32_t writer = place_of(writers, parts[1], elements[at]);
         if (writer == 0 && verifier->level == TXN_READ_UNCOMMITTED)
             continue; /* a failed transaction's */
         if (writer == 0 || writer < before || (writer > place && verifier->level != TXN_READ_UNCOMMITTED))
@@ -208,13 +191,12 @@ static bool read_is_later(struct verifier *verifier, const struct written *table
 static bool verify_dependencies(struct verifier *verifier, const struct verdict *verdict)
 {
     const struct record *record = verifier->record;
-    uint32_t size = 16, writes = 0;
+    uint32_t writes = 0;
     for (uint32_t at = 0; at < verdict->operation_count; at++)
         writes += record_size_of(record, value_of(verifier, verdict->operations[at]));
-    while (size < writes * 2)
-        size *= 2;
-    struct written *table = heap_alloc_zero(verifier->heap, size * sizeof *table);
-    bool good = table != NULL;
+    struct map writers;
+    map_init(&writers, verifier->heap);
+    bool good = map_reserve(&writers, writes);
     for (int pass = 0; pass < 2; pass++)
         for (uint32_t at = 0; good && at < verdict->operation_count; at++) {
             uint32_t operation = verdict->operations[at], txn = value_of(verifier, operation);
@@ -222,17 +204,14 @@ static bool verify_dependencies(struct verifier *verifier, const struct verdict 
                 uint32_t part = record_elements_of(record, txn)[micro];
                 const uint32_t *parts = record_elements_of(record, part);
                 bool reads = what_is(verifier, parts) == READS;
-                uint32_t slot = parts[1] * 31 + (record_size_of(record, part) == 3 ? parts[2] : 0);
-                for (; pass == 0 && !reads && table[slot & (size - 1)].place != 0;)
-                    slot++;
-                if (pass == 0 && !reads)
-                    table[slot & (size - 1)] = (struct written){parts[1], parts[2], at + 1};
+                if (pass == 0 && !reads && place_of(&writers, parts[1], parts[2]) == 0)
+                    *map_at(&writers, (uint64_t)parts[1] << 32 | parts[2]) = at + 1;
                 if (pass == 1 && reads && record->operations[operation].outcome == RECORD_OK &&
-                    record_size_of(record, part) == 3 && !read_is_later(verifier, table, size - 1, parts, at + 1))
+                    record_size_of(record, part) == 3 && !read_is_later(verifier, &writers, parts, at + 1))
                     good = complain(verifier, operation, "it read what comes later in the order, or in another order");
             }
         }
-    heap_free(verifier->heap, table);
+    map_free(&writers);
     return good;
 }
 
