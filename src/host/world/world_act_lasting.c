@@ -4,6 +4,7 @@
  * the strongest counts. Cuts are counted link by link. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "host/world/world_adversary.h"
@@ -16,11 +17,8 @@
 static void add(struct world *world, const struct plan_item *item)
 {
     struct acts *acts = &world->acts;
-    if (acts->count == acts->capacity) {
-        acts->capacity = acts->capacity > 0 ? 2 * acts->capacity : 32;
-        acts->list = heap_resize(world->heap, acts->list, acts->capacity * sizeof *acts->list);
-        invariant(acts->list != NULL, "the world's region has room for its faults");
-    }
+    bool room = array_reserve(world->heap, &acts->list, &acts->capacity, acts->count + 1);
+    invariant(room, "the world's region has room for its faults");
     struct act *act = &acts->list[acts->count++];
     *act = (struct act){.item = *item, .number = ++acts->number, .end_ns = PLAN_FOREVER};
     if (item->kind == PLAN_ATTACK)

@@ -6,6 +6,7 @@
  * files and moved on to where something was written: most of a preallocated segment is zeros that nobody reads. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "contract/header.h"
@@ -202,13 +203,8 @@ static bool bad_add(struct heap *heap, struct world_file *file, uint64_t sector)
     for (size_t i = 0; i < file->bad_count; i++)
         if (file->bad[i] == sector)
             return false;
-    if (file->bad_count == file->bad_capacity) {
-        size_t capacity = file->bad_capacity > 0 ? 2 * file->bad_capacity : 4;
-        uint64_t *bad = heap_resize(heap, file->bad, capacity * sizeof *bad);
-        invariant(bad != NULL, "the world's region has room for the sectors that cannot be read");
-        file->bad = bad;
-        file->bad_capacity = capacity;
-    }
+    bool room = array_reserve(heap, &file->bad, &file->bad_capacity, file->bad_count + 1);
+    invariant(room, "the world's region has room for the sectors that cannot be read");
     file->bad[file->bad_count++] = sector;
     return true;
 }

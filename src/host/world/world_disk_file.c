@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/panic.h"
 
 struct world_file *world_file_create(struct heap *heap)
@@ -83,13 +84,8 @@ static void unite(struct heap *heap, struct world_file *file)
 void world_file_write(struct heap *heap, struct world_file *file, uint64_t offset, const uint8_t *data, size_t size)
 {
     split(heap, file);
-    if (file->dirty_count == file->dirty_capacity) {
-        size_t capacity = file->dirty_capacity > 0 ? 2 * file->dirty_capacity : 8;
-        struct dirty *dirty = heap_resize(heap, file->dirty, capacity * sizeof *dirty);
-        invariant(dirty != NULL, "the world's region has room for the ranges to be synced");
-        file->dirty = dirty;
-        file->dirty_capacity = capacity;
-    }
+    bool room = array_reserve(heap, &file->dirty, &file->dirty_capacity, file->dirty_count + 1);
+    invariant(room, "the world's region has room for the ranges to be synced");
     file->dirty[file->dirty_count++] = (struct dirty){.offset = offset, .size = size};
     image_write(heap, &file->seen, offset, data, size);
 }

@@ -30,10 +30,12 @@ struct world_file {
     bool split;           /* the durable image differs; else `seen` is durable */
     struct image durable; /* only when split */
     struct dirty *dirty;  /* only when split: where they may differ */
-    size_t dirty_count, dirty_capacity;
+    size_t dirty_count;
+    uint32_t dirty_capacity;
     bool lied;      /* some of that was told to be durable */
     uint64_t *bad;  /* numbers of the sectors that cannot be read */
-    size_t bad_count, bad_capacity;
+    size_t bad_count;
+    uint32_t bad_capacity;
 };
 
 struct world_file *world_file_create(struct heap *heap);

@@ -5,12 +5,12 @@
 #include <stdint.h>
 
 #include "base/heap.h"
+#include "base/map.h"
 #include "host/world/world_plan.h"
 
 struct fates {
     struct plan items;
-    uint32_t *slots; /* place among the items + 1; 0: free. NULL: there are no fates */
-    uint64_t mask;
+    struct map places; /* among the items */
 };
 
 /* An empty table, whose memory comes from the heap. */

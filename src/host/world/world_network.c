@@ -315,7 +315,7 @@ void network_send(struct network *network, uint32_t from, uint32_t to, struct sp
                               .parcel = parcel_create(network->heap, bytes),
                               .sink = sink,
                               .context = context};
-    bool faulty = network->fates.slots != NULL || fault_ppm(&network->manner) > 0;
+    bool faulty = network->fates.items.count > 0 || fault_ppm(&network->manner) > 0;
     bool omits = ((network->illness.omitting >> from | network->illness.omitting >> to) & 1) != 0;
     uint64_t *numbers = &network->numbers[link_of(network, from, to)];
     uint64_t run_number = *numbers + 1;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/panic.h"
 
 const char *plan_kind_name(enum plan_kind kind)
@@ -69,13 +70,8 @@ static struct span copy_text(struct heap *heap, struct span text)
 
 void plan_add(struct plan *plan, const struct plan_item *item)
 {
-    if (plan->count == plan->capacity) {
-        uint32_t capacity = plan->capacity > 0 ? 2 * plan->capacity : 64;
-        struct plan_item *items = heap_resize(plan->heap, plan->items, capacity * sizeof *items);
-        invariant(items != NULL, "a plan's heap has room for its items");
-        plan->items = items;
-        plan->capacity = capacity;
-    }
+    bool room = array_reserve(plan->heap, &plan->items, &plan->capacity, plan->count + 1);
+    invariant(room, "a plan's heap has room for its items");
     struct plan_item *added = &plan->items[plan->count++];
     *added = *item;
     added->text = copy_text(plan->heap, item->text);

@@ -4,6 +4,7 @@
  * happened, INDETERMINATE and silence leave it open. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/number.h"
 #include "base/panic.h"
 #include "host/world/world_state.h"
@@ -85,11 +86,8 @@ static uint32_t key_number(struct world *world, struct span name)
     for (uint32_t i = 0; i < keys->count; i++)
         if (keys->list[i].size == name.size && memcmp(keys->list[i].data, name.data, name.size) == 0)
             return i;
-    if (keys->count == keys->capacity) {
-        keys->capacity = keys->capacity > 0 ? 2 * keys->capacity : 16;
-        keys->list = heap_resize(world->heap, keys->list, keys->capacity * sizeof *keys->list);
-        invariant(keys->list != NULL, "the world's region has room for the names of its keys");
-    }
+    bool room = array_reserve(world->heap, &keys->list, &keys->capacity, keys->count + 1);
+    invariant(room, "the world's region has room for the names of its keys");
     keys->list[keys->count] = keep(world, name);
     return keys->count++;
 }
@@ -97,11 +95,8 @@ static uint32_t key_number(struct world *world, struct span name)
 static size_t history_add(struct world *world)
 {
     struct history *history = &world->history;
-    if (history->count == history->capacity) {
-        history->capacity = history->capacity > 0 ? 2 * history->capacity : 1024;
-        history->list = heap_resize(world->heap, history->list, history->capacity * sizeof *history->list);
-        invariant(history->list != NULL, "the world's region has room for its history");
-    }
+    bool room = array_reserve(world->heap, &history->list, &history->capacity, history->count + 1);
+    invariant(room, "the world's region has room for its history");
     return history->count++;
 }
 
@@ -143,12 +138,8 @@ void expectations_add(struct world *world, struct expectations *expectations, co
 {
     if (expectations->first == expectations->count)
         expectations->first = expectations->count = 0;
-    if (expectations->count == expectations->capacity) {
-        expectations->capacity = expectations->capacity > 0 ? 2 * expectations->capacity : 16;
-        expectations->list =
-            heap_resize(world->heap, expectations->list, expectations->capacity * sizeof *expectations->list);
-        invariant(expectations->list != NULL, "the world's region has room for what its clients wait for");
-    }
+    bool room = array_reserve(world->heap, &expectations->list, &expectations->capacity, expectations->count + 1);
+    invariant(room, "the world's region has room for what its clients wait for");
     expectations->list[expectations->count++] = *expected;
 }
 

@@ -4,9 +4,10 @@
  * nothing. Entries are never cancelled: their owner recognises one that no longer applies when it comes up. */
 #include "host/world/world_schedule.h"
 
+#include "base/array.h"
 #include "base/panic.h"
 
-enum { CAPACITY_FIRST = 256, RANK_SHIFT = 62 };
+enum { RANK_SHIFT = 62 };
 
 void schedule_init(struct schedule *schedule, struct heap *heap)
 {
@@ -24,16 +25,6 @@ static bool earlier(const struct schedule_entry *a, const struct schedule_entry 
     return a->at_ns != b->at_ns ? a->at_ns < b->at_ns : a->sequence < b->sequence;
 }
 
-static void grow(struct schedule *schedule)
-{
-    size_t capacity = schedule->capacity > 0 ? 2 * schedule->capacity : CAPACITY_FIRST;
-    struct schedule_entry *entries =
-        heap_resize(schedule->heap, schedule->entries, capacity * sizeof *schedule->entries);
-    invariant(entries != NULL, "the world's region has room for its schedule");
-    schedule->entries = entries;
-    schedule->capacity = capacity;
-}
-
 void schedule_push(struct schedule *schedule, int64_t at_ns, uint32_t kind, uint32_t target, void *object)
 {
     schedule_push_ranked(schedule, RANK_REST, at_ns, kind, target, object);
@@ -42,8 +33,8 @@ void schedule_push(struct schedule *schedule, int64_t at_ns, uint32_t kind, uint
 void schedule_push_ranked(struct schedule *schedule, enum schedule_rank rank, int64_t at_ns, uint32_t kind,
                           uint32_t target, void *object)
 {
-    if (schedule->count == schedule->capacity)
-        grow(schedule);
+    bool room = array_reserve(schedule->heap, &schedule->entries, &schedule->capacity, schedule->count + 1);
+    invariant(room, "the world's region has room for its schedule");
     struct schedule_entry entry = {
         .at_ns = at_ns,
         .sequence = (uint64_t)rank << RANK_SHIFT | schedule->next_sequence++,

@@ -23,7 +23,8 @@ struct schedule_entry {
 
 struct schedule {
     struct schedule_entry *entries;
-    size_t count, capacity;
+    size_t count;
+    uint32_t capacity;
     uint64_t next_sequence;
     struct heap *heap; /* borrowed */
 };

@@ -209,7 +209,8 @@ struct client {
 
 struct history {
     struct world_operation *list;
-    size_t count, capacity;
+    size_t count;
+    uint32_t capacity;
 };
 
 struct digest_entry {
