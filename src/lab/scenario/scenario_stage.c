@@ -6,6 +6,7 @@
 
 #include <lauxlib.h>
 
+#include "base/array.h"
 #include "lab/scenario/scenario_time.h"
 
 /* ---- the end ---- */
@@ -41,15 +42,8 @@ void stage_error(struct stage *stage, const char *sentence)
 
 static bool make_room(struct stage *stage)
 {
-    if (stage->sight_count < stage->sight_capacity)
-        return true;
-    uint32_t capacity = stage->sight_capacity > 0 ? 2 * stage->sight_capacity : 4096;
-    struct sight *sights = heap_resize(stage->heap, stage->sights, capacity * sizeof *sights);
-    if (sights == NULL || stage->sight_count >= SCENARIO_SIGHTS_MAX)
-        return false;
-    stage->sights = sights;
-    stage->sight_capacity = capacity;
-    return true;
+    return stage->sight_count < SCENARIO_SIGHTS_MAX &&
+           array_reserve(stage->heap, &stage->sights, &stage->sight_capacity, stage->sight_count + 1);
 }
 
 static const void *copy(struct stage *stage, const void *data, size_t size)

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/array.h"
+
 static const char *const mark_names[] = {
     [WORLD_MARK_NOTE] = "note",   [WORLD_MARK_UP] = "up",         [WORLD_MARK_DOWN] = "down",
     [WORLD_MARK_PAUSED] = "paused", [WORLD_MARK_RUNS] = "runs",   [WORLD_MARK_CUT] = "cut",
@@ -92,31 +94,11 @@ void trace_set_title(struct trace *trace, const char *title, const char *protoco
 
 /* ---- items ---- */
 
-/* Room for `extra` more elements. */
-static bool grow(struct trace *trace, void **array, uint32_t count, uint32_t *capacity, uint32_t extra, size_t size)
-{
-    if (extra <= *capacity - count)
-        return true;
-    uint64_t wanted = (uint64_t)*capacity * 2 + extra + 64;
-    void *moved = wanted > UINT32_MAX - 1 ? NULL : heap_resize(trace->heap, *array, wanted * size);
-    if (moved == NULL) {
-        trace->cut = true;
-        return false;
-    }
-    *array = moved;
-    *capacity = (uint32_t)wanted;
-    return true;
-}
-
 struct trace_item *trace_add_item(struct trace *trace, const struct trace_item *item)
 {
-    if (trace->item_count >= TRACE_ITEMS_MAX)
-        trace->cut = true;
-    void *items = trace->items;
-    bool room = !trace->cut &&
-                grow(trace, &items, trace->item_count, &trace->item_capacity, 1, sizeof *trace->items);
-    trace->items = items;
-    if (!room)
+    trace->cut = trace->cut || trace->item_count >= TRACE_ITEMS_MAX ||
+                 !array_reserve(trace->heap, &trace->items, &trace->item_capacity, trace->item_count + 1);
+    if (trace->cut)
         return NULL;
     if (item->kind == TRACE_STEP)
         trace->last_step = trace->item_count;
@@ -130,13 +112,12 @@ struct trace_item *trace_add_item(struct trace *trace, const struct trace_item *
 
 bool trace_add_deed(struct trace *trace, const struct trace_deed *deed, const uint32_t *targets, uint32_t target_count)
 {
-    void *deeds = trace->deeds, *all = trace->targets;
-    bool room = !trace->cut && trace->last_step != TRACE_NONE &&
-                grow(trace, &deeds, trace->deed_count, &trace->deed_capacity, 1, sizeof *trace->deeds) &&
-                grow(trace, &all, trace->target_count, &trace->target_capacity, target_count, sizeof *trace->targets);
-    trace->deeds = deeds;
-    trace->targets = all;
-    if (!room)
+    if (trace->cut || trace->last_step == TRACE_NONE)
+        return false;
+    uint64_t all_targets = (uint64_t)trace->target_count + target_count;
+    trace->cut = !array_reserve(trace->heap, &trace->deeds, &trace->deed_capacity, trace->deed_count + 1) ||
+                 !array_reserve(trace->heap, &trace->targets, &trace->target_capacity, all_targets);
+    if (trace->cut)
         return false;
     struct trace_deed *added = &trace->deeds[trace->deed_count++];
     *added = *deed;

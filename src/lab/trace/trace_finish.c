@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/hash.h"
+#include "base/map.h"
 #include "base/panic.h"
 #include "lab/trace/trace.h"
 
@@ -20,26 +22,24 @@ static int compare_lines(const void *a, const void *b)
     return (x->node > y->node) - (x->node < y->node);
 }
 
-/* A set of (group, node), by open addressing. */
 struct line_set {
-    uint64_t *slots; /* (group, node) + 1, or 0 */
-    uint32_t mask, count;
+    struct map places; /* among the trace's lines, by (group, node) */
+    uint32_t capacity; /* of those */
+    bool full;         /* the heap is */
 };
 
 static bool line_set_add(struct trace *trace, struct line_set *set, uint32_t group, uint32_t node)
 {
-    uint64_t word = ((uint64_t)group << 32 | node) + 1;
-    uint32_t slot = (uint32_t)hash_mix(0, word) & set->mask;
-    while (set->slots[slot] != 0 && set->slots[slot] != word)
-        slot = (slot + 1) & set->mask;
-    if (set->slots[slot] == word)
-        return true;
-    if (set->count == TRACE_LINES_MAX) {
+    uint32_t *place = map_at(&set->places, (uint64_t)group << 32 | node);
+    set->full = place == NULL || !array_reserve(trace->heap, &trace->lines, &set->capacity, trace->line_count + 1);
+    if (set->full || *place != MAP_NONE)
+        return !set->full;
+    if (trace->line_count == TRACE_LINES_MAX) {
         trace->cut = true;
         return false;
     }
-    set->slots[slot] = word;
-    set->count++;
+    *place = trace->line_count++;
+    trace->lines[*place] = (struct trace_line){.node = node, .group = group};
     return true;
 }
 
@@ -61,20 +61,14 @@ static bool gather_lines(struct trace *trace, struct line_set *set)
 
 static bool make_lines(struct trace *trace)
 {
-    enum { SLOTS = 4 * (TRACE_LINES_MAX + 1) };
-    struct line_set set = {.slots = heap_alloc_zero(trace->heap, SLOTS * sizeof *set.slots), .mask = SLOTS - 1};
-    if (set.slots == NULL)
+    struct line_set set = {0};
+    map_init(&set.places, trace->heap);
+    if (!array_reserve(trace->heap, &trace->lines, &set.capacity, 1)) /* qsort and bsearch take no NULL */
         return false;
     gather_lines(trace, &set);
-    trace->lines = heap_alloc(trace->heap, (set.count + 1) * sizeof *trace->lines);
-    for (uint32_t i = 0; i < SLOTS && trace->lines != NULL; i++)
-        if (set.slots[i] != 0)
-            trace->lines[trace->line_count++] = (struct trace_line){.node = (uint32_t)(set.slots[i] - 1),
-                                                                    .group = (uint32_t)((set.slots[i] - 1) >> 32)};
-    heap_free(trace->heap, set.slots);
-    if (trace->lines != NULL)
-        qsort(trace->lines, trace->line_count, sizeof *trace->lines, compare_lines);
-    return trace->lines != NULL;
+    map_free(&set.places);
+    qsort(trace->lines, trace->line_count, sizeof *trace->lines, compare_lines);
+    return !set.full;
 }
 
 uint32_t trace_find_line(const struct trace *trace, uint32_t node, uint32_t group)
@@ -120,7 +114,6 @@ static void find_gateways(struct trace *trace)
 
 /* Arrows of one (key, from, to), in the order of sending. */
 struct queue {
-    uint64_t key; /* 0: the slot is free */
     uint32_t waiting, last; /* arrows; `waiting` TRACE_NONE: all were received */
 };
 
@@ -128,18 +121,17 @@ struct matcher {
     struct trace *trace;
     struct queue *queues;
     uint32_t *next; /* of each arrow: the one sent after it, or TRACE_NONE */
-    uint32_t mask;
+    struct map places; /* among the queues; has room for all */
 };
 
 static struct queue *queue_of(struct matcher *matcher, uint64_t message, uint32_t from_line, uint32_t to_line)
 {
-    uint64_t key = hash_mix(message, (uint64_t)from_line << 32 | to_line) | 1;
-    uint32_t slot = (uint32_t)(key >> 20) & matcher->mask;
-    while (matcher->queues[slot].key != 0 && matcher->queues[slot].key != key)
-        slot = (slot + 1) & matcher->mask;
-    if (matcher->queues[slot].key == 0)
-        matcher->queues[slot] = (struct queue){.key = key, .waiting = TRACE_NONE, .last = TRACE_NONE};
-    return &matcher->queues[slot];
+    uint32_t *place = map_at(&matcher->places, hash_mix(message, (uint64_t)from_line << 32 | to_line));
+    if (*place == MAP_NONE) {
+        *place = matcher->places.count - 1;
+        matcher->queues[*place] = (struct queue){.waiting = TRACE_NONE, .last = TRACE_NONE};
+    }
+    return &matcher->queues[*place];
 }
 
 static void send_arrow(struct matcher *matcher, uint32_t item, uint32_t deed, uint32_t target)
@@ -229,21 +221,21 @@ static bool make_arrows(struct trace *trace)
     uint32_t sent = trace->target_count, received = 0;
     for (uint32_t i = 0; i < trace->item_count; i++)
         received += trace->items[i].kind == TRACE_STEP && trace->items[i].from != 0;
-    uint32_t slots = 64;
-    while (slots < 2 * (sent + received))
-        slots *= 2;
+    size_t most = (size_t)sent + received + 1;
     struct matcher matcher = {.trace = trace,
-                              .queues = heap_alloc_zero(trace->heap, slots * sizeof *matcher.queues),
-                              .next = heap_alloc(trace->heap, (sent + 1) * sizeof *matcher.next),
-                              .mask = slots - 1};
-    trace->arrows = heap_alloc(trace->heap, ((size_t)sent + received + 1) * sizeof *trace->arrows);
-    bool room = matcher.queues != NULL && matcher.next != NULL && trace->arrows != NULL;
+                              .queues = heap_alloc(trace->heap, most * sizeof *matcher.queues),
+                              .next = heap_alloc(trace->heap, (sent + 1) * sizeof *matcher.next)};
+    map_init(&matcher.places, trace->heap);
+    trace->arrows = heap_alloc(trace->heap, most * sizeof *trace->arrows);
+    bool room =
+        matcher.queues != NULL && matcher.next != NULL && trace->arrows != NULL && map_reserve(&matcher.places, most);
     if (room) {
         uint32_t again_at = sent;
         match_items(&matcher, sent, &again_at);
         judge_late(trace);
         trace->arrow_count = again_at;
     }
+    map_free(&matcher.places);
     heap_free(trace->heap, matcher.queues);
     heap_free(trace->heap, matcher.next);
     return room;

@@ -10,17 +10,12 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/map.h"
 #include "base/time.h"
 #include "host/replay/replay.h"
 #include "lab/trace/trace_words.h"
 
 #define WAIT_NS (5 * NS_PER_S)
-
-/* Sendings that were taken and receptions that were not: by sender, receiver and contents. */
-struct under_way {
-    uint64_t key; /* 0: empty */
-    uint32_t count;
-};
 
 struct stream {
     const struct trace_recording *recording;
@@ -38,8 +33,7 @@ struct merging {
     struct heap *heap;
     struct stream streams[TRACE_RECORDINGS_MAX];
     uint32_t count;
-    struct under_way *under_way;
-    uint32_t used, capacity;
+    struct map under_way; /* by message_key(): how many were sent and not received */
     int64_t first_ns, last_ns; /* wall clock of the first step; trace time of the last one */
     bool begun;
     char *why;
@@ -61,49 +55,18 @@ static uint64_t message_key(uint64_t contents, uint32_t from, uint32_t to)
     return (key ^ key >> 32) | 1;
 }
 
-static struct under_way *slot_of(struct under_way *table, uint32_t capacity, uint64_t key)
-{
-    uint32_t slot = (uint32_t)(key >> 20) & (capacity - 1);
-    while (table[slot].key != 0 && table[slot].key != key)
-        slot = (slot + 1) & (capacity - 1);
-    return &table[slot];
-}
-
-static bool grow(struct merging *merging)
-{
-    uint32_t capacity = merging->capacity > 0 ? 2 * merging->capacity : 4096;
-    struct under_way *larger = heap_alloc_zero(merging->heap, capacity * sizeof *larger);
-    if (larger == NULL)
-        return false;
-    merging->used = 0;
-    for (uint32_t i = 0; i < merging->capacity; i++)
-        if (merging->under_way[i].key != 0 && merging->under_way[i].count > 0) { /* what has arrived is forgotten */
-            *slot_of(larger, capacity, merging->under_way[i].key) = merging->under_way[i];
-            merging->used++;
-        }
-    heap_free(merging->heap, merging->under_way);
-    merging->under_way = larger;
-    merging->capacity = capacity;
-    return true;
-}
-
 static bool message_sent(struct merging *merging, uint64_t key)
 {
-    if (2 * (merging->used + 1) > merging->capacity && !grow(merging))
-        return false;
-    struct under_way *slot = slot_of(merging->under_way, merging->capacity, key);
-    merging->used += slot->key == 0;
-    slot->key = key;
-    slot->count++;
-    return true;
+    uint32_t *count = map_at(&merging->under_way, key);
+    if (count != NULL)
+        *count = *count == MAP_NONE ? 1 : *count + 1;
+    return count != NULL;
 }
 
-static struct under_way *message_find(struct merging *merging, uint64_t key)
+static bool is_under_way(const struct merging *merging, uint64_t key)
 {
-    if (merging->capacity == 0)
-        return NULL;
-    struct under_way *slot = slot_of(merging->under_way, merging->capacity, key);
-    return slot->key == key && slot->count > 0 ? slot : NULL;
+    uint32_t count = map_get(&merging->under_way, key);
+    return count != MAP_NONE && count > 0;
 }
 
 /* ---- streams ---- */
@@ -164,7 +127,7 @@ static bool waits(struct merging *merging, const struct stream *stream)
 {
     if (stream->former != TRACE_NONE && !merging->streams[stream->former].ended)
         return true;
-    return stream->awaited != 0 && message_find(merging, stream->awaited) == NULL &&
+    return stream->awaited != 0 && !is_under_way(merging, stream->awaited) &&
            is_recorded(merging, stream->next.event.message.from.node);
 }
 
@@ -226,8 +189,8 @@ static int take(struct merging *merging, struct stream *stream)
                       "its replay differs, so what happened cannot be told; `lockstep replay` says where. Was it made by "
                       "another build?");
     int64_t at_ns = time_of(merging, &moment.event);
-    if (stream->awaited != 0 && message_find(merging, stream->awaited) != NULL)
-        message_find(merging, stream->awaited)->count--;
+    if (stream->awaited != 0 && is_under_way(merging, stream->awaited))
+        --*map_at(&merging->under_way, stream->awaited);
     int error = OK;
     if (moment.event.kind != EVENT_RESTORE) { /* what a member finds on its disk is no step of the group */
         if (moment.event.kind == EVENT_START)
@@ -290,6 +253,7 @@ int trace_recordings(struct trace *trace, struct heap *heap, const struct trace_
         return merging == NULL ? ERROR_NO_MEMORY : ERROR_INVALID;
     }
     *merging = (struct merging){.trace = trace, .heap = heap, .why = why, .why_size = why_size};
+    map_init(&merging->under_way, heap);
     int error = OK;
     for (uint32_t i = 0; i < count && error == OK; i++)
         error = open_stream(merging, &recordings[i]);
@@ -300,7 +264,7 @@ int trace_recordings(struct trace *trace, struct heap *heap, const struct trace_
         snprintf(why, why_size, "there is not enough memory");
     for (uint32_t i = 0; i < merging->count; i++)
         replay_close(merging->streams[i].replay);
-    heap_free(heap, merging->under_way);
+    map_free(&merging->under_way);
     heap_free(heap, merging);
     return error;
 }

@@ -278,6 +278,8 @@ static void a_full_heap_cuts_the_trace(void **state)
     uint32_t before = trace.item_count;
     testing_step(&trace, 0, 1, EVENT_TURN);
     assert_int_equal(trace.item_count, before);
+    while (heap_alloc(trace.heap, 256) != NULL)
+        continue;
     assert_false(trace_finish(&trace)); /* it has no room for its lines either, and says so */
     trace_free(&trace);
 }
