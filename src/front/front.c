@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "front/front_internal.h"
@@ -109,14 +110,8 @@ static uint32_t place_take(struct front *front)
     }
     if (front->place_count == FRONT_PLACES_MAX)
         return UINT32_MAX;
-    if (front->place_count == front->place_capacity) {
-        uint32_t capacity = front->place_capacity == 0 ? 64 : front->place_capacity * 2;
-        struct connection_place *places = heap_resize(front->heap, front->places, capacity * sizeof *places);
-        if (places == NULL)
-            return UINT32_MAX;
-        front->places = places;
-        front->place_capacity = capacity;
-    }
+    if (!array_reserve(front->heap, &front->places, &front->place_capacity, front->place_count + 1))
+        return UINT32_MAX;
     front->places[front->place_count] = (struct connection_place){0};
     return front->place_count++;
 }

@@ -13,9 +13,10 @@
 
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/number.h"
 
-enum { PIECES_MIN = 64, REST_KEPT_MAX = 16384 };
+enum { REST_KEPT_MAX = 16384 };
 
 void resp_scratch_init(struct resp_scratch *scratch, struct heap *heap)
 {
@@ -68,24 +69,13 @@ void resp_parser_shrink(struct resp_parser *parser)
 
 /* ---- pieces ---- */
 
-static bool pieces_grow(struct heap *heap, struct resp_piece **pieces, uint32_t *capacity)
-{
-    uint32_t wish = *capacity == 0 ? PIECES_MIN : *capacity * 2;
-    struct resp_piece *grown = heap_resize(heap, *pieces, wish * sizeof **pieces);
-    if (grown == NULL)
-        return false;
-    *pieces = grown;
-    *capacity = wish;
-    return true;
-}
-
 /* Notes one more argument; false when the heap is full. */
 static inline bool piece_add(struct resp_parser *parser, struct resp_scratch *scratch, size_t offset, size_t size)
 {
     bool own = parser->pieces != NULL;
     struct resp_piece **pieces = own ? &parser->pieces : &scratch->pieces;
     uint32_t *capacity = own ? &parser->capacity : &scratch->capacity;
-    if (parser->count == *capacity && !pieces_grow(scratch->heap, pieces, capacity))
+    if (!array_reserve(scratch->heap, pieces, capacity, parser->count + 1))
         return false;
     (*pieces)[parser->count++] = (struct resp_piece){(uint32_t)offset, (uint32_t)size};
     return true;
@@ -96,13 +86,8 @@ static bool pieces_own(struct resp_parser *parser, const struct resp_scratch *sc
 {
     if (parser->pieces != NULL || parser->count == 0)
         return true;
-    uint32_t capacity = PIECES_MIN;
-    while (capacity < parser->count)
-        capacity *= 2;
-    parser->pieces = heap_alloc(scratch->heap, capacity * sizeof *parser->pieces);
-    if (parser->pieces == NULL)
+    if (!array_reserve(scratch->heap, &parser->pieces, &parser->capacity, parser->count))
         return false;
-    parser->capacity = capacity;
     memcpy(parser->pieces, scratch->pieces, parser->count * sizeof *parser->pieces);
     return true;
 }

@@ -8,12 +8,12 @@
  * together, so that one proof serves them all. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/panic.h"
 #include "node/node_internal.h"
 
 enum {
     ANSWERS_FIELDS_SIZE = 8 + 1 + 4 + 4, /* of CLIENT_ANSWERS, before the list */
-    TOLD_FIRST = 4,
 };
 /* Of all looks that a member keeps. */
 static const size_t LOOK_BYTES_MAX = (size_t)64 << 20;
@@ -63,13 +63,8 @@ static struct told *told_of(struct member *member, const struct peer *client, bo
     struct clients *clients = &member->clients;
     for (uint32_t i = 0; i < clients->told_count; i++)
         if (clients->told[i].client == client->id && clients->told[i].looks == looks) return &clients->told[i];
-    if (clients->told_count == clients->told_capacity) {
-        uint32_t capacity = clients->told_capacity == 0 ? TOLD_FIRST : clients->told_capacity * 2;
-        struct told *grown = heap_resize(member->node->heap, clients->told, capacity * sizeof(struct told));
-        if (grown == NULL) return NULL;
-        clients->told = grown;
-        clients->told_capacity = capacity;
-    }
+    if (!array_reserve(member->node->heap, &clients->told, &clients->told_capacity, clients->told_count + 1))
+        return NULL;
     struct told *told = &clients->told[clients->told_count++];
     *told = (struct told){.client = client->id, .session = client->incarnation, .looks = looks};
     told->answers = node_buffer_take(member->node);

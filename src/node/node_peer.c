@@ -9,6 +9,7 @@
  * connection. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/crc32c.h"
 #include "base/panic.h"
 #include "node/node_internal.h"
@@ -246,13 +247,8 @@ void node_output_sent(struct node *node, uint32_t id, size_t size)
 
 static void queue_input(struct node *node, struct peer *peer, const uint8_t *bytes, bool owned)
 {
-    if (node->input_count == node->input_capacity) {
-        uint32_t capacity = node->input_capacity == 0 ? 256 : node->input_capacity * 2;
-        struct input *grown = heap_resize(node->heap, node->inputs, capacity * sizeof(struct input));
-        invariant(grown != NULL, "the list of a turn's messages has room in the node's heap");
-        node->inputs = grown;
-        node->input_capacity = capacity;
-    }
+    bool room = array_reserve(node->heap, &node->inputs, &node->input_capacity, node->input_count + 1);
+    invariant(room, "the list of a turn's messages has room in the node's heap");
     node->inputs[node->input_count++] = (struct input){.peer = peer, .bytes = bytes, .owned = owned};
 }
 

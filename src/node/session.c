@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/panic.h"
 
@@ -67,13 +68,8 @@ static uint32_t place_of(const struct session_table *table, uint32_t node)
 
 static struct session *insert(struct session_table *table, uint32_t place, uint32_t node)
 {
-    if (table->count == table->capacity) {
-        uint32_t capacity = table->capacity == 0 ? 8 : table->capacity * 2;
-        struct session *grown = heap_resize(table->heap, table->sessions, capacity * sizeof(struct session));
-        invariant(grown != NULL, "the session table has room in the node's heap");
-        table->sessions = grown;
-        table->capacity = capacity;
-    }
+    bool room = array_reserve(table->heap, &table->sessions, &table->capacity, table->count + 1);
+    invariant(room, "the session table has room in the node's heap");
     memmove(&table->sessions[place + 1], &table->sessions[place], (table->count - place) * sizeof(struct session));
     table->count++;
     struct session *session = &table->sessions[place];

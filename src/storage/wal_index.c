@@ -1,5 +1,6 @@
 /* Where each record of each group lies: a ring of 16-byte entries for each group, indexed by position. Groups are kept
  * in the order of their ids, so that walking them is repeatable. */
+#include "base/array.h"
 #include "base/panic.h"
 #include "storage/wal_internal.h"
 
@@ -31,8 +32,7 @@ struct wal_group *wal_group_get(struct wal *wal, uint32_t group)
 {
     struct wal_group *found = wal_group_find(wal, group);
     if (found == NULL) {
-        if (!wal_grow(wal->heap, (void **)&wal->groups, wal->group_count, &wal->group_size,
-                      sizeof(struct wal_group *)))
+        if (!array_reserve(wal->heap, &wal->groups, &wal->group_size, wal->group_count + 1))
             return NULL;
         found = heap_alloc_zero(wal->heap, sizeof *found);
         if (found == NULL)

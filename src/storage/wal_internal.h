@@ -116,7 +116,8 @@ struct wal {
     struct wal_options options;
 
     struct wal_segment **segments; /* ascending numbers; the last one is the current one */
-    size_t segment_count, segment_size;
+    size_t segment_count;
+    uint32_t segment_size;
     uint32_t image_count; /* segments that have one */
     struct wal_spare spares[WAL_SPARES_MAX]; /* ascending numbers */
     uint32_t spare_count;
@@ -126,14 +127,16 @@ struct wal {
     uint32_t hole_count;
 
     struct wal_group **groups; /* ascending ids */
-    size_t group_count, group_size;
+    size_t group_count;
+    uint32_t group_size;
     struct wal_group *group_last; /* found last */
 
     uint64_t next_sequence, synced_sequence;
     struct wal_batch *batches; /* a ring: those in flight, then the open one */
     uint32_t batch_first, batch_inflight, batch_size;
     struct wal_request **requests;
-    size_t request_count, request_size;
+    size_t request_count;
+    uint32_t request_size;
 
     bool torn;     /* the last write was cut within a block */
     bool may_lack; /* damage was found: a group without records may have lost them */
@@ -165,10 +168,6 @@ static inline uint64_t wal_record_span(uint64_t body_size)
 {
     return wal_round_up(HEADER_SIZE + body_size, 8);
 }
-
-/* ---- wal_memory.c ---- */
-/* Makes room for one more element; false when the heap is full. */
-bool wal_grow(struct heap *heap, void **array, size_t count, size_t *size, size_t element_size);
 
 /* ---- wal_head.c ---- */
 uint32_t wal_seed(const struct wal_options *options, uint32_t number);
@@ -298,7 +297,8 @@ struct wal_file {
 };
 struct wal_files {
     struct wal_file *list;
-    size_t count, size;
+    size_t count;
+    uint32_t size;
     bool failed; /* the heap was full */
     struct heap *heap;
     uint32_t remove[16]; /* numbers of unfinished files; the rest goes at the next opening */

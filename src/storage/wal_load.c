@@ -1,6 +1,7 @@
 /* Opening: which files there are, what their heads say, and their bytes as far as they can be read. */
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "storage/wal_internal.h"
 
@@ -17,7 +18,7 @@ static void name_visit(void *context, const char *name)
     }
     if (!wal_name_parse(name, "log", &number))
         return;
-    if (!wal_grow(files->heap, (void **)&files->list, files->count, &files->size, sizeof *files->list)) {
+    if (!array_reserve(files->heap, &files->list, &files->size, files->count + 1)) {
         files->failed = true;
         return;
     }

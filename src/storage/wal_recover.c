@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "base/array.h"
 #include "base/error.h"
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -82,7 +83,7 @@ static void damage_note(struct wal_recovery *r, bool follows)
 
 static int loss_add(struct wal_recovery *r, uint64_t end, uint64_t count)
 {
-    if (!wal_grow(r->wal->heap, (void **)&r->losses, r->loss_count, &r->loss_size, sizeof *r->losses))
+    if (!array_reserve(r->wal->heap, &r->losses, &r->loss_size, r->loss_count + 1))
         return ERROR_NO_MEMORY;
     r->losses[r->loss_count++] = (struct wal_loss){.end = end, .count = count};
     r->lost += count;

@@ -24,7 +24,8 @@ struct wal_recovery {
     uint64_t incarnation; /* of the youngest life that what was taken is from */
 
     struct wal_loss *losses;
-    size_t loss_count, loss_size;
+    size_t loss_count;
+    uint32_t loss_size;
     uint64_t lost;         /* records, in all of them */
     uint64_t front_lost;   /* at most so many are lost before the first item that was found */
     uint32_t hole_segment; /* number of the segment that the last hole begins in */

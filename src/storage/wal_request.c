@@ -1,5 +1,6 @@
 /* Requests to the disk that are under way. A token names a slot and the serial of its use, so that a completion which
  * comes twice or too late finds nothing. */
+#include "base/array.h"
 #include "base/panic.h"
 #include "storage/wal_internal.h"
 
@@ -16,7 +17,7 @@ struct wal_request *wal_request_new(struct wal *wal, enum wal_request_kind kind,
     while (slot < wal->request_count && wal->requests[slot]->kind != WAL_REQUEST_FREE)
         slot++;
     if (slot == wal->request_count) {
-        if (!wal_grow(wal->heap, (void **)&wal->requests, slot, &wal->request_size, sizeof(struct wal_request *)))
+        if (!array_reserve(wal->heap, &wal->requests, &wal->request_size, slot + 1))
             return NULL;
         wal->requests[slot] = heap_alloc_zero(wal->heap, sizeof(struct wal_request));
         if (wal->requests[slot] == NULL)

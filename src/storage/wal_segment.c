@@ -7,6 +7,7 @@
  * first the head of the next new segment lists its range, and once that head and its first record are in the durable
  * prefix it goes. They go one at a
  * time, for the same reason: two renames under way may survive a crash in the wrong order. */
+#include "base/array.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "storage/wal_internal.h"
@@ -29,8 +30,7 @@ struct wal_segment *wal_segment_find(const struct wal *wal, uint32_t number)
 
 struct wal_segment *wal_segment_add(struct wal *wal, uint32_t number, uint32_t handle, uint64_t size)
 {
-    if (!wal_grow(wal->heap, (void **)&wal->segments, wal->segment_count, &wal->segment_size,
-                  sizeof(struct wal_segment *)))
+    if (!array_reserve(wal->heap, &wal->segments, &wal->segment_size, wal->segment_count + 1))
         return NULL;
     struct wal_segment *segment = heap_alloc_zero(wal->heap, sizeof *segment);
     if (segment == NULL)

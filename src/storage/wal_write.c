@@ -3,6 +3,7 @@
  * A batch is what one call of wal_write took. Batches are in a ring in the order of their sequences; each remembers
  * the last position of every group that it touches, and only when it and all before it are complete do those positions
  * count as stored. A write that finds no room stays under way, and its bytes in the image: see wal_room.c. */
+#include "base/array.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "storage/wal_internal.h"
@@ -16,10 +17,8 @@ bool wal_batch_touch(struct wal *wal, struct wal_group *group, uint64_t position
 {
     struct wal_batch *batch = wal_batch_open(wal);
     if (group->touched_batch != batch->serial) {
-        size_t size = batch->touched_size;
-        if (!wal_grow(wal->heap, (void **)&batch->touched, batch->touched_count, &size, sizeof *batch->touched))
+        if (!array_reserve(wal->heap, &batch->touched, &batch->touched_size, batch->touched_count + 1))
             return false;
-        batch->touched_size = (uint32_t)size;
         group->touched_batch = batch->serial;
         group->touched_place = batch->touched_count++;
         batch->touched[group->touched_place].group = group;

@@ -5,6 +5,7 @@
  * which swings about a boundary does not allocate each time. */
 #include "service/kv/kv_deadline.h"
 
+#include "base/array.h"
 #include "base/panic.h"
 
 enum {
@@ -84,14 +85,8 @@ bool kv_deadlines_reserve(struct deadlines *deadlines)
 {
     if (deadlines->count < (uint64_t)deadlines->chunk_count * CHUNK_NODES)
         return true;
-    if (deadlines->chunk_count == deadlines->chunk_capacity) {
-        uint32_t capacity = deadlines->chunk_capacity == 0 ? 8 : 2 * deadlines->chunk_capacity;
-        struct deadline **chunks = heap_resize(deadlines->heap, deadlines->chunks, capacity * sizeof *chunks);
-        if (chunks == NULL)
-            return false;
-        deadlines->chunks = chunks;
-        deadlines->chunk_capacity = capacity;
-    }
+    if (!array_reserve(deadlines->heap, &deadlines->chunks, &deadlines->chunk_capacity, deadlines->chunk_count + 1))
+        return false;
     struct deadline *chunk = heap_alloc(deadlines->heap, CHUNK_NODES * sizeof *chunk);
     if (chunk == NULL)
         return false;

@@ -6,6 +6,7 @@
  *   withdrawal = u64 number, u32 origin, u64 amount */
 #include "service/till/till_books.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 
 enum { ORIGIN_SIZE = 20, WITHDRAWAL_SIZE = 20, ACCOUNT_TAIL_SIZE = 12 };
@@ -22,20 +23,6 @@ void books_clear(struct books *books)
     heap_free(books->heap, books->accounts);
     heap_free(books->heap, books->origins);
     books_init(books, books->heap);
-}
-
-/* Room for one more of `size` bytes in a list. */
-static bool reserve(struct heap *heap, void **list, uint32_t count, uint32_t *capacity, size_t size)
-{
-    if (count < *capacity)
-        return true;
-    uint32_t larger = *capacity > 0 ? *capacity * 2 : 8;
-    void *moved = heap_resize(heap, *list, larger * size);
-    if (moved == NULL)
-        return false;
-    *list = moved;
-    *capacity = larger;
-    return true;
 }
 
 static struct span name_of(const struct till_account *account)
@@ -76,11 +63,9 @@ struct till_account *books_open(struct books *books, struct span name)
     uint32_t place = place_of(books, name, &found);
     if (found)
         return &books->accounts[place];
-    void *list = books->accounts;
     if (name.size > BOOKS_NAME_MAX ||
-        !reserve(books->heap, &list, books->account_count, &books->account_capacity, sizeof *books->accounts))
+        !array_reserve(books->heap, &books->accounts, &books->account_capacity, books->account_count + 1))
         return NULL;
-    books->accounts = list;
     memmove(&books->accounts[place + 1], &books->accounts[place],
             (books->account_count - place) * sizeof *books->accounts);
     books->account_count++;
@@ -98,10 +83,8 @@ struct till_origin *books_origin(struct books *books, uint32_t node)
         place++;
     if (place < books->origin_count && books->origins[place].node == node)
         return &books->origins[place];
-    void *list = books->origins;
-    if (!reserve(books->heap, &list, books->origin_count, &books->origin_capacity, sizeof *books->origins))
+    if (!array_reserve(books->heap, &books->origins, &books->origin_capacity, books->origin_count + 1))
         return NULL;
-    books->origins = list;
     memmove(&books->origins[place + 1], &books->origins[place],
             (books->origin_count - place) * sizeof *books->origins);
     books->origin_count++;
@@ -121,10 +104,8 @@ bool books_enter(struct books *books, struct till_account *account, const struct
         place--;
     if (place > 0 && !before(&account->list[place - 1], withdrawal))
         return false;
-    void *list = account->list;
-    if (!reserve(books->heap, &list, account->count, &account->capacity, sizeof *account->list))
+    if (!array_reserve(books->heap, &account->list, &account->capacity, account->count + 1))
         return false;
-    account->list = list;
     memmove(&account->list[place + 1], &account->list[place], (account->count - place) * sizeof *account->list);
     account->list[place] = *withdrawal;
     account->count++;
