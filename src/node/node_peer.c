@@ -90,7 +90,8 @@ static void forget_connection(struct node *node, struct peer *peer)
 void node_peer_forget(struct node *node, struct peer *peer)
 {
     forget_connection(node, peer);
-    if (peer->connected) peer->lost_ns = node->now_ns;
+    if (peer->connected)
+        peer->lost_ns = node->now_ns;
     peer->connected = false;
     node->clocks_changed++;
 }

@@ -1,7 +1,8 @@
 /* The session table. See session.h for what it promises.
  *
- * Encoding in a checkpoint: above level 1 u32 with the highest bit set and the level; u32 count, then per session u32 node, u64 incarnation, u64 last executed, u64 first
- * incomplete, u64 kept from, and for each number kept u32 size and the bytes (size SESSION_REPLY_LOST: none). */
+ * Encoding in a checkpoint: above level 1 u32 with the highest bit set and the level; u32 count, then per session u32
+ * node, u64 incarnation, u64 last executed, u64 first incomplete, u64 kept from, and for each number kept u32 size and
+ * the bytes (size SESSION_REPLY_LOST: none). */
 #include "node/session.h"
 
 #include <string.h>
@@ -162,15 +163,18 @@ const struct session *session_find(const struct session_table *table, uint32_t n
 
 static bool write_level(const struct session_table *table, struct buffer *out)
 {
-    if (table->level <= LEVEL_OLDEST) return true;
+    if (table->level <= LEVEL_OLDEST)
+        return true;
     uint8_t *level = buffer_grow(out, 4);
-    if (level != NULL) store_u32(level, LEVEL_MARK | table->level);
+    if (level != NULL)
+        store_u32(level, LEVEL_MARK | table->level);
     return level != NULL;
 }
 
 bool session_table_write(const struct session_table *table, struct buffer *out)
 {
-    if (!write_level(table, out)) return false;
+    if (!write_level(table, out))
+        return false;
     uint8_t *count = buffer_grow(out, 4);
     if (count == NULL) return false;
     store_u32(count, table->count);
@@ -241,7 +245,8 @@ bool session_table_read(struct session_table *table, struct span bytes)
     table->level = LEVEL_OLDEST;
     if ((load_u32(fixed) & LEVEL_MARK) != 0) {
         table->level = load_u32(fixed) & ~LEVEL_MARK;
-        if (table->level > LEVEL_NEWEST || !take(&bytes, 4, &fixed)) return false;
+        if (table->level > LEVEL_NEWEST || !take(&bytes, 4, &fixed))
+            return false;
     }
     uint32_t count = load_u32(fixed);
     for (uint32_t i = 0; i < count; i++)

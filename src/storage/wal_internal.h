@@ -8,11 +8,11 @@
 enum {
     WAL_BLOCK_SIZE = DISK_ALIGNMENT,
     WAL_HEAD_VERSION = 1,
-    WAL_MARK_TYPE = 1,        /* header.type of a mark, whose header.kind is HEADER_NODE */
-    WAL_IMAGES_MAX = 3,       /* segments kept in memory, the current one included */
-    WAL_HOLES_MAX = 240,      /* ranges of released sequences that fit into a segment's head */
-    WAL_SPARES_MAX = 16,      /* ready for use */
-    WAL_LOST_MAX = 1 << 19,   /* lost positions in a row that the index keeps; more begin it anew */
+    WAL_MARK_TYPE = 1,      /* header.type of a mark, whose header.kind is HEADER_NODE */
+    WAL_IMAGES_MAX = 3,     /* segments kept in memory, the current one included */
+    WAL_HOLES_MAX = 240,    /* ranges of released sequences that fit into a segment's head */
+    WAL_SPARES_MAX = 16,    /* ready for use */
+    WAL_LOST_MAX = 1 << 19, /* lost positions in a row that the index keeps; more begin it anew */
 };
 
 #define WAL_RECORD_SIZE_MAX (UINT64_C(1) << 30) /* bytes of a body */
@@ -48,7 +48,7 @@ struct wal_segment {
     uint64_t live;           /* index entries that point here */
     uint32_t listed_in;      /* number of the segment whose head lists this one as released; 0: none */
     bool head_durable;
-    bool unfiled;            /* the disk had no room for its file: it is in memory alone, and `handle` is none */
+    bool unfiled; /* the disk had no room for its file: it is in memory alone, and `handle` is none */
 };
 
 /* Where a record is. `lost`: damage; then only the segment counts, which it keeps from being recycled so that the
@@ -102,7 +102,7 @@ struct wal_request {
     struct wal_segment *segment;
     uint64_t batch;  /* WRITE: serial */
     uint64_t offset, size; /* WRITE */
-    bool waits;      /* WRITE, REMOVE: it found no room, and is submitted again by wal_tick */
+    bool waits;            /* WRITE, REMOVE: it found no room, and is submitted again by wal_tick */
     char name[DISK_NAME_SIZE_MAX], name_to[DISK_NAME_SIZE_MAX];
 };
 
@@ -278,8 +278,8 @@ bool wal_view_unreadable(const struct wal_view *view, uint64_t offset);
 struct wal_next {
     uint64_t sequence, incarnation;
 };
-/* True when a block at the offset, in which that item should begin, has something else than the log or a write that ends
- * between two blocks would leave there. */
+/* True when a block at the offset, in which that item should begin, has something else than the log or a write that
+ * ends between two blocks would leave there. */
 bool wal_view_spoilt(const struct wal_view *view, uint64_t offset, const struct wal_next *next);
 /* Bytes that a record cut at the offset claims, as far as they lie in the view; 0 when nothing looks like one. */
 uint64_t wal_view_torn_size(const struct wal_view *view, uint64_t offset);

@@ -121,7 +121,8 @@ static bool position_reach(struct wal_recovery *r, struct wal_group *group, uint
     uint64_t missing = may_have_lost(r, group);
     if (between == 0 || missing == 0)
         return lost_push(r, group, position, 0); /* what is missing was released */
-    /* Behind what was seen all may be lost, also more than is missing here: of earlier losses ends_tell left distances. */
+    /* Behind what was seen all may be lost, also more than is missing here: of earlier losses ends_tell left distances.
+     */
     uint64_t count = group->seen || between <= missing + 1 ? between : missing;
     gap_tell(r, group, group->seen ? group->next : position - count);
     loss_explain(r, group, sequence, between);
@@ -409,8 +410,8 @@ static enum wal_condition condition_of(const struct wal_recovery *r)
     return r->files->count == 0 ? WAL_NEW : WAL_DAMAGED;
 }
 
-/* Files are filled in order: behind the first one that has nothing of the log no other has. Only writes that were cut could
- * have left something there; wal_resume.c takes care of that. */
+/* Files are filled in order: behind the first one that has nothing of the log no other has. Only writes that were cut
+ * could have left something there; wal_resume.c takes care of that. */
 static size_t files_to_read(const struct wal_recovery *r)
 {
     const struct wal_file *list = r->files->list;
@@ -465,7 +466,8 @@ int wal_recover(struct wal *wal, struct wal_files *files, enum wal_condition *co
     wal->may_lack = *condition == WAL_DAMAGED;
     wal->torn = r->spoilt && !r->unreadable;
     if (wal->may_lack && wal->damage[0] == '\0')
-        (void)snprintf(wal->damage, sizeof wal->damage, "nothing of the log can be read: its files are damaged or gone");
+        (void)snprintf(wal->damage, sizeof wal->damage,
+                       "nothing of the log can be read: its files are damaged or gone");
     if (result == OK && wal->options.judge != NULL)
         result = wal->options.judge(context, wal, *condition);
     wal->scratch_segment = UINT32_MAX; /* what was read may be of the segment that is written from now on */

@@ -263,8 +263,7 @@ bool causal_init(struct causal *causal, const struct record *record, struct heap
     reading.keys = heap_alloc_zero(heap, ((size_t)record_value_count(record) + 1) * sizeof *reading.keys);
     reading.state = heap_alloc_zero(heap, ((size_t)record->operation_count + 1) * sizeof *reading.state);
     map_init(&reading.written, heap);
-    bool room = reading.keys != NULL && reading.state != NULL &&
-                map_reserve(&reading.written, record->operation_count);
+    bool room = reading.keys != NULL && reading.state != NULL && map_reserve(&reading.written, record->operation_count);
     bool good = room && gather_writes(&reading) && gather_reads(&reading);
     if (good) {
         room = count_operations(&reading) && place_operations(&reading);

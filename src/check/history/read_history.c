@@ -163,8 +163,7 @@ static bool event_end(struct reading *reading, const struct event *event, uint32
     struct record_operation *operation = &record->operations[id];
     if (event->function != VALUE_NONE && event->function != operation->function)
         return read_fail(reading, "process %" PRId64 " ends another function (f) than it invoked", event->process);
-    if (event->key != VALUE_NONE && event->key != operation->key &&
-        record_kind(record, event->key) != VALUE_NULL)
+    if (event->key != VALUE_NONE && event->key != operation->key && record_kind(record, event->key) != VALUE_NULL)
         return read_fail(reading, "process %" PRId64 " ends an operation on another key than it invoked",
                          event->process);
     enum record_outcome outcome = event->type == EVENT_OK     ? RECORD_OK
@@ -184,8 +183,9 @@ static bool event_attribute(struct reading *reading, const struct event *event)
 {
     struct record *record = reading->record;
     if (record->operation_count > 0 && event->has_process == record->unattributed)
-        return read_fail(reading, "%s", event->has_process ? "an event names its process, and those before it do not"
-                                                           : "an event has the members process, type and f");
+        return read_fail(reading, "%s",
+                         event->has_process ? "an event names its process, and those before it do not"
+                                            : "an event has the members process, type and f");
     record->unattributed = !event->has_process;
     return true;
 }

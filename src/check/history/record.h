@@ -63,9 +63,9 @@ struct record {
     uint32_t process_capacity;
     int64_t *process_names; /* what the file calls each */
     struct map processes;   /* numbers by name */
-    uint32_t initial;  /* the value that registers and keys hold at first; VALUE_NONE: nothing, or null */
-    bool untimed;      /* only ends are known: nobody can tell which operations overlapped */
-    bool unattributed; /* nobody can tell which process did what: all seem to be of one */
+    uint32_t initial;       /* the value that registers and keys hold at first; VALUE_NONE: nothing, or null */
+    bool untimed;           /* only ends are known: nobody can tell which operations overlapped */
+    bool unattributed;      /* nobody can tell which process did what: all seem to be of one */
     bool incomplete; /* the heap was full: something is missing, so no verdict can be given */
 };
 

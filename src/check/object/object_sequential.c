@@ -112,11 +112,11 @@ static void enter(struct sequence *sequence)
     if (sequence->found)
         return;
     uint32_t *number = number_of(sequence, sequence->at_hand);
-    sequence->full =
-        number == NULL ||
-        !vector_room(sequence->heap, &sequence->visited,
-                     ((size_t)sequence->visited_count + 1) * sequence->stride * sizeof(uint32_t)) ||
-        !vector_room(sequence->heap, &sequence->stack, ((size_t)sequence->depth + 1) * sizeof(struct sequence_frame));
+    sequence->full = number == NULL ||
+                     !vector_room(sequence->heap, &sequence->visited,
+                                  ((size_t)sequence->visited_count + 1) * sequence->stride * sizeof(uint32_t)) ||
+                     !vector_room(sequence->heap, &sequence->stack,
+                                  ((size_t)sequence->depth + 1) * sizeof(struct sequence_frame));
     if (sequence->full || *number != MAP_NONE)
         return;
     memcpy(visited_at(sequence, sequence->visited_count), sequence->at_hand, sequence->stride * sizeof(uint32_t));

@@ -5,8 +5,8 @@
  *   AC2 a decision is final                      AC5 in the end every correct participant has decided
  *   AC3 commit only if all participants voted yes
  *
- * Participants of a transaction are the processes that voted in it; AC3 asks that no participant committed without a yes
- * of all that belong to the run, unless fewer take part: then the votes that were cast must all be yes. */
+ * Participants of a transaction are the processes that voted in it; AC3 asks that no participant committed without a
+ * yes of all that belong to the run, unless fewer take part: then the votes that were cast must all be yes. */
 #include "base/array.h"
 #include "check/promise/promise_internal.h"
 

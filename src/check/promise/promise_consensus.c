@@ -58,8 +58,7 @@ void promise_check_validity(const struct observations *observations, struct heap
                 promise_unknown(out);
             else
                 *place = i;
-        } else if (seen->kind == OBSERVED_DECIDE &&
-                   map_get(&proposed, key_of(seen->first, seen->second)) == MAP_NONE) {
+        } else if (seen->kind == OBSERVED_DECIDE && map_get(&proposed, key_of(seen->first, seen->second)) == MAP_NONE) {
             promise_broken(out, heap, "invented value", (uint32_t[3]){i, PROMISE_NO, PROMISE_NO},
                            "in instance %llu process %u decided %llu, which nobody had proposed",
                            (unsigned long long)seen->first, seen->process, (unsigned long long)seen->second);
@@ -98,8 +97,8 @@ void promise_check_integrity(const struct observations *observations, struct hea
 }
 
 /* The first instance of those proposed in which a correct process did not decide. */
-static void find_undecided(const struct observations *observations, const struct map *decided,
-                           struct heap *heap, struct verdict *out)
+static void find_undecided(const struct observations *observations, const struct map *decided, struct heap *heap,
+                           struct verdict *out)
 {
     uint64_t correct = promise_correct(observations);
     for (uint32_t i = 0; i < observations->count; i++) {

@@ -282,7 +282,8 @@ static bool stays(const struct plan_item *item)
 void acts_end_all(struct world *world)
 {
     for (uint32_t i = world->acts.count; i > 0; i--)
-        if (i <= world->acts.count && !stays(&world->acts.list[i - 1].item)) /* an end may take others along: a death, say */
+        if (i <= world->acts.count && !stays(&world->acts.list[i - 1].item)) /* an end may take others along: a death,
+                                                                                say */
             end_at(world, i - 1);
 }
 

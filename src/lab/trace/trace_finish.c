@@ -227,8 +227,8 @@ static bool make_arrows(struct trace *trace)
                               .next = heap_alloc(trace->heap, (sent + 1) * sizeof *matcher.next)};
     map_init(&matcher.places, trace->heap);
     trace->arrows = heap_alloc(trace->heap, most * sizeof *trace->arrows);
-    bool room =
-        matcher.queues != NULL && matcher.next != NULL && trace->arrows != NULL && map_reserve(&matcher.places, most);
+    bool room = matcher.queues != NULL && matcher.next != NULL && trace->arrows != NULL &&
+                map_reserve(&matcher.places, most);
     if (room) {
         uint32_t again_at = sent;
         match_items(&matcher, sent, &again_at);

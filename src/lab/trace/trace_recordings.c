@@ -33,7 +33,7 @@ struct merging {
     struct heap *heap;
     struct stream streams[TRACE_RECORDINGS_MAX];
     uint32_t count;
-    struct map under_way; /* by message_key(): how many were sent and not received */
+    struct map under_way;      /* by message_key(): how many were sent and not received */
     int64_t first_ns, last_ns; /* wall clock of the first step; trace time of the last one */
     bool begun;
     char *why;
