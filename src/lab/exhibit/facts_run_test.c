@@ -1,5 +1,6 @@
-/* Runs judged by facts, on protocols that agree in rounds: what they do is accepted, and members that disagree, that decide what
- * nobody proposed, or never decide, are seen. The members are real ones at a table; rules switched off make the mutants. */
+/* Runs judged by facts, on protocols that agree in rounds: what they do is accepted, and members that disagree, that
+ * decide what nobody proposed, or never decide, are seen. The members are real ones at a table; rules switched off make
+ * the mutants. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -37,7 +38,8 @@ static void sit(const struct protocol *protocol, uint32_t count, uint32_t rounds
     court.watch = facts_run_begin(run);
     table_init(&court.table, protocol, count, rounds, ablations);
     for (uint32_t i = 0; i < count; i++)
-        court.watch.started(court.watch.context, i, &court.table.specs[i], court.table.members[i], NULL);
+        court.watch.started(court.watch.context, i, &court.table.driver->members[i].spec,
+                            court.table.driver->members[i].self, NULL);
 }
 
 static void rise(void)

@@ -11,51 +11,30 @@
 #include "protocol/consensus/byzantine_vectors.h"
 #include "protocol/consensus/oral_messages.h"
 #include "protocol/consensus/signed_messages.h"
+#include "protocol/protocol_driver.h"
 
-enum { N = 4, LIES_MAX = 64, EFFECTS_MAX = 64 };
+enum { N = 4, LIES_MAX = 64 };
 
-/* A member of four that hears. */
-struct listening {
-    uint64_t memory[1 << 14];
-    struct group_spec spec;
-    struct effect effects[EFFECTS_MAX];
-    uint8_t scratch[1 << 15];
-    struct effects out;
-    void *self;
-};
-
-static void give(struct listening *member, const struct event *event)
-{
-    member->out.count = 0;
-    member->out.scratch_used = 0;
-    member->spec.protocol->step(member->self, event, &member->out);
-}
-
-static void timers_run_out(struct listening *member, uint32_t times)
+static void timers_run_out(struct driver_member *member, uint32_t times)
 {
     const struct event event = {.kind = EVENT_TIMEOUT, .timeout = {.name = ROUNDS_TIMER}};
     for (uint32_t i = 0; i < times; i++)
-        give(member, &event);
+        driver_member_step(member, &event);
 }
 
-static void start(struct listening *member, const struct protocol *protocol)
+/* A member of four that hears. */
+static void start(struct driver_member *member, const struct protocol *protocol)
 {
-    static const uint32_t members[N] = {1, 2, 3, 4};
-    memset(member, 0, sizeof *member);
-    member->spec = (struct group_spec){
-        .group = 1, .name = "g", .self = 1, .members = members, .member_count = N, .protocol = protocol};
-    spec_defaults(&member->spec.tuning);
-    member->out = (struct effects){.list = member->effects,
-                                   .capacity = EFFECTS_MAX,
-                                   .scratch = member->scratch,
-                                   .scratch_size = sizeof member->scratch};
-    member->self = protocol->create(heap_init(member->memory, sizeof member->memory), &member->spec, 1);
+    static _Alignas(HEAP_ALIGNMENT) uint8_t region[1 << 22];
+    *member = (struct driver_member){.spec = driver_spec(protocol, 1, N, 0),
+                                     .memory.heap = heap_init(region, sizeof region)};
+    driver_member_create(member, 1);
     const struct event event = {.kind = EVENT_START, .start = {.kind = START_FIRST, .incarnation = 1}};
-    give(member, &event);
+    driver_member_step(member, &event);
 }
 
 /* How many messages the traitor at place 3 may send it; no two are the same. */
-static uint32_t lies_to(const struct listening *member, bool unknown, const struct explore_said *known,
+static uint32_t lies_to(const struct driver_member *member, bool unknown, const struct explore_said *known,
                         struct explore_lie *last)
 {
     static uint8_t seen[LIES_MAX][MESSAGE_HEAD_SIZE_MAX + EXPLORE_LIE_BYTES];
@@ -96,7 +75,7 @@ static void a_traitor_can_say_everything(void **state)
                 {&byzantine_vectors_protocol, true, 3, 27},
                 {&oral_messages_protocol, false, 2, 4},
                 {&oral_messages_protocol, true, 3, 9}};
-    static struct listening member;
+    static struct driver_member member;
     struct explore_lie lie;
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -108,7 +87,7 @@ static void a_traitor_can_say_everything(void **state)
         assert_true(exhibit_find(rows[i].protocol->name)->property->lie(&listener, 1, &lie));
         const struct event event = {.kind = EVENT_MESSAGE,
                                     .message = {.from = {4, 1}, .incarnation = 1, .type = lie.type, .body = lie.body}};
-        give(&member, &event); /* it joins, because of that */
+        driver_member_step(&member, &event); /* it joins, because of that */
         timers_run_out(&member, 1);
         assert_int_equal(lies_to(&member, rows[i].unknown, NULL, &lie), rows[i].second);
         timers_run_out(&member, 1);
@@ -120,7 +99,7 @@ static void a_traitor_can_say_everything(void **state)
  * heard. */
 static void a_traitor_signs_and_passes_on(void **state)
 {
-    static struct listening member;
+    static struct driver_member member;
     struct signed_chain chain = {.value = 7};
     struct explore_lie lie;
     uint8_t bytes[EXPLORE_LIE_BYTES], body[MESSAGE_HEAD_SIZE_MAX + EXPLORE_LIE_BYTES];

@@ -60,7 +60,7 @@ static uint32_t power(uint32_t base, uint32_t exponent)
 static const struct cell *vector_of(const struct table *table, uint32_t place)
 {
     struct agreement_seen seen;
-    byzantine_vectors_look(table->members[place], &seen);
+    byzantine_vectors_look(table->driver->members[place].self, &seen);
     assert_true(seen.decided);
     return seen.vector;
 }
@@ -105,7 +105,7 @@ static struct outcome try_all(uint32_t count, uint32_t ablations, uint32_t trait
             table_instance(&table, values);
             judge(&table, traitor, values, &outcome);
         }
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
     return outcome;
 }
@@ -187,7 +187,7 @@ static void the_run_of_the_lectures(void **state)
         assert_string_equal(table.answers[i], "*4\r\n:1\r\n:2\r\n_\r\n:4\r\n");
     }
     assert_int_equal(table.messages_sent, 2 * 4 * 3); /* 2n(n-1) */
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 

@@ -13,7 +13,7 @@
 static struct flooding_seen seen(const struct table *table, uint32_t place)
 {
     struct flooding_seen out;
-    flooding_look(table->members[place], &out);
+    flooding_look(table->driver->members[place].self, &out);
     return out;
 }
 
@@ -59,7 +59,7 @@ static bool agree(const struct protocol *protocol, uint32_t count, uint32_t roun
         same = same && all[i].decided && (first == NULL || cell_equal(first->decision, all[i].decision));
         first = first == NULL ? &all[i] : first;
     }
-    *broken = table.broken;
+    *broken = table.driver->failed;
     table_free(&table);
     return same;
 }
@@ -82,7 +82,7 @@ static void all_decide_the_smallest_proposal(void **state)
     table_instance(&table, (const uint64_t[]){8, 8, 8, 8});
     assert_int_equal(seen(&table, 2).rounds.instance, 2);
     assert_int_equal(seen(&table, 2).decision.value, 8);
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 
@@ -99,7 +99,7 @@ static void who_has_nothing_to_propose_takes_part(void **state)
         assert_int_equal(seen(&table, i).decision.value, 42);
     assert_string_equal(table.answers[1], ":42\r\n");
     assert_string_equal(table.answers[0], "");
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 
@@ -116,7 +116,7 @@ static void the_early_variant_decides_in_one_round(void **state)
     table_timeout(&table);
     for (uint32_t i = 0; i < 4; i++)
         assert_string_equal(table.answers[i], ":10\r\n");
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 
@@ -252,7 +252,7 @@ static void who_decides_early_and_dies_may_differ(void **state)
     assert_int_equal(seen(&table, 0).decision.value, 0);
     assert_int_equal(seen(&table, 1).decision.value, 1);
     assert_int_equal(seen(&table, 2).decision.value, 1);
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 

@@ -19,7 +19,7 @@ enum { RELAY_VALUES_AT = 16, NOTHING = 2 };
 static const struct cell *vector_of(const struct table *table, uint32_t place)
 {
     struct agreement_seen seen;
-    oral_messages_look(table->members[place], &seen);
+    oral_messages_look(table->driver->members[place].self, &seen);
     assert_true(seen.decided);
     return seen.vector;
 }
@@ -85,7 +85,7 @@ static struct outcome try_all(uint32_t count, uint32_t ablations, uint32_t round
         table_instance(&table, values);
         judge(&table, UINT64_C(1) << traitor, values, &outcome);
     }
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
     return outcome;
 }
@@ -133,7 +133,7 @@ static void count_values(uint32_t count, uint32_t rounds, uint64_t expected)
     table_init(&table, &oral_messages_protocol, count, rounds, 0);
     table_instance(&table, values);
     for (uint32_t i = 0; i < count; i++)
-        sent += oral_messages_values_sent(table.members[i]);
+        sent += oral_messages_values_sent(table.driver->members[i].self);
     assert_int_equal(sent, expected);
     table_free(&table);
 }
@@ -277,7 +277,7 @@ static void silence_is_noticed_by_time_alone(void **state)
         table_init(&table, &oral_messages_protocol, 4, 2, wait << ORAL_WAIT_FOR_ALL);
         table.hand = silent;
         table_instance(&table, (const uint64_t[]){1, 1, 0, 0});
-        oral_messages_look(table.members[0], &seen);
+        oral_messages_look(table.driver->members[0].self, &seen);
         assert_int_equal(seen.decided, wait == 0);
         assert_true(wait != 0 || (!seen.vector[1].known && cell_equal(seen.vector[0], cell_of(1))));
         table_free(&table);

@@ -1,5 +1,5 @@
 /* Paxos under random schedules (replica_random.h). */
-#include "protocol/consensus/paxos_driver.h"
+#include "protocol/consensus/paxos_testing.h"
 #include "protocol/consensus/replica_random.h"
 
 int main(int argc, char **argv)

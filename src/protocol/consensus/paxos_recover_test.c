@@ -1,51 +1,51 @@
 /* Paxos: members that forgot what they promised (paxos_recover.c). */
-#include "protocol/consensus/paxos_driver.h"
+#include "protocol/consensus/paxos_testing.h"
 
 static struct driver driver;
 
 static struct paxos *member(uint32_t place)
 {
-    return driver_paxos(&driver, place);
+    return replica_paxos(&driver, place);
 }
 
 /* With five, a majority of the others suffices: one more may be away for good. */
 static void one_may_stay_silent(void **state)
 {
     (void)state;
-    driver_create(&driver, 5, 1, 0);
-    driver_begin_with(&driver, 0);
-    driver_update(&driver, 0, 3);
+    replica_create(&driver, 5, 1, 0);
+    replica_begin_with(&driver, 0);
+    replica_update(&driver, 0, 3);
     driver_pump(&driver);
-    driver_crash(&driver, 4);
-    driver_wipe(&driver, 3);
-    driver_start(&driver, 3, START_AMNESIAC);
+    replica_crash(&driver, 4);
+    replica_wipe(&driver, 3);
+    replica_start(&driver, 3, START_AMNESIAC);
     struct member_progress progress;
     assert_true(paxos_protocol.progress(member(3), 0, &progress));
     assert_true(progress.awaited);
     driver_run(&driver, 200);
     assert_false(member(3)->recovering);
-    driver_crash(&driver, 0); /* it counts: three of five go on */
+    replica_crash(&driver, 0); /* it counts: three of five go on */
     driver_run(&driver, 1000);
-    assert_true(driver_leader(&driver) > 0);
-    driver_destroy(&driver);
+    assert_true(replica_leader(&driver) > 0);
+    driver_close(&driver);
 }
 
 /* Before the level at which lives are known, all others must answer. */
 static void without_lives_all_must_answer(void **state)
 {
     (void)state;
-    driver_create(&driver, 5, 1, 0);
+    replica_create(&driver, 5, 1, 0);
     driver.level = LEVEL_OLDEST;
-    driver_begin_with(&driver, 0);
-    driver_crash(&driver, 4);
-    driver_wipe(&driver, 3);
-    driver_start(&driver, 3, START_AMNESIAC);
+    replica_begin_with(&driver, 0);
+    replica_crash(&driver, 4);
+    replica_wipe(&driver, 3);
+    replica_start(&driver, 3, START_AMNESIAC);
     driver_run(&driver, 500);
     assert_true(member(3)->recovering);
-    driver_start(&driver, 4, START_RESTARTED);
+    replica_start(&driver, 4, START_RESTARTED);
     driver_run(&driver, 500);
     assert_false(member(3)->recovering);
-    driver_destroy(&driver);
+    driver_close(&driver);
 }
 
 /* Node 1 prepares a ballot and has the promise of node 5 alone, which then loses its disk. It is filled by node 2, and
@@ -55,51 +55,51 @@ static void promise_of_a_former_life_does_not_count(void **state)
 {
     (void)state;
     for (uint32_t ablated = 0; ablated < 2; ablated++) {
-        driver_create(&driver, 5, 1, ablated ? PAXOS_ABLATION_FORMER_LIFE : 0);
-        driver_begin_with(&driver, 1);
+        replica_create(&driver, 5, 1, ablated ? PAXOS_ABLATION_FORMER_LIFE : 0);
+        replica_begin_with(&driver, 1);
         driver_run(&driver, 50);
-        driver_forget_leader(&driver);
+        replica_forget_leader(&driver);
         struct paxos *first = member(0);
-        driver_isolate(&driver, 1, true);
-        driver_campaign(&driver, 0);
+        replica_isolate(&driver, 1, true);
+        replica_campaign(&driver, 0);
         while (first->role == PAXOS_PRE_CANDIDATE)
             driver_hop(&driver);
-        driver_isolate(&driver, 1, false);
-        driver_isolate(&driver, 0, true);
+        replica_isolate(&driver, 1, false);
+        replica_isolate(&driver, 0, true);
         driver.cut[0][4] = driver.cut[4][0] = false;
         driver_pump(&driver);
         assert_int_equal(first->role, PAXOS_CANDIDATE);
         assert_true(first->reported[4] == PAXOS_REPORTED_ALL);
-        const struct paxos_prepare request = {.round = first->promised.round, .from = first->prepare_from,
-                                              .nonce = first->incarnation};
-        driver_isolate(&driver, 0, true);
-        driver_isolate(&driver, 2, true);
-        driver_wipe(&driver, 4);
-        driver_start(&driver, 4, START_AMNESIAC);
-        driver_isolate(&driver, 2, false); /* it answers, and then hears no more */
-        driver_isolate(&driver, 0, true);
+        const struct paxos_prepare request = {
+            .round = first->promised.round, .from = first->prepare_from, .nonce = first->incarnation};
+        replica_isolate(&driver, 0, true);
+        replica_isolate(&driver, 2, true);
+        replica_wipe(&driver, 4);
+        replica_start(&driver, 4, START_AMNESIAC);
+        replica_isolate(&driver, 2, false); /* it answers, and then hears no more */
+        replica_isolate(&driver, 0, true);
         while (member(4)->recovering) {
-            driver.members[0].timers[PAXOS_TIMER_ELECTION] = driver.members[0].timers[PAXOS_TIMER_HEARTBEAT] =
-                EFFECT_DISARM; /* it sleeps */
+            driver_disarm(&driver.members[0], PAXOS_TIMER_ELECTION); /* it sleeps */
+            driver_disarm(&driver.members[0], PAXOS_TIMER_HEARTBEAT);
             driver_run(&driver, 1);
         }
-        driver_isolate(&driver, 2, true);
-        driver_update(&driver, 1, 1);
+        replica_isolate(&driver, 2, true);
+        replica_update(&driver, 1, 1);
         driver_pump(&driver);
-        assert_int_equal(driver.members[1].applied, 1);
+        assert_int_equal(driver.members[1].index, 1);
         driver.cut[0][2] = driver.cut[2][0] = false;
         member(2)->leader = 0;
-        driver_inject(&driver, 0, 2, driver.members[0].incarnation, PAXOS_PREPARE, &request);
+        replica_inject(&driver, 0, 2, driver.members[0].incarnation, PAXOS_PREPARE, &request);
         driver_pump(&driver);
         assert_int_equal(first->role, ablated ? PAXOS_LEADER : PAXOS_CANDIDATE);
         if (ablated) { /* and now it proposes something else there */
-            driver_isolate(&driver, 0, false);
-            driver_isolate(&driver, 1, true);
-            driver_update(&driver, 0, 1);
+            replica_isolate(&driver, 0, false);
+            replica_isolate(&driver, 1, true);
+            replica_update(&driver, 0, 1);
             driver_run(&driver, 60);
         }
-        assert_int_equal(driver.violated, ablated);
-        driver_destroy(&driver);
+        assert_int_equal(replicas.violated, ablated);
+        driver_close(&driver);
     }
 }
 

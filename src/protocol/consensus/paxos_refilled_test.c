@@ -1,5 +1,5 @@
 /* Paxos' members get back what they wrote before their disks were lost (replica_refilled.h). */
-#include "protocol/consensus/paxos_driver.h"
+#include "protocol/consensus/paxos_testing.h"
 #include "protocol/consensus/replica_refilled.h"
 
 int main(void)

@@ -1,5 +1,5 @@
 /* Raft under random schedules (replica_random.h). */
-#include "protocol/consensus/raft_driver.h"
+#include "protocol/consensus/raft_testing.h"
 #include "protocol/consensus/replica_random.h"
 
 int main(int argc, char **argv)

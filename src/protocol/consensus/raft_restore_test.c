@@ -11,51 +11,18 @@
 
 #include "contract/command.h"
 #include "protocol/consensus/raft_internal.h"
+#include "protocol/protocol_driver.h"
 
-static const uint32_t members[] = {1, 2, 3};
-
-struct restart {
-    struct group_spec spec;
-    void *memory;
-    struct effect *list;
-    struct effects effects;
-    void *member;
-    uint64_t position;
-};
-
-static void begin(struct restart *restart)
+static void begin(struct driver_member *restart)
 {
-    *restart = (struct restart){.spec = {.self = 2, .members = members, .member_count = 3, .k = 1}};
-    restart->spec.protocol = &raft_protocol;
-    spec_defaults(&restart->spec.tuning);
+    *restart = (struct driver_member){.spec = driver_spec(&raft_protocol, 2, 3, 0), .memory = {NULL, malloc, free}};
+    restart->spec.k = 1;
     restart->spec.tuning.log_entries_max = 64;
-    size_t size = raft_protocol.heap_size(&restart->spec);
-    restart->memory = aligned_alloc(64, (size + 63) / 64 * 64);
-    restart->effects.capacity = raft_protocol.effects_max(&restart->spec);
-    restart->list = calloc(restart->effects.capacity, sizeof(struct effect));
-    restart->effects.list = restart->list;
-    restart->effects.scratch_size = raft_protocol.scratch_max(&restart->spec);
-    restart->effects.scratch = malloc(restart->effects.scratch_size);
-    restart->member = raft_protocol.create(heap_init(restart->memory, size), &restart->spec, 1);
+    driver_member_create(restart, 1);
 }
 
-static void end(struct restart *restart)
-{
-    free(restart->memory);
-    free(restart->list);
-    free(restart->effects.scratch);
-}
-
-static void step(struct restart *restart, struct event event)
-{
-    restart->effects.count = 0;
-    restart->effects.scratch_used = 0;
-    restart->effects.next_position = restart->position + 1;
-    raft_protocol.step(restart->member, &event, &restart->effects);
-}
-
-static void restore_part_of(struct restart *restart, enum part_origin origin, uint64_t last_index, uint64_t base_index,
-                            uint64_t keep_from)
+static void restore_part_of(struct driver_member *restart, enum part_origin origin, uint64_t last_index,
+                            uint64_t base_index, uint64_t keep_from)
 {
     const struct raft_part part = {.node = 2,
                                    .last_index = last_index,
@@ -70,17 +37,17 @@ static void restore_part_of(struct restart *restart, enum part_origin origin, ui
     struct event event = {.kind = EVENT_RESTORE};
     event.restore = (struct event_restore){
         .kind = RESTORE_PART, .position = keep_from, .index = last_index, .part = {bytes, size}, .origin = origin};
-    restart->position = keep_from - 1;
-    step(restart, event);
+    restart->last_position = keep_from - 1;
+    driver_member_step(restart, &event);
 }
 
-static void restore_part(struct restart *restart, uint64_t last_index, uint64_t base_index, uint64_t keep_from)
+static void restore_part(struct driver_member *restart, uint64_t last_index, uint64_t base_index, uint64_t keep_from)
 {
     restore_part_of(restart, PART_OWN, last_index, base_index, keep_from);
 }
 
 /* A no-op covers one index; a longer entry needs a bundle of as many commands. */
-static void restore_entry(struct restart *restart, uint64_t term, uint64_t index, uint32_t count)
+static void restore_entry(struct driver_member *restart, uint64_t term, uint64_t index, uint32_t count)
 {
     static uint8_t bundle[1024];
     size_t size = 0;
@@ -93,16 +60,18 @@ static void restore_entry(struct restart *restart, uint64_t term, uint64_t index
     const struct raft_entry entry = {
         .term = term, .index = index, .count = count, .origin = count > 1 ? 3 : 0, .bundle = {bundle, size}};
     struct event event = {.kind = EVENT_RESTORE};
-    event.restore = (struct event_restore){
-        .kind = RESTORE_RECORD, .type = RAFT_ENTRY, .position = ++restart->position,
-        .body = &entry, .record_size = 36 + size};
-    step(restart, event);
+    event.restore = (struct event_restore){.kind = RESTORE_RECORD,
+                                           .type = RAFT_ENTRY,
+                                           .position = ++restart->last_position,
+                                           .body = &entry,
+                                           .record_size = 36 + size};
+    driver_member_step(restart, &event);
 }
 
 static void superseded_entries_across_the_base_are_no_damage(void **state)
 {
     (void)state;
-    struct restart restart;
+    struct driver_member restart;
     begin(&restart);
     restore_part(&restart, 94, 81, 44);
     restore_entry(&restart, 1, 76, 4);
@@ -113,32 +82,32 @@ static void superseded_entries_across_the_base_are_no_damage(void **state)
     restore_entry(&restart, 2, 86, 9);
     restore_entry(&restart, 2, 95, 4);
     struct event start = {.kind = EVENT_START};
-    start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.position};
-    step(&restart, start);
+    start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.last_position};
+    driver_member_step(&restart, &start);
     struct member_status status;
-    raft_protocol.status(restart.member, &status);
+    raft_protocol.status(restart.self, &status);
     assert_true(status.voter);
-    assert_int_equal(raft_term(restart.member), 2);
-    assert_int_equal(raft_last_index(restart.member), 98);
-    assert_null(raft_protocol.check(restart.member));
-    end(&restart);
+    assert_int_equal(raft_term(restart.self), 2);
+    assert_int_equal(raft_last_index(restart.self), 98);
+    assert_null(raft_protocol.check(restart.self));
+    driver_member_free(&restart);
 }
 
 static void an_entry_that_does_not_follow_is_damage(void **state)
 {
     (void)state;
-    struct restart restart;
+    struct driver_member restart;
     begin(&restart);
     restore_part(&restart, 94, 81, 44);
     restore_entry(&restart, 2, 82, 13);
     restore_entry(&restart, 2, 97, 2);
     struct event start = {.kind = EVENT_START};
-    start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.position};
-    step(&restart, start);
+    start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.last_position};
+    driver_member_step(&restart, &start);
     struct member_status status;
-    raft_protocol.status(restart.member, &status);
+    raft_protocol.status(restart.self, &status);
     assert_false(status.voter);
-    end(&restart);
+    driver_member_free(&restart);
 }
 
 /* The log says after which checkpoint it goes on, and there is an older one or none: what the lost one stood for is not
@@ -147,40 +116,46 @@ static void a_log_without_its_checkpoint_is_damage(void **state)
 {
     (void)state;
     for (int older = 0; older < 2; older++) {
-        struct restart restart;
+        struct driver_member restart;
         begin(&restart);
         if (older)
             restore_part(&restart, 94, 81, 44);
         const struct raft_base base = {.index = 1000, .term = 2};
         struct event event = {.kind = EVENT_RESTORE};
-        event.restore = (struct event_restore){
-            .kind = RESTORE_RECORD, .type = RAFT_BASE, .position = ++restart.position, .body = &base, .record_size = 24};
-        step(&restart, event);
+        event.restore = (struct event_restore){.kind = RESTORE_RECORD,
+                                               .type = RAFT_BASE,
+                                               .position = ++restart.last_position,
+                                               .body = &base,
+                                               .record_size = 24};
+        driver_member_step(&restart, &event);
         restore_entry(&restart, 2, 1001, 4);
         struct event start = {.kind = EVENT_START};
-        start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.position};
-        step(&restart, start);
+        start.start =
+            (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.last_position};
+        driver_member_step(&restart, &start);
         struct member_status status;
-        raft_protocol.status(restart.member, &status);
+        raft_protocol.status(restart.self, &status);
         assert_false(status.voter);
-        assert_int_equal(raft_last_index(restart.member), older ? 94 : 0);
-        assert_null(raft_protocol.check(restart.member));
-        end(&restart);
+        assert_int_equal(raft_last_index(restart.self), older ? 94 : 0);
+        assert_null(raft_protocol.check(restart.self));
+        driver_member_free(&restart);
     }
 }
 
-static void restore_hard_state(struct restart *restart, uint64_t sequence, uint64_t term)
+static void restore_hard_state(struct driver_member *restart, uint64_t sequence, uint64_t term)
 {
     const struct raft_hard_state hard = {.sequence = sequence, .term = term};
     struct event event = {.kind = EVENT_RESTORE};
-    event.restore = (struct event_restore){
-        .kind = RESTORE_RECORD, .type = RAFT_HARD_STATE, .position = ++restart->position,
-        .body = &hard, .record_size = 41};
-    step(restart, event);
+    event.restore = (struct event_restore){.kind = RESTORE_RECORD,
+                                           .type = RAFT_HARD_STATE,
+                                           .position = ++restart->last_position,
+                                           .body = &hard,
+                                           .record_size = 41};
+    driver_member_step(restart, &event);
 }
 
-/* One line of a restart: what lies behind a checkpoint up to index 9 whose part says sequence 2, term 2, nobody voted for,
- * and that all before index `base` is gone; and what the member makes of it. */
+/* One line of a restart: what lies behind a checkpoint up to index 9 whose part says sequence 2, term 2, nobody voted
+ * for, and that all before index `base` is gone; and what the member makes of it. */
 struct told {
     enum part_origin origin;
     uint64_t base;
@@ -194,10 +169,11 @@ struct told {
     bool voter;
 };
 
-static void restore_told(struct restart *restart, const struct told *told)
+static void restore_told(struct driver_member *restart, const struct told *told)
 {
     restore_part_of(restart, told->origin, 9, told->base, 5);
-    for (size_t i = 0; i < 5 && (told->records[i].sequence | told->records[i].term | told->records[i].flags) != 0; i++) {
+    for (size_t i = 0; i < 5 && (told->records[i].sequence | told->records[i].term | told->records[i].flags) != 0;
+         i++) {
         const struct raft_hard_state hard = {.sequence = told->records[i].sequence,
                                              .term = told->records[i].term,
                                              .voted_for = told->records[i].voted_for,
@@ -207,19 +183,19 @@ static void restore_told(struct restart *restart, const struct told *told)
         struct event event = {.kind = EVENT_RESTORE};
         event.restore = (struct event_restore){.kind = hard.term == 0 ? RESTORE_GAP : RESTORE_RECORD,
                                                .type = RAFT_HARD_STATE,
-                                               .position = restart->position + 1,
+                                               .position = restart->last_position + 1,
                                                .body = &hard,
                                                .record_size = 41};
         if (hard.sequence == 0 && hard.term != 0) {
             restore_entry(restart, hard.term, 10, 1);
             continue;
         }
-        restart->position++;
-        step(restart, event);
+        restart->last_position++;
+        driver_member_step(restart, &event);
     }
     struct event start = {.kind = EVENT_START};
-    start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart->position};
-    step(restart, start);
+    start.start = (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart->last_position};
+    driver_member_step(restart, &start);
 }
 
 enum { REC = RAFT_RECOVERING, LOSS = RAFT_AFTER_LOSS | RAFT_RECOVERING, GAP = 255 };
@@ -269,17 +245,17 @@ static void what_lies_behind_a_part_tells_whose_it_is(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof restarts / sizeof restarts[0]; i++) {
-        struct restart restart;
+        struct driver_member restart;
         struct member_status status;
         begin(&restart);
         restore_told(&restart, &restarts[i]);
-        raft_protocol.status(restart.member, &status);
+        raft_protocol.status(restart.self, &status);
         if (status.voter != restarts[i].voter || status.term != restarts[i].term ||
-            raft_voted_for(restart.member) != restarts[i].voted_for)
-            fail_msg("restart %zu: term %u, vote %u, voter %d", i, (unsigned)status.term, raft_voted_for(restart.member),
+            raft_voted_for(restart.self) != restarts[i].voted_for)
+            fail_msg("restart %zu: term %u, vote %u, voter %d", i, (unsigned)status.term, raft_voted_for(restart.self),
                      status.voter);
-        assert_null(raft_protocol.check(restart.member));
-        end(&restart);
+        assert_null(raft_protocol.check(restart.self));
+        driver_member_free(&restart);
     }
 }
 
@@ -294,7 +270,7 @@ static void no_content(void *context, struct canon *out, uint64_t position)
 static size_t canonical_of(const char *records, uint8_t *bytes, size_t capacity)
 {
     static const uint32_t places[] = {0, 1, 2};
-    struct restart restart;
+    struct driver_member restart;
     begin(&restart);
     uint64_t left = 0;
     for (const char *record = records; *record != 0; record++)
@@ -307,11 +283,16 @@ static size_t canonical_of(const char *records, uint8_t *bytes, size_t capacity)
             restore_entry(&restart, 1, 1, 1);
         term += *record == 'h';
     }
-    struct canon out = {.bytes = bytes, .capacity = capacity, .member_count = 3, .places = places,
-                        .members = members, .record = no_content, .written = restart.position};
-    raft_protocol.canonical(restart.member, &out);
+    struct canon out = {.bytes = bytes,
+                        .capacity = capacity,
+                        .member_count = 3,
+                        .places = places,
+                        .members = restart.spec.members,
+                        .record = no_content,
+                        .written = restart.last_position};
+    raft_protocol.canonical(restart.self, &out);
     assert_false(out.overflow);
-    end(&restart);
+    driver_member_free(&restart);
     return out.size;
 }
 

@@ -5,12 +5,12 @@
 #define LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_RANDOM_H
 
 #include "base/panic.h"
-#include "protocol/consensus/replica_driver.h"
+#include "protocol/consensus/replica_testing.h"
 
 enum { SEEDS = 300, STEPS = 1500 };
 
 struct random_plan {
-    const struct driver_subject *subject;
+    const struct replica_subject *subject;
     uint32_t noticed;        /* bits of the ablations that chance must meet … */
     uint32_t ablation_seeds; /* … within as many seeds */
 };
@@ -20,7 +20,7 @@ static const struct random_plan *plan;
 static inline uint32_t up(const struct driver *driver)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < driver->count; i++)
+    for (uint32_t i = 0; i < driver->member_count; i++)
         count += driver->members[i].self != NULL;
     return count;
 }
@@ -29,97 +29,95 @@ static inline uint32_t up(const struct driver *driver)
 static inline bool may_forget(const struct driver *driver, uint32_t place)
 {
     uint32_t whole = 0;
-    for (uint32_t i = 0; i < driver->count; i++) {
+    for (uint32_t i = 0; i < driver->member_count; i++) {
         const void *self = driver->members[i].self;
-        whole += i != place && self != NULL && !driver->subject->recovering(self) && !driver->subject->unstored(self);
+        whole += i != place && self != NULL && !replicas.subject->recovering(self) && !replicas.subject->unstored(self);
     }
-    return 2 * whole > driver->count;
+    return 2 * whole > driver->member_count;
 }
 
 static inline void fault(struct driver *driver)
 {
     struct random *random = &driver->random;
-    uint32_t place = (uint32_t)random_below(random, driver->count);
+    uint32_t place = (uint32_t)random_below(random, driver->member_count);
     struct driver_member *member = &driver->members[place];
     if (member->self == NULL) {
-        driver_start(driver, place, START_RESTARTED);
+        replica_start(driver, place, START_RESTARTED);
     } else if (random_chance(random, 1, 3)) {
-        uint64_t keep = member->durable + random_below(random, member->count - member->durable + 1);
-        driver_crash_keep(driver, place, keep);
+        uint64_t keep = member->stored + random_below(random, member->last_position - member->stored + 1);
+        replica_crash_keep(driver, place, keep);
     } else if (random_chance(random, 1, 3)) {
         bool cut = random_chance(random, 1, 2);
-        for (uint32_t i = 0; i < driver->count; i++)
+        for (uint32_t i = 0; i < driver->member_count; i++)
             driver->cut[place][i] = driver->cut[i][place] = cut && i != place;
     } else if (random_chance(random, 1, 3) && may_forget(driver, place)) {
         if (random_chance(random, 1, 2)) {
-            driver_wipe(driver, place);
-            driver_start(driver, place, START_AMNESIAC);
+            replica_wipe(driver, place);
+            replica_start(driver, place, START_AMNESIAC);
         } else {
-            driver_crash(driver, place);
-            uint64_t first = member->has_disk ? member->disk.keep_from : 1;
-            uint64_t gap = first + random_below(random, member->count + 2 - first);
-            if (gap <= member->count)
-                driver_damage(driver, place, gap, gap + random_below(random, member->count + 1 - gap));
-            driver_start(driver, place, START_RESTARTED);
+            replica_crash(driver, place);
+            uint64_t first = member->has_checkpoint ? member->keep_from : 1;
+            uint64_t gap = first + random_below(random, member->last_position + 2 - first);
+            if (gap <= member->last_position)
+                replica_damage(driver, place, gap, gap + random_below(random, member->last_position + 1 - gap));
+            replica_start(driver, place, START_RESTARTED);
         }
     } else if (member->self != NULL) {
-        uint32_t other = (uint32_t)random_below(random, driver->count);
+        uint32_t other = (uint32_t)random_below(random, driver->member_count);
         if (other != place)
-            driver_peer(driver, place, other, random_chance(random, 1, 2) ? PEER_LOST : PEER_CONNECTED);
+            replica_peer(driver, place, other, random_chance(random, 1, 2) ? PEER_LOST : PEER_CONNECTED);
     }
 }
 
 static inline void network(struct driver *driver)
 {
     struct random *random = &driver->random;
-    if (driver->network.count == 0)
+    if (driver->message_count == 0)
         return;
-    uint32_t window = driver->network.count < 6 ? driver->network.count : 6;
+    uint32_t window = driver->message_count < 6 ? driver->message_count : 6;
     uint32_t at = random_chance(random, 1, 4) ? (uint32_t)random_below(random, window) : 0;
     if (random_chance(random, 1, 20)) {
-        free(driver_take(&driver->network, at).bytes);
+        driver_drop(driver, driver_take(driver, at));
         return;
     }
-    struct driver_message message = driver_take(&driver->network, at);
-    if (random_chance(random, 1, 20)) {
-        struct driver_message copy = message;
-        copy.bytes = malloc(message.size + 1);
-        memcpy(copy.bytes, message.bytes, message.size);
-        driver_push(&driver->network, copy);
-    }
+    struct driver_message message = driver_take(driver, at);
+    if (random_chance(random, 1, 20))
+        driver_post(driver, driver_copy(driver, message));
     driver_receive(driver, message);
 }
 
 static inline void client(struct driver *driver)
 {
-    uint32_t place = (uint32_t)random_below(&driver->random, driver->count);
+    uint32_t place = (uint32_t)random_below(&driver->random, driver->member_count);
     if (driver->members[place].self == NULL)
         return;
     if (random_chance(&driver->random, 1, 2))
-        driver_update(driver, place, 1 + (uint32_t)random_below(&driver->random, 8));
+        replica_update(driver, place, 1 + (uint32_t)random_below(&driver->random, 8));
     else
-        driver_read(driver, place, 1 + (uint32_t)random_below(&driver->random, 3));
+        replica_read(driver, place, 1 + (uint32_t)random_below(&driver->random, 3));
 }
 
 static inline void disk(struct driver *driver)
 {
-    uint32_t place = (uint32_t)random_below(&driver->random, driver->count);
+    uint32_t place = (uint32_t)random_below(&driver->random, driver->member_count);
     struct driver_member *member = &driver->members[place];
     if (member->self == NULL)
         return;
-    if (member->count > member->told)
-        driver_stored(driver, place, member->told + 1 + random_below(&driver->random, member->count - member->told));
+    if (member->last_position > member->stored_told)
+        replica_stored(driver, place,
+                       member->stored_told + 1 +
+                           random_below(&driver->random, member->last_position - member->stored_told));
     if (random_chance(&driver->random, 1, 2))
-        driver_state(driver, place);
+        replica_state(driver, place);
 }
 
 static inline void time_passes(struct driver *driver)
 {
     int64_t step_ns = random_between(&driver->random, 1, 8 * NS_PER_MS);
     driver->now_ns += step_ns;
-    driver->wall_ns += step_ns - random_between(&driver->random, 0, 9 * NS_PER_MS); /* it may step back */
-    for (uint32_t i = 0; i < driver->count; i++)
-        driver_fire(driver, i);
+    driver->wall_ahead_ns -= random_between(&driver->random, 0, 9 * NS_PER_MS); /* it may step back */
+    for (uint32_t i = 0; i < driver->member_count; i++)
+        driver_fire(driver, i + 1);
 }
 
 static inline void act(struct driver *driver, bool faults)
@@ -140,24 +138,24 @@ static inline void act(struct driver *driver, bool faults)
 static inline void heal(struct driver *driver)
 {
     memset(driver->cut, 0, sizeof driver->cut);
-    for (uint32_t i = 0; i < driver->count; i++)
+    for (uint32_t i = 0; i < driver->member_count; i++)
         if (driver->members[i].self == NULL)
-            driver_start(driver, i, START_RESTARTED);
+            replica_start(driver, i, START_RESTARTED);
     driver_run(driver, 3000);
-    int leader = driver_leader(driver);
+    int leader = replica_leader(driver);
     assert_true(leader >= 0);
-    for (uint32_t i = 0; i < driver->count; i++) {
-        driver_update(driver, i, 2);
-        driver_read(driver, i, 1);
+    for (uint32_t i = 0; i < driver->member_count; i++) {
+        replica_update(driver, i, 2);
+        replica_read(driver, i, 1);
     }
     driver_run(driver, 1000);
-    for (uint32_t i = 0; i < driver->count; i++) {
+    for (uint32_t i = 0; i < driver->member_count; i++) {
         const struct driver_member *member = &driver->members[i];
-        assert_int_equal(member->applied, driver->delivered);
-        assert_true(member->state == driver->members[0].state);
-        assert_false(driver->subject->recovering(member->self));
+        assert_int_equal(member->index, replicas.delivered);
+        assert_true(replica_digest(member) == replica_digest(&driver->members[0]));
+        assert_false(replicas.subject->recovering(member->self));
         assert_int_equal(member->orderer, leader + 1);
-        assert_int_equal(driver->subject->reads(member->self), 0);
+        assert_int_equal(replicas.subject->reads(member->self), 0);
     }
     assert_true(driver->members[leader].reads_done > 0);
 }
@@ -165,16 +163,16 @@ static inline void heal(struct driver *driver)
 static inline void set_up(struct driver *driver, uint64_t seed, uint32_t ablations)
 {
     static const uint32_t sizes[] = {3, 5, 3, 1, 2, 4};
-    driver_create_of(driver, plan->subject, sizes[seed % 6], seed, ablations);
+    replica_create_of(driver, plan->subject, sizes[seed % 6], seed, ablations);
     if (seed % 2 == 0) { /* checkpoints all the time, small messages, a small table */
-        driver->tuning.log_entries_max = 40;
-        driver->tuning.append_bytes_max = 400;
-        driver->tuning.append_inflight_max = 3;
-        driver->tuning.checkpoint_log_bytes = 1200;
+        replicas.tuning.log_entries_max = 40;
+        replicas.tuning.append_bytes_max = 400;
+        replicas.tuning.append_inflight_max = 3;
+        replicas.tuning.checkpoint_log_bytes = 1200;
     }
     driver->untold = seed % 5 < 2;
-    for (uint32_t i = 0; i < driver->count; i++)
-        driver_start(driver, i, START_FIRST);
+    for (uint32_t i = 0; i < driver->member_count; i++)
+        replica_start(driver, i, START_FIRST);
 }
 
 static uint64_t seed_now;
@@ -186,18 +184,18 @@ static inline void random_schedules_are_safe_and_heal(void **state)
     uint64_t delivered = 0, checkpoints = 0, reads = 0;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         seed_now = seed;
-        struct driver driver;
+        static struct driver driver;
         set_up(&driver, seed, 0);
         for (uint32_t i = 0; i < steps; i++)
             act(&driver, true);
         heal(&driver);
-        delivered += driver.delivered;
-        for (uint32_t i = 0; i < driver.count; i++) {
-            checkpoints += driver.members[i].has_disk;
+        delivered += replicas.delivered;
+        for (uint32_t i = 0; i < driver.member_count; i++) {
+            checkpoints += driver.members[i].has_checkpoint;
             reads += driver.members[i].reads_done;
         }
-        assert_int_equal(up(&driver), driver.count);
-        driver_destroy(&driver);
+        assert_int_equal(up(&driver), driver.member_count);
+        driver_close(&driver);
     }
     print_message("%u seeds: %llu commands, %llu members with checkpoints, %llu reads\n", seeds,
                   (unsigned long long)delivered, (unsigned long long)checkpoints, (unsigned long long)reads);
@@ -221,11 +219,11 @@ static inline bool noticed(uint64_t seed, uint32_t ablation)
     static struct driver driver; /* static: its value after the jump is that of the moment of the jump */
     set_up(&driver, seed, ablation);
     if (setjmp(stopped) != 0)
-        driver.violated = true;
-    for (uint32_t i = 0; i < steps && !driver.violated && driver.broken == NULL; i++)
+        replicas.violated = true;
+    for (uint32_t i = 0; i < steps && !replicas.violated && driver.failed == NULL; i++)
         act(&driver, true);
-    bool result = driver.violated || driver.broken != NULL;
-    driver_destroy(&driver);
+    bool result = replicas.violated || driver.failed != NULL;
+    driver_close(&driver);
     return result;
 }
 
@@ -270,13 +268,13 @@ static inline int random_main(const struct random_plan *the_plan, int argc, char
     if (argc == 4) {
         seed_now = strtoull(argv[2], NULL, 10);
         steps = (uint32_t)strtoul(argv[3], NULL, 10);
-        struct driver driver;
+        static struct driver driver;
         set_up(&driver, seed_now, 0);
-        driver.trace = true;
+        replicas.trace = true;
         for (uint32_t i = 0; i < steps; i++)
             act(&driver, true);
         heal(&driver);
-        driver_destroy(&driver);
+        driver_close(&driver);
         return 0;
     }
     const struct CMUnitTest tests[] = {

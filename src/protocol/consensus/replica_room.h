@@ -1,18 +1,18 @@
-/* Disks that fill up and get room again, for Raft and Paxos alike: who orders then, who is refused, and how the log gets
- * short. Test-only: raft_room_test.c and paxos_room_test.c say which protocol. */
+/* Disks that fill up and get room again, for Raft and Paxos alike: who orders then, who is refused, and how the log
+ * gets short. Test-only: raft_room_test.c and paxos_room_test.c say which protocol. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_ROOM_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_ROOM_H
 
-#include "protocol/consensus/replica_driver.h"
+#include "protocol/consensus/replica_testing.h"
 
-static const struct driver_subject *room_subject;
+static const struct replica_subject *room_subject;
 static struct driver room;
 
 static int room_begin(void **state)
 {
     (void)state;
-    driver_create_of(&room, room_subject, 3, 1, 0);
-    driver_begin_with(&room, 0);
+    replica_create_of(&room, room_subject, 3, 1, 0);
+    replica_begin_with(&room, 0);
     driver_run(&room, 60);
     return 0;
 }
@@ -20,48 +20,48 @@ static int room_begin(void **state)
 static int room_end(void **state)
 {
     (void)state;
-    driver_destroy(&room);
+    driver_close(&room);
     return 0;
 }
 
 /* Clients of this member get their answers: what they ask for is delivered there. */
 static bool room_serves(uint32_t place)
 {
-    uint64_t before = room.members[place].applied;
-    driver_update(&room, place, 1);
+    uint64_t before = room.members[place].index;
+    replica_update(&room, place, 1);
     driver_run(&room, 60);
-    return room.members[place].applied > before;
+    return room.members[place].index > before;
 }
 
 static void a_leader_without_room_makes_way(void **state)
 {
     (void)state;
-    driver_room(&room, 0, true, 0);
-    driver_update(&room, 0, 1); /* given back rather than refused: soon another orders */
+    replica_room(&room, 0, true, 0);
+    replica_update(&room, 0, 1); /* given back rather than refused: soon another orders */
     assert_int_equal(room.members[0].again_count, 1);
     driver_run(&room, 2000);
-    int leader = driver_leader(&room);
+    int leader = replica_leader(&room);
     assert_in_range(leader, 1, 2);
     assert_true(room_serves(1) && room_serves(2));
     /* Its own clients it could not answer. */
-    driver_update(&room, 0, 1);
+    replica_update(&room, 0, 1);
     assert_int_equal(room.members[0].refused_count, 1);
     assert_memory_equal(room.members[0].refusal, "MISCONF disk full on node 1:", 28);
-    driver_room(&room, 0, false, 0);
+    replica_room(&room, 0, false, 0);
     driver_run(&room, 200);
     assert_true(room_serves(0));
-    assert_int_equal(driver_leader(&room), leader);
+    assert_int_equal(replica_leader(&room), leader);
 }
 
 /* A short time without room is no reason. */
 static void a_leader_that_gets_room_stays(void **state)
 {
     (void)state;
-    driver_room(&room, 0, true, 0);
-    driver_run(&room, room.tuning.election_timeout_ns / 2 / NS_PER_MS);
-    driver_room(&room, 0, false, 0);
+    replica_room(&room, 0, true, 0);
+    driver_run(&room, replicas.tuning.election_timeout_ns / 2 / NS_PER_MS);
+    replica_room(&room, 0, false, 0);
     driver_run(&room, 1000);
-    assert_int_equal(driver_leader(&room), 0);
+    assert_int_equal(replica_leader(&room), 0);
     assert_int_equal(room.members[1].views, 1);
     assert_true(room_serves(1));
 }
@@ -70,19 +70,19 @@ static void without_room_anywhere_nobody_makes_way(void **state)
 {
     (void)state;
     for (uint32_t i = 0; i < 3; i++)
-        driver_room(&room, i, true, 0);
-    driver_update(&room, 0, 1);
+        replica_room(&room, i, true, 0);
+    replica_update(&room, 0, 1);
     assert_int_equal(room.members[0].again_count, 1); /* for a moment it may yet get some */
     driver_run(&room, 2000);
-    assert_int_equal(driver_leader(&room), 0);
+    assert_int_equal(replica_leader(&room), 0);
     assert_int_equal(room.members[1].views, 1);
-    driver_update(&room, 0, 1);
+    replica_update(&room, 0, 1);
     assert_int_equal(room.members[0].refused_count, 1);
-    driver_read(&room, 0, 1);
+    replica_read(&room, 0, 1);
     driver_run(&room, 60);
     assert_int_equal(room.members[0].reads_done, 1); /* reads need no room */
     for (uint32_t i = 0; i < 3; i++)
-        driver_room(&room, i, false, 0);
+        replica_room(&room, i, false, 0);
     driver_run(&room, 60);
     assert_true(room_serves(0) && room_serves(2));
 }
@@ -91,15 +91,15 @@ static void without_room_anywhere_nobody_makes_way(void **state)
 static void a_majority_without_room_is_named(void **state)
 {
     (void)state;
-    driver_room(&room, 1, true, 0);
+    replica_room(&room, 1, true, 0);
     driver_run(&room, 60);
     assert_true(room_serves(0)); /* two of three are enough */
-    driver_room(&room, 2, true, 0);
+    replica_room(&room, 2, true, 0);
     driver_run(&room, 60);
-    driver_update(&room, 0, 1);
+    replica_update(&room, 0, 1);
     assert_int_equal(room.members[0].refused_count, 1);
     assert_memory_equal(room.members[0].refusal, "MISCONF disk full on node 2:", 28);
-    driver_room(&room, 2, false, 0);
+    replica_room(&room, 2, false, 0);
     driver_run(&room, 60);
     assert_true(room_serves(0));
 }
@@ -108,21 +108,21 @@ static void a_majority_without_room_is_named(void **state)
 static void a_follower_without_room_takes_no_entries(void **state)
 {
     (void)state;
-    driver_room(&room, 2, true, 0);
-    uint64_t stored = room.members[2].count;
+    replica_room(&room, 2, true, 0);
+    uint64_t stored = room.members[2].last_position;
     for (int i = 0; i < 20; i++)
         assert_true(room_serves(0));
-    assert_int_equal(room.members[2].count, stored);
-    driver_crash(&room, 0);
+    assert_int_equal(room.members[2].last_position, stored);
+    replica_crash(&room, 0);
     driver_run(&room, 2000);
-    assert_int_equal(driver_leader(&room), 1); /* with the vote of the member without room */
-    driver_start(&room, 0, START_RESTARTED);
+    assert_int_equal(replica_leader(&room), 1); /* with the vote of the member without room */
+    replica_start(&room, 0, START_RESTARTED);
     driver_run(&room, 200);
     assert_true(room_serves(0));
-    assert_true(room.members[2].applied < room.members[1].applied);
-    driver_room(&room, 2, false, 0);
+    assert_true(room.members[2].index < room.members[1].index);
+    replica_room(&room, 2, false, 0);
     driver_run(&room, 200);
-    assert_int_equal(room.members[2].applied, room.members[1].applied);
+    assert_int_equal(room.members[2].index, room.members[1].index);
 }
 
 /* The disks have little room: one update that does not fit keeps nobody from others. */
@@ -131,8 +131,8 @@ static void what_does_not_fit_is_refused_alone(void **state)
     (void)state;
     for (uint32_t i = 0; i < 2; i++) {
         for (uint32_t j = 0; j < 3; j++)
-            driver_room_of(&room, j, BUNDLE_HEADER_SIZE + 7 * COMMAND_HEADER_SIZE);
-        driver_update(&room, i, 8);
+            replica_room_of(&room, j, BUNDLE_HEADER_SIZE + 7 * COMMAND_HEADER_SIZE);
+        replica_update(&room, i, 8);
         assert_int_equal(room.members[i].refused_count, 8);
         assert_true(room_serves(i));
     }
@@ -143,15 +143,15 @@ static void who_has_room_is_elected_first(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        driver_destroy(&room);
-        driver_create_of(&room, room_subject, 5, seed, 0);
-        driver_begin_with(&room, 0);
+        driver_close(&room);
+        replica_create_of(&room, room_subject, 5, seed, 0);
+        replica_begin_with(&room, 0);
         driver_run(&room, 60);
         for (uint32_t i = 1; i < 4; i++)
-            driver_room(&room, i, true, 0);
-        driver_crash(&room, 0);
+            replica_room(&room, i, true, 0);
+        replica_crash(&room, 0);
         driver_run(&room, 3000);
-        assert_int_equal(driver_leader(&room), 4);
+        assert_int_equal(replica_leader(&room), 4);
     }
 }
 
@@ -163,12 +163,12 @@ static void a_log_that_is_too_long_is_cut(void **state)
         assert_true(room_serves(0));
     for (uint32_t i = 0; i < 3; i++) {
         struct driver_member *member = &room.members[i];
-        assert_false(member->has_disk);
-        uint64_t cut = member->count - 3;
-        driver_room(&room, i, false, cut);
+        assert_false(member->has_checkpoint);
+        uint64_t cut = member->last_position - 3;
+        replica_room(&room, i, false, cut);
         driver_run(&room, 1);
-        assert_true(member->has_disk);
-        assert_in_range(member->disk.keep_from, cut, member->count + 1);
+        assert_true(member->has_checkpoint);
+        assert_in_range(member->keep_from, cut, member->last_position + 1);
     }
     assert_true(room_serves(0) && room_serves(1));
 }
@@ -181,22 +181,22 @@ static void a_checkpoint_that_failed_is_tried_when_told(void **state)
         assert_true(room_serves(0));
     struct driver_member *member = &room.members[1];
     member->auto_store = false;
-    driver_room(&room, 1, true, member->count);
+    replica_room(&room, 1, true, member->last_position);
     driver_run(&room, 1);
     assert_true(member->has_pending);
     member->has_pending = false;
-    driver_step(&room, 1, (struct event){.kind = EVENT_STATE, .state = {.kind = STATE_FAILED}});
+    replica_step(&room, 1, (struct event){.kind = EVENT_STATE, .state = {.kind = STATE_FAILED}});
     driver_run(&room, 100);
     assert_false(member->has_pending);
-    driver_room(&room, 1, true, member->count);
+    replica_room(&room, 1, true, member->last_position);
     driver_run(&room, 1);
     assert_true(member->has_pending);
     member->auto_store = true;
     driver_run(&room, 1);
-    assert_true(member->has_disk);
+    assert_true(member->has_checkpoint);
 }
 
-static int room_main(const struct driver_subject *subject)
+static int room_main(const struct replica_subject *subject)
 {
     room_subject = subject;
 #define test(name) cmocka_unit_test_setup_teardown(name, room_begin, room_end)

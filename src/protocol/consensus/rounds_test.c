@@ -17,7 +17,7 @@ static const char *state_of(const struct table *table, uint32_t place)
 {
     static char line[1024];
     struct text text = text_begin(line, sizeof line);
-    flooding_protocol.print(table->members[place], &text);
+    flooding_protocol.print(table->driver->members[place].self, &text);
     return line;
 }
 
@@ -27,15 +27,22 @@ static void has(const struct table *table, uint32_t place, const char *word)
         fail_msg("member %u has no '%s': %s", place + 1, word, state_of(table, place));
 }
 
-/* A set of three from member 2 to member 1. */
+/* A set from member 2 to member 1. */
+static void send_cells(struct table *table, uint64_t instance, uint32_t round, uint64_t value, uint32_t cells)
+{
+    uint8_t bytes[16 + 3 * CELL_SIZE] = {0};
+    store_u64(bytes, instance);
+    store_u32(bytes + 8, round);
+    store_u32(bytes + 12, cells * CELL_SIZE);
+    cell_encode(cell_of(value), bytes + 16 + CELL_SIZE);
+    const struct driver_message message = {
+        .from = 2, .to = 1, .incarnation = 1, .type = FLOODING_PROPOSAL, .bytes = {bytes, 16 + cells * CELL_SIZE}};
+    driver_post(table->driver, driver_copy(table->driver, message));
+}
+
 static void send_to_first(struct table *table, uint64_t instance, uint32_t round, uint64_t value)
 {
-    struct table_message *message = &table->messages[table->message_count++];
-    *message = (struct table_message){.from = 1, .to = 0, .type = FLOODING_PROPOSAL, .size = 16 + 3 * CELL_SIZE};
-    store_u64(message->bytes, instance);
-    store_u32(message->bytes + 8, round);
-    store_u32(message->bytes + 12, 3 * CELL_SIZE);
-    cell_encode(cell_of(value), message->bytes + 16 + CELL_SIZE);
+    send_cells(table, instance, round, value, 3);
 }
 
 static void only_this_round_and_the_next_count(void **state)
@@ -44,7 +51,7 @@ static void only_this_round_and_the_next_count(void **state)
     struct table table;
     table_init(&table, &flooding_protocol, 3, 2, 0);
     table_propose(&table, 0, 50);
-    table.message_count = 0; /* the others do not hear of it */
+    driver_drop_all(table.driver);   /* the others do not hear of it */
     send_to_first(&table, 1, 2, 20); /* early */
     send_to_first(&table, 1, 3, 1);
     send_to_first(&table, 2, 1, 2);
@@ -52,7 +59,7 @@ static void only_this_round_and_the_next_count(void **state)
     has(&table, 0, "ahead=2");
     table_timeout(&table);
     has(&table, 0, "set=50,UNKNOWN,UNKNOWN");
-    table.message_count = 0;
+    driver_drop_all(table.driver);
     send_to_first(&table, 1, 1, 3);
     table_deliver(&table);
     has(&table, 0, "late=1");
@@ -68,7 +75,7 @@ static void only_this_round_and_the_next_count(void **state)
     has(&table, 0, "instance=1");
     table_timeout(&table);
     has(&table, 0, "instance=2");
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 
@@ -78,7 +85,7 @@ static void the_first_of_two_counts(void **state)
     struct table table;
     table_init(&table, &flooding_protocol, 3, 2, 0);
     table_propose(&table, 0, 50);
-    table.message_count = 0;
+    driver_drop_all(table.driver);
     send_to_first(&table, 1, 1, 20);
     send_to_first(&table, 1, 1, 10);
     table_deliver(&table);
@@ -93,9 +100,7 @@ static void what_makes_no_sense_is_dropped(void **state)
     (void)state;
     struct table table;
     table_init(&table, &flooding_protocol, 3, 2, 0);
-    send_to_first(&table, 1, 1, 20);
-    table.messages[0].size -= CELL_SIZE;
-    store_u32(table.messages[0].bytes + 12, 2 * CELL_SIZE);
+    send_cells(&table, 1, 1, 20, 2);
     table_deliver(&table);
     has(&table, 0, "instance=0");
     table_free(&table);
@@ -109,9 +114,7 @@ static void step(struct table *table, struct event event)
 /* A member of its own, as it is before table_init() lets it start. */
 static void seat_anew(struct table *table, enum start_kind kind)
 {
-    const struct group_spec *spec = &table->specs[0];
-    size_t size = (flooding_protocol.heap_size(spec) + 15) / 16 * 16;
-    table->members[0] = flooding_protocol.create(heap_init(table->regions[0], size), spec, 1);
+    driver_member_create(&table->driver->members[0], 1);
     step(table, (struct event){.kind = EVENT_START, .start = {.kind = kind, .incarnation = 2}});
 }
 
@@ -151,7 +154,7 @@ static void who_starts_waits_for_the_others(void **state)
     has(&table, 0, "state=ready");
     step(&table, (struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = ROUNDS_TIMER}});
     has(&table, 0, "state=running");
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
 }
 

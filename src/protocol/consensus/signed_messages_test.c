@@ -100,9 +100,9 @@ static struct signed_chain signed_by(const struct table *table, uint64_t value, 
 {
     struct signed_chain chain = {.value = value};
     struct agreement_seen seen;
-    signed_messages_look(table->members[0], &seen);
+    signed_messages_look(table->driver->members[0].self, &seen);
     for (uint32_t i = 0; i < count; i++)
-        signed_chain_sign(&chain, &table->specs[0], places[i], seen.rounds.instance);
+        signed_chain_sign(&chain, &table->driver->members[0].spec, places[i], seen.rounds.instance);
     return chain;
 }
 
@@ -127,7 +127,7 @@ static bool one_traitor(struct table *table, struct table_message *message)
         if (deed == 2) {
             chain = signed_by(table, script->values[other], &other, 1);
             chain.value = 1 - chain.value; /* what the other has never signed */
-            signed_chain_sign(&chain, &table->specs[0], traitor, 1);
+            signed_chain_sign(&chain, &table->driver->members[0].spec, traitor, 1);
         }
         if (deed != 1)
             write_chain(message, &chain);
@@ -139,7 +139,7 @@ static bool one_traitor(struct table *table, struct table_message *message)
 static const struct cell *vector_of(const struct table *table, uint32_t place)
 {
     struct agreement_seen seen;
-    signed_messages_look(table->members[place], &seen);
+    signed_messages_look(table->driver->members[place].self, &seen);
     assert_true(seen.decided);
     return seen.vector;
 }
@@ -184,7 +184,7 @@ static struct outcome try_all(uint32_t ablations, uint32_t rounds, uint32_t trai
             judge(&table, script.traitors, script.values, &outcome);
         }
     }
-    assert_null(table.broken);
+    assert_null(table.driver->failed);
     table_free(&table);
     return outcome;
 }

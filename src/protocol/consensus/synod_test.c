@@ -13,21 +13,14 @@
 #include "base/time.h"
 #include "contract/command.h"
 #include "protocol/consensus/synod_internal.h"
+#include "protocol/protocol_driver.h"
 
-enum { SCRATCH_SIZE = 1 << 16, EFFECTS = 128, OP = 230 };
-
-static const uint32_t three[] = {1, 2, 3};
+enum { OP = 230 };
 
 /* ---- one member ---- */
 
 struct one {
-    struct group_spec spec;
-    void *region;
-    struct synod *self;
-    struct effect list[EFFECTS];
-    uint8_t scratch[SCRATCH_SIZE];
-    struct effects out;
-    uint64_t position;
+    struct driver_member member;
     int64_t now_ns;
 };
 
@@ -35,15 +28,9 @@ static void give(struct one *one, struct event event)
 {
     one->now_ns += NS_PER_MS;
     event.now_ns = one->now_ns;
-    one->out = (struct effects){.list = one->list,
-                                .capacity = synod_protocol.effects_max(&one->spec),
-                                .scratch = one->scratch,
-                                .scratch_size = synod_protocol.scratch_max(&one->spec),
-                                .next_position = one->position + 1};
-    synod_protocol.step(one->self, &event, &one->out);
-    one->position = one->out.next_position - 1;
+    driver_member_step(&one->member, &event);
     if (event.kind != EVENT_RESTORE)
-        assert_null(synod_protocol.check(one->self));
+        assert_null(synod_protocol.check(one->member.self));
 }
 
 static void restore(struct one *one, struct event_restore what)
@@ -53,19 +40,9 @@ static void restore(struct one *one, struct event_restore what)
 
 static void begin(struct one *one, uint32_t ablations)
 {
-    free(one->region);
-    one->spec = (struct group_spec){.group = 1,
-                                    .name = "g",
-                                    .self = 2,
-                                    .members = three,
-                                    .member_count = 3,
-                                    .protocol = &synod_protocol,
-                                    .ablations = ablations};
-    spec_defaults(&one->spec.tuning);
-    size_t size = (synod_protocol.heap_size(&one->spec) + 15) / 16 * 16;
-    one->region = aligned_alloc(HEAP_ALIGNMENT, size);
-    assert_non_null(one->region);
-    one->self = synod_protocol.create(heap_init(one->region, size), &one->spec, 1);
+    one->member.spec = driver_spec(&synod_protocol, 2, 3, ablations);
+    one->member.memory = (struct driver_memory){NULL, malloc, free};
+    driver_member_create(&one->member, 1);
 }
 
 static struct one *new_one(enum start_kind kind, uint32_t ablations)
@@ -79,7 +56,7 @@ static struct one *new_one(enum start_kind kind, uint32_t ablations)
 
 static void end(struct one *one)
 {
-    free(one->region);
+    driver_member_free(&one->member);
     free(one);
 }
 
@@ -107,35 +84,19 @@ static void promise(struct one *one, uint32_t from, uint64_t round, struct paxos
 
 static void stored(struct one *one)
 {
-    give(one, (struct event){.kind = EVENT_STORED, .stored = {.position = one->position, .room_bytes = 1}});
+    give(one, (struct event){.kind = EVENT_STORED, .stored = {.position = one->member.last_position, .room_bytes = 1}});
 }
 
 static void request(struct one *one, uint64_t number, struct span argument)
 {
     uint8_t bytes[128];
-    const struct bundle header = {
-        .node = 2, .count = 1, .incarnation = 1, .first_number = number, .level = COMMAND_LEVEL};
-    size_t size = BUNDLE_HEADER_SIZE + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE + argument.size;
-    bundle_header_write(bytes, &header);
-    uint8_t *at = bytes + BUNDLE_HEADER_SIZE;
-    store_u32(at, (uint32_t)(ARGUMENT_HEADER_SIZE + argument.size));
-    store_u16(at + 4, OP);
-    store_u16(at + 6, 0);
-    store_u32(at + 8, 1);
-    store_u32(at + COMMAND_HEADER_SIZE, (uint32_t)argument.size);
-    memcpy(at + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE, argument.data, argument.size);
-    give(one, (struct event){.kind = EVENT_REQUEST,
-                             .request = {.kind = REQUEST_UPDATE,
-                                         .incarnation = 1,
-                                         .first_number = number,
-                                         .count = 1,
-                                         .bytes = span_of(bytes, size)}});
+    give(one, driver_update(bytes, sizeof bytes, 2, 1, number, OP, &argument, 1));
 }
 
 static const struct effect *found(const struct one *one, enum effect_kind kind, int type)
 {
-    for (uint32_t i = 0; i < one->out.count; i++) {
-        const struct effect *effect = &one->list[i];
+    for (uint32_t i = 0; i < one->member.effects.count; i++) {
+        const struct effect *effect = &one->member.effects.list[i];
         if (effect->kind == kind && (kind != EFFECT_SEND || effect->send.type == type))
             return effect;
     }
@@ -162,7 +123,7 @@ static bool reads(struct span bytes, const char *text)
 static struct synod_seen seen(const struct one *one)
 {
     struct synod_seen out;
-    synod_look(one->self, &out);
+    synod_look(one->member.self, &out);
     return out;
 }
 
@@ -208,7 +169,7 @@ static void a_restart_remembers(void **state)
         restore(one, (struct event_restore){.kind = RESTORE_RECORD, .position = 1, .body = &first});
         restore(one, (struct event_restore){.kind = RESTORE_GAP, .position = 2});
         restore(one, (struct event_restore){.kind = RESTORE_RECORD, .position = 3, .body = &last});
-        one->position = 3;
+        one->member.last_position = 3;
         give(one, (struct event){.kind = EVENT_START, .start = {.kind = START_RESTARTED, .position = 3}});
         assert_false(seen(one).amnesiac); /* what was lost is superseded */
         assert_int_equal(found(one, EFFECT_ARM, 0)->arm.name, SYNOD_TIMER_ASK);
@@ -297,7 +258,7 @@ static void a_refused_proposer_backs_off(void **state)
             assert_int_equal(seen(one).round, 10 * i + 1);
         }
         assert_int_equal(longest_ns == 0, at_once);
-        assert_int_equal(longest_ns > 2 * one->spec.tuning.heartbeat_ns, !at_once);
+        assert_int_equal(longest_ns > 2 * one->member.spec.tuning.heartbeat_ns, !at_once);
         end(one);
     }
 }
@@ -324,12 +285,12 @@ static void an_amnesiac_only_learns(void **state)
     (void)state;
     struct one *one = new_one(START_AMNESIAC, 0);
     struct member_status status;
-    synod_protocol.status(one->self, &status);
+    synod_protocol.status(one->member.self, &status);
     assert_false(status.voter);
     prepare(one, 3, 5);
-    assert_int_equal(one->out.count, 0);
+    assert_int_equal(one->member.effects.count, 0);
     propose(one, 3, 5, 1);
-    assert_int_equal(one->out.count, 0);
+    assert_int_equal(one->member.effects.count, 0);
     request(one, 1, span_string("5"));
     assert_int_equal(replies(one)->kind, REPLY_REFUSED);
     assert_null(says(one, SYNOD_PREPARE));
@@ -338,7 +299,7 @@ static void an_amnesiac_only_learns(void **state)
     assert_int_equal(found(one, EFFECT_ARM, 0)->arm.name, SYNOD_TIMER_ASK);
     hear(one, 1, SYNOD_DECIDED, &(struct synod_decided){.value = 12});
     assert_non_null(found(one, EFFECT_STORE, 0));
-    synod_protocol.status(one->self, &status);
+    synod_protocol.status(one->member.self, &status);
     assert_true(status.voter);
     prepare(one, 3, 6);
     assert_null(says(one, SYNOD_PROMISE));
@@ -361,8 +322,8 @@ static void a_second_decision_is_noticed(void **state)
                           .message = {.from = {.node = 3},
                                       .type = SYNOD_DECIDED,
                                       .body = &(struct synod_decided){.value = 2}}};
-    synod_protocol.step(one->self, &event, &one->out);
-    assert_string_equal(synod_protocol.check(one->self), "PAX-4 two values are said to be decided");
+    driver_member_step(&one->member, &event);
+    assert_string_equal(synod_protocol.check(one->member.self), "PAX-4 two values are said to be decided");
     end(one);
 }
 
@@ -386,8 +347,8 @@ static void what_cannot_be_proposed_is_refused(void **state)
     assert_int_equal(replies(one)->kind, REPLY_REFUSED);
     hear(one, 1, SYNOD_DECIDED, &(struct synod_decided){.value = 3});
     uint32_t answers = 0;
-    for (uint32_t i = 0; i < one->out.count; i++)
-        answers += one->list[i].kind == EFFECT_REPLY;
+    for (uint32_t i = 0; i < one->member.effects.count; i++)
+        answers += one->member.effects.list[i].kind == EFFECT_REPLY;
     assert_int_equal(answers, SYNOD_QUEUE_MAX);
     end(one);
 }
@@ -403,8 +364,8 @@ static void what_no_member_sends_is_counted(void **state)
     propose(one, 1, 1, UINT64_MAX);
     hear(one, 1, SYNOD_DECIDED, &(struct synod_decided){.value = UINT64_MAX});
     hear(one, 1, SYNOD_NACK, &(struct synod_nack){.promised = UINT64_MAX});
-    assert_int_equal(one->self->malformed, 7);
-    assert_int_equal(one->position, 0);
+    assert_int_equal(((const struct synod *)one->member.self)->malformed, 7);
+    assert_int_equal(one->member.last_position, 0);
     end(one);
 }
 
@@ -419,7 +380,7 @@ static void the_log_is_bounded(void **state)
         prepare(one, round % 2 == 0 ? 1 : 3, round);
         stored(one);
         const struct effect *effect = found(one, EFFECT_CHECKPOINT, 0);
-        assert_true(one->position + 1 - kept_from <= SYNOD_CHECKPOINT_RECORDS);
+        assert_true(one->member.last_position + 1 - kept_from <= SYNOD_CHECKPOINT_RECORDS);
         if (effect == NULL)
             continue;
         checkpoints++;
@@ -428,7 +389,7 @@ static void the_log_is_bounded(void **state)
         begin(other, 0);
         restore(other, (struct event_restore){.kind = RESTORE_PART, .part = effect->checkpoint.part});
         give(other, (struct event){.kind = EVENT_START,
-                                   .start = {.kind = START_RESTARTED, .position = one->position}});
+                                   .start = {.kind = START_RESTARTED, .position = one->member.last_position}});
         assert_int_equal(seen(other).promised.round, round);
         end(other);
         give(one, (struct event){.kind = EVENT_STATE, .state = {.kind = STATE_DURABLE}});

@@ -15,17 +15,6 @@
 #include "base/random.h"
 #include "protocol/protocol_driver.h"
 
-static void no_delivery(struct driver *driver, uint32_t node, void *state, bool read, const struct command *command,
-                        struct buffer *answer)
-{
-    (void)driver;
-    (void)node;
-    (void)state;
-    (void)read;
-    (void)command;
-    (void)answer;
-}
-
 /* Loses the messages whose bit is set: bit 0 is the first one. */
 struct losses {
     uint64_t pattern;
@@ -47,7 +36,7 @@ struct camp {
 
 static void pitch(struct camp *camp)
 {
-    static const struct driver_service service = {.state_size = 8, .deliver = no_delivery};
+    static const struct driver_service service = {0};
     camp->heap = heap_create_system((size_t)1 << 26);
     assert_non_null(camp->heap);
     driver_init(&camp->driver, camp->heap, &two_generals_protocol, &service, 2, 0, 1);
@@ -125,103 +114,50 @@ static void every_bound_has_its_run(void **state)
     strike(&camp);
 }
 
-/* ---- copies: two members without a driver, whose requests have one argument only ---- */
+/* ---- copies ---- */
 
-struct pair {
-    struct group_spec specs[2];
-    void *regions[2], *members[2];
-    uint32_t nodes[2];
-    struct random random;
-    uint64_t loss_one_in;
-};
+enum { LOSS_ONE_IN = 4 };
 
-static void pair_init(struct pair *pair, uint64_t loss_one_in)
+static bool loses_by_chance(struct driver *driver, const struct driver_message *message)
 {
-    *pair = (struct pair){.nodes = {1, 2}, .loss_one_in = loss_one_in};
-    random_seed(&pair->random, 5);
-    for (uint32_t i = 0; i < 2; i++) {
-        pair->specs[i] = (struct group_spec){.group = 1, .self = i + 1, .members = pair->nodes, .member_count = 2};
-        spec_defaults(&pair->specs[i].tuning);
-        size_t size = (two_generals_protocol.heap_size(&pair->specs[i]) + 15) / 16 * 16;
-        pair->regions[i] = aligned_alloc(HEAP_ALIGNMENT, size);
-        pair->members[i] = two_generals_protocol.create(heap_init(pair->regions[i], size), &pair->specs[i], i);
-    }
+    (void)message;
+    return random_chance(&driver->random, 1, LOSS_ONE_IN);
 }
 
-/* Steps a member, and the other one with each message that is not lost. */
-static void pair_step(struct pair *pair, uint32_t place, const struct event *event)
+static void plan_with_copies(struct driver *driver, uint64_t number, const char *bound, const char *copies)
 {
-    struct effect list[TWO_GENERALS_COPIES_MAX + 8];
-    static uint8_t scratch[2][(TWO_GENERALS_COPIES_MAX + 8) * EFFECT_SCRATCH_SIZE_MAX];
-    struct effects out = {.list = list,
-                          .capacity = TWO_GENERALS_COPIES_MAX + 8,
-                          .scratch = scratch[place],
-                          .scratch_size = sizeof scratch[place],
-                          .next_position = 1};
-    two_generals_protocol.step(pair->members[place], event, &out);
-    assert_null(two_generals_protocol.check(pair->members[place]));
-    for (uint32_t i = 0; i < out.count; i++) {
-        _Alignas(16) uint8_t body[MESSAGE_STRUCT_SIZE_MAX];
-        if (list[i].kind != EFFECT_SEND || random_chance(&pair->random, 1, pair->loss_one_in))
-            continue;
-        assert_true(message_decode(&two_generals_protocol.messages.types[TG_LETTER], list[i].send.head, body));
-        const struct event letter = {.kind = EVENT_MESSAGE,
-                                     .message = {.from = {.node = place + 1}, .type = TG_LETTER, .body = body}};
-        pair_step(pair, 1 - place, &letter);
-    }
-}
-
-static void pair_propose(struct pair *pair, uint64_t number, const char *bound, const char *copies)
-{
-    uint8_t bytes[128] = {0};
-    const char *const arguments[] = {bound, copies};
-    uint8_t *command = bytes + BUNDLE_HEADER_SIZE, *at = command + COMMAND_HEADER_SIZE;
-    for (size_t i = 0; i < 2; i++) {
-        size_t size = strlen(arguments[i]);
-        store_u32(at, (uint32_t)size);
-        memcpy(at + ARGUMENT_HEADER_SIZE, arguments[i], size);
-        at += ARGUMENT_HEADER_SIZE + size;
-    }
-    store_u32(command, (uint32_t)(at - command - COMMAND_HEADER_SIZE));
-    store_u16(command + 4, 230);
-    store_u32(command + 8, 2);
-    bundle_header_write(bytes, &(struct bundle){.node = 1,
-                                                .count = 1,
-                                                .incarnation = 1,
-                                                .first_number = number,
-                                                .level = COMMAND_LEVEL});
-    const struct event event = {.kind = EVENT_REQUEST,
-                                .request = {.kind = REQUEST_UPDATE,
-                                            .first_number = number,
-                                            .count = 1,
-                                            .bytes = span_of(bytes, (size_t)(at - bytes))}};
-    pair_step(pair, 0, &event);
-    pair_step(pair, 0, &(struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = TWO_GENERALS_TIMER}});
+    uint8_t bytes[128];
+    const struct span arguments[] = {span_string(bound), span_string(copies)};
+    driver_step(driver, 1, driver_update(bytes, sizeof bytes, 1, 1, number, 230, arguments, 2));
+    driver_pump(driver);
+    driver_step(driver, 1, (struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = TWO_GENERALS_TIMER}});
+    driver_pump(driver);
 }
 
 /* With loss p and c copies the one message of r = 1 is lost with p^c: disagreement falls, and never is impossible. */
 static void copies_make_it_rarer(void **state)
 {
     (void)state;
-    enum { PLANS = 40000, LOSS_ONE_IN = 4 };
+    enum { PLANS = 40000 };
     static const char *const copies[] = {"1", "2", "3", "4"};
     double expected = PLANS;
     for (size_t c = 0; c < sizeof copies / sizeof copies[0]; c++) {
-        struct pair pair;
+        struct camp camp = {0};
         uint32_t disagreements = 0;
-        pair_init(&pair, LOSS_ONE_IN);
+        pitch(&camp);
+        camp.driver.by_hand = true;
+        camp.driver.lose = loses_by_chance;
         expected /= LOSS_ONE_IN;
         for (uint64_t number = 1; number <= PLANS; number++) {
             struct two_generals_plan own, heard;
-            pair_propose(&pair, number, "1", copies[c]);
-            two_generals_proposed(pair.members[0], &own);
-            two_generals_heard(pair.members[1], &heard);
+            plan_with_copies(&camp.driver, number, "1", copies[c]);
+            two_generals_proposed(camp.driver.members[0].self, &own);
+            two_generals_heard(camp.driver.members[1].self, &heard);
             assert_true(own.attacks && own.dawned);
             disagreements += heard.number != own.number || !heard.attacks;
         }
         assert_true(disagreements > expected * 0.8 && disagreements < expected * 1.25);
-        free(pair.regions[0]);
-        free(pair.regions[1]);
+        strike(&camp);
     }
 }
 

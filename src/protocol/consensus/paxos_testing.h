@@ -1,9 +1,9 @@
-/* What is particular to Paxos in the driver that tests of replication protocols share (replica_driver.h). */
-#ifndef LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_DRIVER_H
-#define LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_DRIVER_H
+/* What is particular to Paxos in what tests of replication protocols share (replica_testing.h). */
+#ifndef LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_TESTING_H
+#define LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_TESTING_H
 
 #include "protocol/consensus/paxos_internal.h"
-#include "protocol/consensus/replica_driver.h"
+#include "protocol/consensus/replica_testing.h"
 
 /* Of the value, its slot and its time; not the ballot, which may differ. */
 static inline uint64_t paxos_subject_digest(struct span record, const struct effect_deliver *deliver)
@@ -14,15 +14,6 @@ static inline uint64_t paxos_subject_digest(struct span record, const struct eff
     const uint64_t key[2] = {1, 2};
     uint64_t value = hash_keyed(key, entry.bundle.data, entry.bundle.size);
     return hash_mix(hash_mix(value, entry.slot), (uint64_t)deliver->time_ns ^ entry.count);
-}
-
-static inline void paxos_subject_describe(const void *self, char *text, size_t size)
-{
-    const struct paxos *paxos = self;
-    snprintf(text, size, "%s promised %llu.%u commit %llu applied %llu top %llu%s", paxos_role_name(paxos->role),
-             (unsigned long long)paxos->promised.round, paxos->promised.node, (unsigned long long)paxos->commit,
-             (unsigned long long)paxos->applied, (unsigned long long)paxos_top_slot(paxos),
-             paxos->recovering ? " recovering" : "");
 }
 
 static inline bool paxos_subject_leads(const void *self)
@@ -67,16 +58,14 @@ static inline uint32_t paxos_subject_reads(const void *self)
     return paxos->reads.ready.count + paxos->reads.flying.count;
 }
 
-static const struct driver_subject paxos_subject = {
+static const struct replica_subject paxos_subject = {
     .protocol = &paxos_protocol,
-    .slot = PAXOS_SLOT,
     .entry = PAXOS_ENTRY,
     .election_timer = PAXOS_TIMER_ELECTION,
     .stale_read = "MPX-4 a stale read",
     .two_at_index = "PAX-4 two values delivered at one index",
     .two_orderers = NULL,
     .digest = paxos_subject_digest,
-    .describe = paxos_subject_describe,
     .leads = paxos_subject_leads,
     .rank = paxos_subject_rank,
     .forget_leader = paxos_subject_forget_leader,
@@ -86,12 +75,12 @@ static const struct driver_subject paxos_subject = {
     .reads = paxos_subject_reads,
 };
 
-static inline void driver_create(struct driver *driver, uint32_t count, uint64_t seed, uint32_t ablations)
+static inline void replica_create(struct driver *driver, uint32_t count, uint64_t seed, uint32_t ablations)
 {
-    driver_create_of(driver, &paxos_subject, count, seed, ablations);
+    replica_create_of(driver, &paxos_subject, count, seed, ablations);
 }
 
-static inline struct paxos *driver_paxos(struct driver *driver, uint32_t place)
+static inline struct paxos *replica_paxos(struct driver *driver, uint32_t place)
 {
     return driver->members[place].self;
 }
