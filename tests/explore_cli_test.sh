@@ -51,7 +51,8 @@ refuses "--values takes a number up to 8, not '9'" oral-messages --values 9
 
 says 0 "raft:vote-not-stored" raft --break help
 says 0 "usage: lockstep explore" raft --help
-says 0 "across members nothing is checked" chandy-lamport
+says 0 "complete: no violation" chandy-lamport
+says 1 "AE-1 members have delivered different updates" anti-entropy --requests 2 --crashes 1 --break ack-before-stored
 says 0 "complete: no violation" two-phase-commit --channel doubling --refusals --timers wait=1,ready=1,resend=1
 says 0 "0 differ" raft --timers election=1 --audit
 says 0 "complete: no violation" raft --channel fifo --synchronous

@@ -14,12 +14,14 @@
 
 enum { PROPOSES, DECIDES, LEADS };
 
-static const struct fact_kind kinds[] = {
-    [PROPOSES] = {.name = "proposes"},
-    [DECIDES] = {.name = "decides", .ground = PROPOSES, .differ = "differ", .groundless = "groundless",
-                 .missing = "missing"},
-    [LEADS] = {.name = "leads", .differ = "two lead", .standing = true},
-    {0}};
+static const struct fact_kind kinds[] = {[PROPOSES] = {.name = "proposes"},
+                                         [DECIDES] = {.name = "decides",
+                                                      .ground = PROPOSES,
+                                                      .differ = "differ",
+                                                      .groundless = "groundless",
+                                                      .missing = "missing"},
+                                         [LEADS] = {.name = "leads", .differ = "two lead", .standing = true},
+                                         {0}};
 
 static struct facts facts_on(struct heap *heap)
 {
@@ -80,15 +82,34 @@ static void what_is_missing_is_asked_of_who_stands(void **unused)
     heap_destroy_system(heap);
 }
 
-static void what_does_not_fit_is_forgotten(void **unused)
+static void what_does_not_fit_is_said(void **unused)
 {
     (void)unused;
     struct fact list[2];
     struct facts facts = {.kinds = kinds, .list = list, .capacity = 2};
     for (uint64_t number = 1; number <= 4; number++)
-        assert_null(state(&facts, 0, DECIDES, number, 1));
+        assert_ptr_equal(state(&facts, 0, DECIDES, number, 1), number <= 2 ? NULL : FACTS_FULL);
     assert_int_equal(facts.count, 2);
-    assert_string_equal(state(&facts, 1, DECIDES, 1, 2), "differ");
+    struct fact_rows none = {0};
+    fact_state(&none, DECIDES, 1, 0, 1);
+    assert_ptr_equal(facts_add(&facts, 0, &none), FACTS_FULL);
+}
+
+static void what_is_settled_holds_in_higher_parts_whichever_comes_first(void **unused)
+{
+    (void)unused;
+    static const struct fact_kind ballots[] = {
+        [PROPOSES] = {.name = "proposes", .settled = DECIDES, .strays = "strays"},
+        [DECIDES] = {.name = "decides", .whole = true, .differ = "differ"},
+        {0}};
+    for (uint64_t i = 0; i < 12; i++) {
+        struct fact list[3];
+        struct facts facts = {.kinds = ballots, .list = list, .capacity = 3};
+        const struct fact two[] = {{.kind = PROPOSES, .part = i % 3, .value = i / 6}, {.kind = DECIDES, .part = 1}};
+        assert_null(facts_put(&facts, two[i % 2]));
+        assert_int_equal(facts_put(&facts, two[1 - i % 2]) != NULL, two[0].part == 2 && two[0].value == 1);
+        assert_string_equal(facts_put(&facts, (struct fact){.kind = DECIDES, .part = 5, .value = 1}), "differ");
+    }
 }
 
 /* Who says what of a number, by value: the plain way to keep it. */
@@ -134,7 +155,8 @@ int main(void)
         cmocka_unit_test(values_of_one_number_may_not_differ),
         cmocka_unit_test(who_has_fallen_counts_no_more_where_only_standing_ones_do),
         cmocka_unit_test(what_is_missing_is_asked_of_who_stands),
-        cmocka_unit_test(what_does_not_fit_is_forgotten),
+        cmocka_unit_test(what_does_not_fit_is_said),
+        cmocka_unit_test(what_is_settled_holds_in_higher_parts_whichever_comes_first),
         cmocka_unit_test(it_agrees_with_a_plain_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,9 +42,6 @@ static const char *wrong(const struct explore_config *config)
         return "requests cannot go to a node that does not exist";
     if (timers_of(config->protocol) > EXPLORE_TIMERS_MAX)
         return "the explorer takes at most 4 kinds of timers";
-    if (config->property != NULL && (explore_facts_size(config->property) > EXPLORE_FACTS_MAX ||
-                                     property_ghost_size(config->property) > EXPLORE_GHOST_MAX))
-        return "the property notes more than the explorer keeps";
     return NULL;
 }
 

@@ -54,25 +54,37 @@
 
 enum {
     EXPLORE_NODES_MAX = 5,
-    EXPLORE_TIMERS_MAX = 4,  /* kinds that have a budget */
+    EXPLORE_TIMERS_MAX = 4, /* kinds that have a budget */
     EXPLORE_REQUESTS_MAX = 8,
-    EXPLORE_FACTS_MAX = 512, /* bytes that a property notes of a member */
-    EXPLORE_GHOST_MAX = 512, /* bytes that it remembers of the past */
+    EXPLORE_FACTS_MAX = 128, /* that a member states */
+    EXPLORE_GHOST_MAX = 64,  /* facts that are remembered of the past */
+    EXPLORE_MEMO_SIZE = 8 * FACT_PLACES_MAX,
     EXPLORE_UNLIMITED = 255,
     EXPLORE_NO_REQUEST = 255,
     EXPLORE_LIE_BYTES = 512, /* of a traitor's message, and of what it refers to */
 };
 
-/* A member as a property sees it. */
+/* A member as a property sees it, in an exploration or in a run. A run shows only members that are up. */
 struct explore_view {
     const struct group_spec *spec;
-    const void *self;     /* as it is; of a member that is down: as its disk would give it back */
-    const void *restored; /* as a crash now would give it back, if what was reported as stored is */
+    const void *self; /* as it is; of a member that is down: as its disk would give it back */
     bool up;
-    /* The request (0, 1, …) in the bundle that was stored at a position; EXPLORE_NO_REQUEST for none. */
+    uint64_t stored; /* position up to which its records were reported as durable */
+    /* EXPLORE_MEMO_SIZE bytes in which to note what needs not be stated again. Zeros at the beginning of each life, and
+     * always in an exploration. */
+    void *memo;
+    const void *restored;      /* explored: as a crash now would give it back, if what was reported as stored is */
+    const struct event *event; /* in a run: what it was stepped with */
+    uint64_t life;             /* in a run: how often it has started */
+    /* Explored and recorded: a number for the bundle in the record at a position, the same wherever it is stored. */
     void *context;
-    uint8_t (*request_at)(void *context, uint64_t position);
+    uint64_t (*content_at)(void *context, uint64_t position);
 };
+
+static inline uint64_t explore_content_at(const struct explore_view *view, uint64_t position)
+{
+    return view->content_at != NULL ? view->content_at(view->context, position) : 0;
+}
 
 /* What a traitor is about to say, and to whom. */
 struct explore_said {
@@ -85,9 +97,9 @@ struct explore_said {
 struct explore_listener {
     const struct group_spec *spec; /* of who is told */
     const void *self;
-    uint32_t from; /* place of the traitor */
-    uint32_t values_first, values; /* values to choose from: first, first + 1, … */
-    bool unknown;                  /* and no value, where a message may say so */
+    uint32_t from;                    /* place of the traitor */
+    uint32_t values_first, values;    /* values to choose from: first, first + 1, … */
+    bool unknown;                     /* and no value, where a message may say so */
     const struct explore_said *known; /* what was sent to traitors so far, if they listen */
     uint32_t known_count;
     uint64_t traitors; /* bit: place */
@@ -100,24 +112,22 @@ struct explore_lie {
     uint8_t bytes[EXPLORE_LIE_BYTES];
 };
 
-/* What must hold across members. Facts are taken once of each distinct state of a member; check() sees them after each
- * step that changed some, with a ghost: what it remembers of the past, which is part of the global state. */
+/* What must hold across members, in explorations and in runs: rules among the facts that they state. An exploration
+ * takes facts once of each distinct state of a member and asks after each step that changed some; those that count for
+ * ever are its ghost, which is part of the global state. */
 struct explore_property {
     const char *name;
-    /* By facts: their kinds, and what a member states of itself. Then it needs nothing of what follows, up to `stuck`,
-     * which is what is said of a state from which a fact stays missing. */
     const struct fact_kind *kinds;
+    /* One of the two: all that a member states while it is up; or the same from all that is seen of it. */
     void (*tell)(const void *self, struct fact_rows *out);
-    uint32_t facts_size, ghost_size;
-    void (*observe)(const struct explore_view *view, void *facts);
-    /* NULL, or a literal that begins with the tag of what is violated. `stepped`: place of the member. */
-    const char *(*check)(const void *const *facts, uint32_t count, uint32_t stepped, void *ghost);
-    /* The ghost under a renaming of members. */
-    void (*ghost_canonical)(const void *ghost, struct canon *out);
-    /* For progress: from each state a state must be reachable in which this holds; NULL: none is asked for. `up` is by
-     * place. */
+    void (*look)(const struct explore_view *view, struct fact_rows *out);
+    /* A tag: a run goes on until that breaks, and says what else broke only at its end. NULL: the first thing ends it.
+     */
+    const char *runs_until;
+    /* For progress: from each state a state must be reachable in which this holds of the facts, which are by place and
+     * read with explore_rows(). NULL: in which no fact is missing. */
     bool (*goal)(const void *const *facts, uint32_t count);
-    const char *stuck; /* the sentence for a state from which none is */
+    const char *stuck; /* the sentence for a state from which none is; NULL: no progress is asked for */
     bool rounds;       /* the protocol takes a synchronous network for granted */
     bool by_place;     /* members are told apart by more than their names: there is no symmetry */
     /* A message under a renaming, where bytes lie in the order of members; NULL: by the kinds of its fields. Its number
@@ -129,8 +139,10 @@ struct explore_property {
     bool traitors_listen; /* lies depend on what was sent to traitors, which is kept under way for that */
 };
 
-/* Bytes that it notes of a member: what `visit` is shown. */
-uint32_t explore_facts_size(const struct explore_property *property);
+/* What a member states, from what `goal` and `visit` are shown of it. */
+struct fact_rows explore_rows(const void *facts);
+/* Does any of them state a fact of that kind, without a part? */
+bool explore_any_states(const void *const *facts, uint32_t count, uint32_t kind);
 
 struct explore_config {
     const struct protocol *protocol;
@@ -138,24 +150,24 @@ struct explore_config {
     /* By the protocol's timers: how often each may run out in one run, over all members; or EXPLORE_UNLIMITED. */
     uint8_t timers[EXPLORE_TIMERS_MAX];
     uint32_t nodes, requests, crashes, losses, duplicates;
-    uint32_t request_at; /* node that all requests go to; 0: any */
-    uint64_t traitors;   /* bit: place of a member that lies; `rounds` only */
+    uint32_t request_at;          /* node that all requests go to; 0: any */
+    uint64_t traitors;            /* bit: place of a member that lies; `rounds` only */
     uint32_t values, value_first; /* requests and lies carry any of so many values; 0: a request carries its number */
-    bool unknown; /* what traitors say may hold no value in place of one, besides what they leave unsaid */
-    uint32_t copies;     /* of the same message under way at once: the channel loses more; at least 1 */
+    bool unknown;    /* what traitors say may hold no value in place of one, besides what they leave unsaid */
+    uint32_t copies; /* of the same message under way at once: the channel loses more; at least 1 */
     uint32_t ablations;
-    bool refusals;   /* the service may say no when it is asked: both answers are explored */
-    bool restarts;   /* a member that is down may come back */
+    bool refusals; /* the service may say no when it is asked: both answers are explored */
+    bool restarts; /* a member that is down may come back */
     bool symmetry, reduction, depth_first, audit;
     bool doubling; /* a message that arrives stays under way: it may arrive again, any number of times */
     bool fifo;     /* from one member to another messages arrive in the order sent, as over one connection */
     bool rounds;   /* a synchronous network: clocks move when everything has arrived; a member makes one request, at the
                       beginning */
     bool skew;     /* with rounds: timers that are due run out while messages of the same instant arrive */
-    bool synchronous; /* a member waits for its disk and its service before its next input */
-    bool progress; /* check the property's goal: keeps all transitions in memory */
-    uint32_t depth_max;   /* 0: none */
-    uint64_t states_max;  /* 0: none */
+    bool synchronous;    /* a member waits for its disk and its service before its next input */
+    bool progress;       /* check the property's goal: keeps all transitions in memory */
+    uint32_t depth_max;  /* 0: none */
+    uint64_t states_max; /* 0: none */
     size_t memory_bytes_max;
     /* Called for each new state, with the facts by place; may be NULL. */
     void (*visit)(void *context, const void *const *facts, const void *ghost, uint32_t depth);
@@ -168,7 +180,7 @@ struct explore_result {
     enum explore_verdict verdict;
     const char *bound; /* BOUNDED: what was hit; FAILED: why */
     const char *violation;
-    uint32_t trace_length; /* VIOLATED: steps from the start */
+    uint32_t trace_length;                                      /* VIOLATED: steps from the start */
     uint64_t states, transitions, node_states, messages, steps; /* steps: executed, not remembered */
     uint64_t orbit_states; /* without the reduction: states that those found stand for, under all renamings */
     uint64_t joint_states; /* with it, or with the audit: different states of all members together */

@@ -108,7 +108,7 @@ static void write_record(void *context, struct canon *out, uint64_t position)
         write_body(x, out, type, body);
 }
 
-uint8_t explore_request_at(void *context, uint64_t position)
+uint64_t explore_request_at(void *context, uint64_t position)
 {
     alignas(16) uint8_t body[MESSAGE_STRUCT_SIZE_MAX];
     struct explorer *x = context;

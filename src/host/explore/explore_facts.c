@@ -1,109 +1,126 @@
-/* Properties asked for: those that are told by facts (check/facts/facts.h), and those with functions of their own.
+/* The facts of members in an exploration (check/facts/facts.h).
  *
- * What counts for ever is the ghost; what counts while its member stands is taken from the members as they are. */
+ * What counts for ever is the ghost; all else is taken from the members as they are. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "check/facts/facts.h"
 #include "host/explore/explore_internal.h"
 
-enum { MEMBER_ROWS = 12, GHOST_ROWS = 12, BOOK_ROWS = GHOST_ROWS + EXPLORE_NODES_MAX * MEMBER_ROWS };
+/* Twice what members can state: rules add facts too. */
+enum { BOOK_ROWS = EXPLORE_GHOST_MAX + 2 * EXPLORE_NODES_MAX * EXPLORE_FACTS_MAX };
 
-/* Of a member; one that is down states nothing. */
-struct member_facts {
-    uint64_t count;
-    struct fact list[MEMBER_ROWS];
-};
-
-struct ghost_facts {
-    uint64_t count;
-    struct fact list[GHOST_ROWS];
-};
-
-_Static_assert(sizeof(struct member_facts) <= EXPLORE_FACTS_MAX && sizeof(struct ghost_facts) <= EXPLORE_GHOST_MAX,
-               "facts fit into what the explorer keeps");
-
-uint32_t explore_facts_size(const struct explore_property *property)
+void property_observe(const struct explore_property *property, const struct explore_view *view,
+                      struct kept_facts *facts)
 {
-    return property->kinds != NULL ? sizeof(struct member_facts) : property->facts_size;
-}
-
-uint32_t property_ghost_size(const struct explore_property *property)
-{
-    return property->kinds != NULL ? sizeof(struct ghost_facts) : property->ghost_size;
-}
-
-void property_observe(const struct explore_property *property, const struct explore_view *view, void *out)
-{
-    if (property->kinds == NULL) {
-        property->observe(view, out);
-        return;
-    }
-    struct member_facts *facts = out;
-    struct fact_rows rows = {.list = facts->list, .capacity = MEMBER_ROWS};
-    if (view->up)
+    struct fact_rows rows = {.list = facts->list, .capacity = EXPLORE_FACTS_MAX};
+    if (property->look != NULL)
+        property->look(view, &rows);
+    else if (view->up)
         property->tell(view->self, &rows);
     facts->count = rows.count;
+    facts->broken = rows.broken;
 }
 
-static struct fact_rows rows_of(const void *opaque)
+struct fact_rows explore_rows(const void *opaque)
 {
-    struct member_facts *facts = (struct member_facts *)(uintptr_t)opaque; /* rows are only read */
-    return (struct fact_rows){.list = facts->list, .count = (uint32_t)facts->count, .capacity = MEMBER_ROWS};
+    struct kept_facts *facts = (struct kept_facts *)(uintptr_t)opaque; /* rows are only read */
+    return (struct fact_rows){.list = facts->list, .count = (uint32_t)facts->count, .broken = facts->broken};
 }
 
-static void remember(const struct facts *book, struct ghost_facts *ghost)
+bool explore_any_states(const void *const *facts, uint32_t count, uint32_t kind)
 {
-    memset(ghost, 0, sizeof *ghost);
-    for (uint32_t i = 0; i < book->count && ghost->count < GHOST_ROWS; i++) {
-        struct fact fact = book->list[i];
-        fact.places = 0; /* whoever it was: members may be renamed */
-        if (!book->kinds[fact.kind].standing)
-            ghost->list[ghost->count++] = fact;
+    for (uint32_t i = 0; i < count; i++) {
+        struct fact_rows rows = explore_rows(facts[i]);
+        if (fact_row(&rows, kind, 0) != NULL)
+            return true;
     }
+    return false;
+}
+
+/* Of a whole kind the first fact says all that the later ones do. */
+static bool is_remembered(const struct facts *past, const struct fact *fact)
+{
+    const struct fact_kind *kind = &past->kinds[fact->kind];
+    if (kind->standing || kind->passing)
+        return false;
+    const struct fact *first = kind->whole ? facts_first(past, fact->kind, fact->number) : NULL;
+    return first == NULL || first->part == fact->part;
+}
+
+static const char *remember(const struct facts *book, struct ghost *ghost)
+{
+    struct ghost before = *ghost;
+    const struct facts past = {.kinds = book->kinds, .list = before.list, .count = (uint32_t)before.count};
+    memset(ghost, 0, sizeof *ghost);
+    for (uint32_t i = 0; i < book->count; i++) {
+        struct fact fact = book->list[i];
+        if (!is_remembered(&past, &fact))
+            continue;
+        if (ghost->count == EXPLORE_GHOST_MAX)
+            return FACTS_FULL;
+        if (!book->kinds[fact.kind].counted)
+            fact.places = 0;
+        ghost->list[ghost->count++] = fact;
+    }
+    return NULL;
 }
 
 const char *property_check(const struct explore_property *property, const void *const *facts, uint32_t count,
-                           uint32_t stepped, void *state)
+                           uint32_t stepped, struct ghost *ghost)
 {
-    if (property->kinds == NULL)
-        return property->check(facts, count, stepped, state);
-    struct ghost_facts *ghost = state;
     struct fact list[BOOK_ROWS];
-    struct facts book = {
-        .kinds = property->kinds, .list = list, .count = (uint32_t)ghost->count, .capacity = BOOK_ROWS};
+    struct fact_rows now[EXPLORE_NODES_MAX];
+    struct facts book = {.kinds = property->kinds,
+                         .list = list,
+                         .count = (uint32_t)ghost->count,
+                         .capacity = BOOK_ROWS,
+                         .sight = FACTS_EXPLORED,
+                         .member_count = count,
+                         .now = now};
     memcpy(list, ghost->list, ghost->count * sizeof *list);
-    for (uint32_t i = 0; i < count; i++) {
-        struct fact_rows rows = rows_of(facts[i]);
-        if (i != stepped)
-            (void)facts_add(&book, i, &rows); /* they were asked when they were stepped */
+    for (uint32_t i = 0; i < count; i++)
+        now[i] = explore_rows(facts[i]);
+    for (uint32_t i = 0; i < count; i++)
+        if (i != stepped && facts_add(&book, i, &now[i]) == FACTS_FULL) /* they were asked when they were stepped */
+            return FACTS_FULL;
+    const char *broken = facts_add(&book, stepped, &now[stepped]);
+    return broken != NULL ? broken : remember(&book, ghost);
+}
+
+static int by_bytes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct fact));
+}
+
+void property_canonical(const struct explore_property *property, const struct ghost *ghost, struct canon *out)
+{
+    struct fact list[EXPLORE_GHOST_MAX];
+    for (uint32_t i = 0; i < ghost->count; i++) {
+        const struct fact *fact = &ghost->list[i];
+        list[i] = *fact;
+        if (property->kinds[fact->kind].part_is_node)
+            list[i].part = canon_node_name(out, (uint32_t)fact->part);
+        if (property->kinds[fact->kind].value_is_node)
+            list[i].value = canon_node_name(out, (uint32_t)fact->value);
+        list[i].places = 0;
+        for (uint32_t name = 0; name < out->member_count; name++)
+            list[i].places |= (fact->places >> canon_place(out, name) & 1) << name;
     }
-    struct fact_rows rows = rows_of(facts[stepped]);
-    const char *broken = facts_add(&book, stepped, &rows);
-    remember(&book, ghost);
-    return broken;
-}
-
-void property_canonical(const struct explore_property *property, const void *ghost, struct canon *out)
-{
-    if (property->kinds == NULL)
-        property->ghost_canonical(ghost, out);
-    else
-        canon_bytes(out, ghost, sizeof(struct ghost_facts));
-}
-
-bool property_has_goal(const struct explore_property *property)
-{
-    return property->kinds != NULL || property->goal != NULL;
+    qsort(list, ghost->count, sizeof *list, by_bytes);
+    canon_u64(out, ghost->count);
+    canon_bytes(out, list, ghost->count * sizeof *list);
 }
 
 bool property_goal(const struct explore_property *property, const void *const *facts, uint32_t count)
 {
-    if (property->kinds == NULL)
+    if (property->goal != NULL)
         return property->goal(facts, count);
     for (uint32_t i = 0; i < count; i++) {
-        struct fact list[MEMBER_ROWS];
-        struct fact_rows rows = rows_of(facts[i]);
-        struct facts own = {.kinds = property->kinds, .list = list, .capacity = MEMBER_ROWS};
+        struct fact list[2 * EXPLORE_FACTS_MAX];
+        struct fact_rows rows = explore_rows(facts[i]);
+        struct facts own = {
+            .kinds = property->kinds, .list = list, .capacity = 2 * EXPLORE_FACTS_MAX, .member_count = 1, .now = &rows};
         (void)facts_add(&own, 0, &rows);
         if (facts_missing(&own, 1, UINT64_MAX) != NULL)
             return false;

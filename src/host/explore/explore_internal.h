@@ -25,10 +25,10 @@ enum {
     EXPLORE_HELD_MAX = 48,          /* messages of one member that wait for its disk */
     EXPLORE_ARMED_MAX = 16,
     EXPLORE_RESULTS_MAX = 8,
-    EXPLORE_SENT_MAX = 64,          /* messages that one step sends */
-    EXPLORE_FLYING_MAX = 120,       /* messages under way in one global state */
+    EXPLORE_SENT_MAX = 64,    /* messages that one step sends */
+    EXPLORE_FLYING_MAX = 120, /* messages under way in one global state */
     EXPLORE_CANON_BYTES = 64 << 10,
-    EXPLORE_BLOCK = 64,             /* bytes: the grain in which images differ from that of a new member */
+    EXPLORE_BLOCK = 64, /* bytes: the grain in which images differ from that of a new member */
     EXPLORE_TURNS_MAX = 64,
     EXPLORE_DEPTH_MAX = 100000,
 };
@@ -105,7 +105,7 @@ struct held {
 struct node {
     uint32_t place;
     bool up;
-    bool mortal; /* crashes may still come: what is on the disk matters */
+    bool mortal;      /* crashes may still come: what is on the disk matters */
     uint8_t requests; /* handed in here, in this life */
     bool checkpointing;
     uint32_t keep_from; /* of that checkpoint */
@@ -127,9 +127,9 @@ struct kept_node {
     struct fingerprint key;
     uint8_t place;
     bool up;
-    uint32_t facts;    /* number of its facts */
-    uint64_t image;    /* offset in the pool of images: struct node, then the blocks that differ */
-    uint64_t hashes;   /* offset in the pool of hashes: one for each renaming */
+    uint32_t facts;     /* number of its facts */
+    uint64_t image;     /* offset in the pool of images: struct node, then the blocks that differ */
+    uint64_t hashes;    /* offset in the pool of hashes: one for each renaming */
     const char *broken; /* what check() said of it */
 };
 
@@ -138,7 +138,7 @@ struct kept_message {
     uint8_t from, to, slot; /* places */
     uint16_t type;
     uint64_t incarnation, to_incarnation;
-    uint64_t body;   /* offset in the pool of bytes */
+    uint64_t body; /* offset in the pool of bytes */
     uint32_t size;
     uint64_t hashes;
 };
@@ -158,8 +158,8 @@ enum input_kind {
     INPUT_REQUEST, /* argument: its number */
     INPUT_CRASH,   /* argument: records that survive */
     INPUT_RESTART,
-    INPUT_SEAL,    /* no crash will come any more; not a transition of its own */
-    INPUT_LOSS,    /* argument: message; these two are of the channel, not of a member */
+    INPUT_SEAL, /* no crash will come any more; not a transition of its own */
+    INPUT_LOSS, /* argument: message; these two are of the channel, not of a member */
     INPUT_DOUBLE,
     INPUT_CHECKPOINTED, /* the checkpoint that is being written is durable */
     INPUT_LIE,          /* argument: message, of a traitor */
@@ -186,12 +186,26 @@ struct outcome {
     uint32_t node;  /* the new one */
     uint32_t first; /* of the messages that left, in `sent` */
     uint16_t count;
-    bool refused;   /* a request that was not taken: nothing has happened */
+    bool refused; /* a request that was not taken: nothing has happened */
     const char *broken;
 };
 
 struct kept_facts {
-    uint8_t bytes[EXPLORE_FACTS_MAX];
+    uint64_t count;
+    const char *broken;
+    struct fact list[EXPLORE_FACTS_MAX];
+};
+
+struct ghost {
+    uint64_t count;
+    struct fact list[EXPLORE_GHOST_MAX];
+};
+
+/* A step that the property has let pass. Few sets of facts stand for many states, so it is seldom asked. */
+enum { EXPLORE_PASSED_SLOTS = 1 << 15 };
+struct passed {
+    uint32_t key[2 + EXPLORE_NODES_MAX]; /* 1 + place of who was stepped, the ghost before, the facts of all */
+    uint32_t ghost;
 };
 
 /* What is left of the budgets, as what was used: eight bytes, hashed as one word. */
@@ -224,7 +238,7 @@ struct step {
 };
 
 struct search {
-    uint32_t count; /* states */
+    uint32_t count;         /* states */
     struct pool stack_pool; /* depth first: states that are not expanded, the next one last, each in 8 bytes */
     uint32_t expanding;
     uint64_t transitions, orbit_states, joint_states;
@@ -241,7 +255,7 @@ struct explorer {
     bool apart; /* members that do not influence each other at an instant are taken one after the other */
     uint32_t permutation_count;
     uint32_t permutations[EXPLORE_PERMUTATIONS_MAX][EXPLORE_NODES_MAX]; /* the first is the identity */
-    const char *failed; /* why the exploration cannot go on */
+    const char *failed;                                                 /* why the exploration cannot go on */
 
     /* memory of members: one region for each place, and one for what a restart would give back */
     uint8_t *regions[EXPLORE_NODES_MAX], *restored[EXPLORE_NODES_MAX];
@@ -268,6 +282,7 @@ struct explorer {
     struct search *search;
     struct pool edges, alternates, alternate_counts, ghost_hashes;
     uint64_t alternate_count;
+    struct passed passed[EXPLORE_PASSED_SLOTS]; /* by the hash of the key: the latest */
     uint64_t seed;
 };
 
@@ -333,7 +348,7 @@ struct fingerprint explore_node_fingerprint(struct explorer *x, uint32_t permuta
 void explore_message_fingerprints(struct explorer *x, const struct kept_message *message, const uint8_t *body,
                                   struct fingerprint *out);
 struct fingerprint explore_ghost_fingerprint(struct explorer *x, const void *ghost, uint32_t permutation);
-uint8_t explore_request_at(void *explorer, uint64_t position);
+uint64_t explore_request_at(void *explorer, uint64_t position);
 
 static inline struct step *kept_step(const struct explorer *x, uint32_t id)
 {
@@ -347,7 +362,7 @@ static inline const struct state *kept_state(const struct explorer *x, uint32_t 
 
 static inline const void *facts_of(const struct explorer *x, uint32_t node)
 {
-    return ((const struct kept_facts *)(const void *)x->facts.bytes)[kept_node(x, node)->facts].bytes;
+    return (const struct kept_facts *)(const void *)x->facts.bytes + kept_node(x, node)->facts;
 }
 
 /* explore_successor.c */
@@ -361,13 +376,12 @@ bool explore_successor(struct explorer *x, const struct state *from, uint32_t pl
 void explore_enabled(struct explorer *x, const struct state *state,
                      bool (*each)(void *context, uint32_t place, uint32_t input), void *context);
 
-/* explore_facts.c: what the property says, whichever way it says it. */
-uint32_t property_ghost_size(const struct explore_property *property);
-void property_observe(const struct explore_property *property, const struct explore_view *view, void *facts);
+/* explore_facts.c: what the property says. */
+void property_observe(const struct explore_property *property, const struct explore_view *view,
+                      struct kept_facts *facts);
 const char *property_check(const struct explore_property *property, const void *const *facts, uint32_t count,
-                           uint32_t stepped, void *ghost);
-void property_canonical(const struct explore_property *property, const void *ghost, struct canon *out);
-bool property_has_goal(const struct explore_property *property);
+                           uint32_t stepped, struct ghost *ghost);
+void property_canonical(const struct explore_property *property, const struct ghost *ghost, struct canon *out);
 bool property_goal(const struct explore_property *property, const void *const *facts, uint32_t count);
 
 /* explore_progress.c: the first state from which the goal cannot be reached, or UINT32_MAX. */

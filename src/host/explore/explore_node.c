@@ -181,17 +181,20 @@ static uint32_t facts_keep(struct explorer *x)
     if (property == NULL)
         return 0;
     struct kept_facts facts;
-    memset(&facts, 0, sizeof facts);
+    uint64_t memo[EXPLORE_MEMO_SIZE / 8] = {0};
     explore_restore(x, x->node.told);
     const struct explore_view view = {.spec = &x->specs[x->node.place],
                                       .self = x->selves[x->node.place],
                                       .restored = x->restored_selves[x->node.place],
                                       .up = x->node.up,
                                       .context = x,
-                                      .request_at = explore_request_at};
-    property_observe(property, &view, facts.bytes);
+                                      .stored = x->node.told,
+                                      .memo = memo,
+                                      .content_at = explore_request_at};
+    property_observe(property, &view, &facts);
+    size_t size = offsetof(struct kept_facts, list) + facts.count * sizeof *facts.list;
     bool is_new;
-    uint32_t *value = table_put(&x->facts_table, fingerprint_of(&facts, sizeof facts), &is_new);
+    uint32_t *value = table_put(&x->facts_table, fingerprint_of(&facts, size), &is_new);
     if (value == NULL || !is_new)
         return value == NULL ? 0 : *value;
     struct kept_facts *kept = pool_take(&x->facts, sizeof *kept);
@@ -199,7 +202,7 @@ static uint32_t facts_keep(struct explorer *x)
         explore_fail(x, "memory");
         return 0;
     }
-    *kept = facts;
+    memcpy(kept, &facts, size);
     return *value = x->facts_count++;
 }
 

@@ -126,7 +126,7 @@ static void visit(struct explorer *x, const struct state *state, uint32_t depth)
         return;
     for (uint32_t i = 0; i < x->config.nodes; i++)
         facts[i] = facts_of(x, state->nodes[i]);
-    x->config.visit(x->config.context, facts, x->ghosts.bytes + (size_t)state->ghost * EXPLORE_GHOST_MAX, depth);
+    x->config.visit(x->config.context, facts, x->ghosts.bytes + (size_t)state->ghost * sizeof(struct ghost), depth);
 }
 
 /* Keeps a state as the next one. False: no memory. */
@@ -346,7 +346,7 @@ static void look_for_progress(struct explorer *x)
 {
     struct search *search = x->search;
     const struct explore_property *property = x->config.property;
-    if (!x->config.progress || property == NULL || !property_has_goal(property) || search->bound != NULL ||
+    if (!x->config.progress || property == NULL || property->stuck == NULL || search->bound != NULL ||
         search->violated || x->failed != NULL)
         return;
     uint32_t stuck = explore_stuck(x);

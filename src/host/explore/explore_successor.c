@@ -75,14 +75,14 @@ static void forget_own(struct explorer *x, struct state *state, uint32_t place)
     state->flying_count = kept;
 }
 
-static uint32_t ghost_keep(struct explorer *x, const uint8_t *ghost)
+static uint32_t ghost_keep(struct explorer *x, const struct ghost *ghost)
 {
     bool is_new;
-    uint32_t size = property_ghost_size(x->config.property);
+    size_t size = offsetof(struct ghost, list) + ghost->count * sizeof *ghost->list;
     uint32_t *value = table_put(&x->ghost_table, fingerprint_of(ghost, size), &is_new);
     if (value == NULL || !is_new)
         return value == NULL ? 0 : *value;
-    uint8_t *kept = pool_take(&x->ghosts, EXPLORE_GHOST_MAX);
+    uint8_t *kept = pool_take(&x->ghosts, sizeof *ghost);
     struct fingerprint *hashes = pool_take(&x->hashes, x->permutation_count * sizeof *hashes);
     if (kept == NULL || hashes == NULL) {
         explore_fail(x, "memory");
@@ -106,26 +106,34 @@ static const char *judge(struct explorer *x, struct state *state, uint32_t place
     const struct explore_property *property = x->config.property;
     if (property == NULL)
         return NULL;
-    uint8_t ghost[EXPLORE_GHOST_MAX];
-    const uint8_t *before = x->ghosts.bytes + (size_t)state->ghost * EXPLORE_GHOST_MAX;
-    uint32_t size = property_ghost_size(property);
-    memcpy(ghost, before, size);
+    struct passed step = {.key = {1 + place, state->ghost}};
     const void *facts[EXPLORE_NODES_MAX];
-    for (uint32_t i = 0; i < x->config.nodes; i++)
+    for (uint32_t i = 0; i < x->config.nodes; i++) {
         facts[i] = facts_of(x, state->nodes[i]);
-    const char *broken = property_check(property, facts, x->config.nodes, place, ghost);
-    if (memcmp(ghost, before, size) != 0)
-        state->ghost = ghost_keep(x, ghost);
-    return broken;
+        step.key[2 + i] = kept_node(x, state->nodes[i])->facts;
+    }
+    struct passed *passed = &x->passed[fingerprint_of(step.key, sizeof step.key).low % EXPLORE_PASSED_SLOTS];
+    if (memcmp(passed->key, step.key, sizeof step.key) != 0) {
+        struct ghost ghost = ((const struct ghost *)(const void *)x->ghosts.bytes)[state->ghost];
+        const char *broken = property_check(property, facts, x->config.nodes, place, &ghost);
+        if (broken == FACTS_FULL) {
+            explore_fail(x, "members state more facts than the explorer keeps (128 each, and 64 of the past)");
+            return NULL;
+        }
+        if (broken != NULL)
+            return broken;
+        step.ghost = ghost_keep(x, &ghost);
+        *passed = step;
+    }
+    state->ghost = passed->ghost;
+    return NULL;
 }
 
 void explore_first(struct explorer *x, struct state *out)
 {
     memset(out, 0, sizeof *out);
-    if (x->config.property != NULL) {
-        uint8_t ghost[EXPLORE_GHOST_MAX] = {0};
-        out->ghost = ghost_keep(x, ghost);
-    }
+    if (x->config.property != NULL)
+        out->ghost = ghost_keep(x, &(struct ghost){0});
     for (uint32_t i = 0; i < x->config.nodes; i++) {
         out->nodes[i] = explore_node_first(x, i, x->config.crashes > 0 && !explore_is_traitor(x, i));
         for (uint32_t m = 0; m < x->sent_count; m++)
@@ -184,8 +192,8 @@ static bool swallowed(const struct explorer *x, const struct state *state, const
     const struct node *from = explore_node_image(x, state->nodes[message->from]);
     if (x->config.rounds)
         return !from->up;
-    return x->config.progress && (!kept_node(x, state->nodes[message->to])->up || !from->up ||
-                                  message->incarnation < from->incarnation);
+    return x->config.progress &&
+           (!kept_node(x, state->nodes[message->to])->up || !from->up || message->incarnation < from->incarnation);
 }
 
 static void channel(struct explorer *x, struct state *state, uint32_t input)

@@ -1,131 +1,78 @@
-/* Anti-entropy across members, judged by the tills' own books.
+/* Anti-entropy across members, judged by their logs and by the tills' own books.
  *
  * AE-1: what members have delivered of an origin are beginnings of one sequence of updates. The service keeps a chain
  * over each origin's updates (till_chain), so whoever has seen the same number must have the same chain: that no update
  * was left out, came twice, or came out of order. AE-2: an update that was answered is never lost: its origin goes
  * on from it after every crash, and in the end all have it. CAP-AP: members that have seen the same are in the same
- * state, whenever that is; once everything has healed they have seen the same; and nobody still waits for an answer. That
- * no answer ever waits for another member is in the protocol's own check. */
-#include "lab/exhibit/exhibit.h"
-
+ * state, whenever that is; once everything has healed they have seen the same; and nobody still waits for an answer.
+ * That no answer ever waits for another member is in the protocol's own check. */
 #include <stdio.h>
-#include <string.h>
 
+#include "lab/exhibit/facts_run.h"
 #include "protocol/replica/anti_entropy.h"
 #include "service/till/till.h"
 
-/* ---- in a run ---- */
+/* ---- what members state ---- */
 
-enum { PLACES_MAX = 64 };
+/* By an update's number and origin: what its record holds; and, stated by who sees the service, the chain after it. */
+enum { DELIVERS, EXECUTES };
 
-/* The sequence of one origin: the chain after each of its updates. */
-struct sequence {
-    uint64_t *chains;
-    uint64_t count, capacity;
-};
-
-struct spread_judge {
-    struct heap *heap;
-    uint32_t node_count;
-    void *members[PLACES_MAX], *services[PLACES_MAX];
-    uint64_t turned; /* bit place: its word does not count */
-    struct sequence sequences[PLACES_MAX];
-    uint64_t answered[PLACES_MAX]; /* of an origin: the most that it has executed, and so answered */
-    bool memory_short;
-};
-
-static void *create(struct heap *heap, uint32_t node_count)
+/* Where all is seen, a node's id is its place plus one. */
+static const char *is_the_next(struct facts *facts, struct fact update)
 {
-    struct spread_judge *judge = heap_alloc_zero(heap, sizeof *judge);
-    if (judge == NULL)
+    bool by_origin = update.places == UINT64_C(1) << (update.part - 1) % FACT_PLACES_MAX;
+    bool follows = update.number == 1 || facts_find(facts, update.kind, update.number - 1, update.part) != NULL;
+    if ((by_origin && follows) || !facts_are_all(facts, update.kind))
         return NULL;
-    judge->heap = heap;
-    judge->node_count = node_count;
-    return judge;
+    return "AE-1 an update was delivered that its origin has not delivered yet, or one was left out";
 }
 
-static void clear(void *self)
-{
-    struct spread_judge *judge = self;
-    struct sequence kept[PLACES_MAX];
-    memcpy(kept, judge->sequences, sizeof kept);
-    *judge = (struct spread_judge){.heap = judge->heap, .node_count = judge->node_count};
-    for (uint32_t i = 0; i < judge->node_count; i++)
-        judge->sequences[i] = (struct sequence){.chains = kept[i].chains, .capacity = kept[i].capacity};
-}
+#define UPDATE                                                                                                         \
+    .part_is_node = true, .rule = is_the_next,                                                                         \
+    .differ = "AE-1 members have delivered different updates of one origin under the same number"
+static const struct fact_kind kinds[] = {
+    [DELIVERS] = {.name = "delivers", UPDATE}, [EXECUTES] = {.name = "executes", UPDATE}, {0}};
 
-static void started(void *context, uint32_t place, const struct group_spec *spec, void *member, void *service)
+static void look(const struct explore_view *view, struct fact_rows *out)
 {
-    struct spread_judge *judge = context;
-    (void)spec;
-    judge->members[place] = member;
-    judge->services[place] = service;
-}
-
-static void stopped(void *context, uint32_t place)
-{
-    struct spread_judge *judge = context;
-    judge->members[place] = judge->services[place] = NULL;
-}
-
-static void turned(void *context, uint32_t place)
-{
-    struct spread_judge *judge = context;
-    judge->turned |= UINT64_C(1) << place;
-}
-
-static bool counts(const struct spread_judge *judge, uint32_t place)
-{
-    return (judge->turned >> place & 1) == 0 && judge->members[place] != NULL;
-}
-
-/* ---- AE-1 and AE-2, at each update ---- */
-
-static bool append(struct spread_judge *judge, struct sequence *sequence, uint64_t chain)
-{
-    if (sequence->count == sequence->capacity) {
-        uint64_t capacity = sequence->capacity > 0 ? sequence->capacity * 2 : 256;
-        uint64_t *moved = heap_resize(judge->heap, sequence->chains, (size_t)capacity * sizeof *moved);
-        if (moved == NULL)
-            return false;
-        sequence->chains = moved;
-        sequence->capacity = capacity;
+    uint64_t *told = view->memo; /* position of the last update that was stated */
+    struct anti_entropy_update update;
+    uint32_t news = 0;
+    while (view->up && anti_entropy_update(view->self, news, &update) && update.position > *told)
+        news++;
+    while (news > 0 && anti_entropy_update(view->self, --news, &update)) {
+        fact_state(out, DELIVERS, update.number, update.origin, explore_content_at(view, update.position));
+        *told = update.position;
     }
-    sequence->chains[sequence->count++] = chain;
-    return true;
 }
 
-static const char *check_sequence(struct spread_judge *judge, uint32_t place, uint32_t origin)
+/* ---- what only a world shows: the services ---- */
+
+/* Of an origin: the most of its own updates that it has executed, and so answered. */
+static uint64_t *answered(const struct facts_run *run, uint32_t origin)
 {
-    struct sequence *sequence = &judge->sequences[origin];
-    uint64_t number = till_updates(judge->services[place], origin + 1);
-    uint64_t chain = till_chain(judge->services[place], origin + 1);
-    if (number == 0)
-        return "AE-1 an update was delivered that its origin does not count";
-    if (number <= sequence->count)
-        return sequence->chains[number - 1] == chain
-                   ? NULL
-                   : "AE-1 members have delivered different updates of one origin under the same number";
-    if (number != sequence->count + 1 || place != origin)
-        return "AE-1 an update was delivered that its origin has not delivered yet, or one was left out";
-    judge->memory_short = judge->memory_short || !append(judge, sequence, chain);
-    return NULL;
+    return run->members[origin].word;
+}
+
+static uint64_t digest_at(const struct facts_run *run, uint32_t place)
+{
+    return till_service.digest(run->members[place].service);
 }
 
 /* The same counts of all origins. */
-static bool have_seen_the_same(const struct spread_judge *judge, uint32_t a, uint32_t b)
+static bool have_seen_the_same(const struct facts_run *run, uint32_t a, uint32_t b)
 {
-    for (uint32_t i = 1; i <= judge->node_count; i++)
-        if (till_updates(judge->services[a], i) != till_updates(judge->services[b], i))
+    for (uint32_t i = 1; i <= run->facts.member_count; i++)
+        if (till_updates(run->members[a].service, i) != till_updates(run->members[b].service, i))
             return false;
     return true;
 }
 
-static const char *check_states(const struct spread_judge *judge, uint32_t place)
+static const char *check_states(const struct facts_run *run, uint32_t place)
 {
-    for (uint32_t other = 0; other < judge->node_count; other++)
-        if (other != place && counts(judge, other) && have_seen_the_same(judge, place, other))
-            return till_service.digest(judge->services[place]) == till_service.digest(judge->services[other])
+    for (uint32_t other = 0; other < run->facts.member_count; other++)
+        if (other != place && run->members[other].view.self != NULL && have_seen_the_same(run, place, other))
+            return digest_at(run, place) == digest_at(run, other)
                        ? NULL
                        : "CAP-AP members that have delivered the same updates are in different states";
     return NULL;
@@ -134,40 +81,44 @@ static const char *check_states(const struct spread_judge *judge, uint32_t place
 /* A member that restarts executes again what is behind its checkpoint: that must be what it was. */
 static const char *applied(void *context, uint32_t place, const struct delivery *delivery)
 {
-    struct spread_judge *judge = context;
-    if (delivery->read || judge->memory_short || !counts(judge, place) || delivery->origin == 0 ||
-        delivery->origin > judge->node_count)
+    struct facts_run *run = context;
+    const struct facts_member *member = &run->members[place];
+    uint32_t origin = delivery->origin;
+    if (delivery->read || member->view.self == NULL || origin == 0 || origin > run->facts.member_count)
         return NULL;
-    uint32_t origin = delivery->origin - 1;
-    const char *broken = check_sequence(judge, place, origin);
-    uint64_t number = till_updates(judge->services[place], origin + 1);
-    if (origin == place && number > judge->answered[origin])
-        judge->answered[origin] = number;
-    return broken != NULL ? broken : check_states(judge, place);
+    const struct fact update = {.kind = EXECUTES,
+                                .number = till_updates(member->service, origin),
+                                .part = origin,
+                                .value = till_chain(member->service, origin),
+                                .places = UINT64_C(1) << place};
+    if (origin == place + 1 && update.number > *answered(run, place))
+        *answered(run, place) = update.number;
+    const char *broken = facts_put(&run->facts, update);
+    return broken != NULL ? broken : check_states(run, place);
 }
 
 /* ---- the end ---- */
 
-static bool check_member(struct spread_judge *judge, struct world *world, uint32_t place)
+static bool check_member(const struct facts_run *run, struct world *world, uint32_t place)
 {
     char sentence[160];
     struct member_status status;
-    if (judge->members[place] == NULL || !world_member_status(world, place, &status)) {
+    if (run->members[place].view.self == NULL || !world_member_status(world, place, &status)) {
         world_violate(world, "CAP-AP", "a member did not come back after everything healed");
         return false;
     }
-    if (anti_entropy_is_inert(judge->members[place])) {
+    if (anti_entropy_is_inert(run->members[place].view.self)) {
         snprintf(sentence, sizeof sentence, "member %u takes no part any more", place + 1);
         world_violate(world, "CAP-AP", sentence);
         return false;
     }
-    for (uint32_t origin = 0; origin < judge->node_count; origin++) {
-        uint64_t number = till_updates(judge->services[place], origin + 1);
-        if ((judge->turned >> origin & 1) != 0 || number >= judge->answered[origin])
+    for (uint32_t origin = 0; origin < run->facts.member_count; origin++) {
+        uint64_t number = till_updates(run->members[place].service, origin + 1);
+        if ((run->turned >> origin & 1) != 0 || number >= *answered(run, origin))
             continue;
         snprintf(sentence, sizeof sentence, "member %u lacks updates of member %u that were answered: %llu of %llu",
-                 place + 1, origin + 1, (unsigned long long)(judge->answered[origin] - number),
-                 (unsigned long long)judge->answered[origin]);
+                 place + 1, origin + 1, (unsigned long long)(*answered(run, origin) - number),
+                 (unsigned long long)*answered(run, origin));
         world_violate(world, origin == place ? "AE-2" : "CAP-AP", sentence);
         return false;
     }
@@ -176,26 +127,27 @@ static bool check_member(struct spread_judge *judge, struct world *world, uint32
 
 static void finish(void *self, struct world *world)
 {
-    struct spread_judge *judge = self;
-    uint32_t first = judge->node_count;
+    const struct facts_run *run = self;
+    uint32_t first = run->facts.member_count;
     uint64_t updates = 0;
-    for (uint32_t place = 0; place < judge->node_count; place++) {
-        if ((judge->turned >> place & 1) != 0)
+    for (uint32_t place = 0; place < run->facts.member_count; place++) {
+        if ((run->turned >> place & 1) != 0)
             continue;
-        if (!check_member(judge, world, place))
+        if (!check_member(run, world, place))
             return;
-        if (first == judge->node_count)
+        if (first == run->facts.member_count)
             first = place;
-        else if (!have_seen_the_same(judge, first, place) ||
-                 till_service.digest(judge->services[first]) != till_service.digest(judge->services[place]))
+        else if (!have_seen_the_same(run, first, place) || digest_at(run, first) != digest_at(run, place))
             world_violate(world, "CAP-AP", "members are in different states, long after everything healed");
-        updates += judge->answered[place];
+        updates += *answered(run, place);
     }
-    if (updates == 0 && judge->turned == 0)
+    if (updates == 0 && run->turned == 0)
         world_violate(world, "CAP-AP", "nobody was ever answered");
 }
 
 /* ---- what is known of it ---- */
+
+static const struct explore_property property = {.name = "anti-entropy", .kinds = kinds, .look = look};
 
 static const struct exhibit_spare spares[] = {
     {"damaged-end-cut", "no disk is hurt in its runs"},
@@ -206,14 +158,10 @@ static const struct exhibit_spare spares[] = {
 };
 
 static const struct exhibit_need needs[] = {
-    {"ack-before-stored", "AE-[12]|CAP-AP", MISSED_IN_RUNS},
-    {"deliver-out-of-order", "AE-1", MISSED_IN_RUNS},
-    {"execute-duplicates", "AE-1", MISSED_IN_RUNS},
-    {"digest-not-exchanged", "CAP-AP", MISSED_IN_RUNS},
-    {"wait-for-others", "CAP-AP", MISSED_IN_RUNS},
-    {"prune-too-early", "CAP-AP", MISSED_IN_RUNS},
-    {"ack-before-sync", "AE-[12]|CAP-AP", MISSED_IN_RUNS},
-    {0},
+    {"ack-before-stored", "AE-[12]|CAP-AP", MISSED_IN_RUNS}, {"deliver-out-of-order", "AE-1", MISSED_IN_RUNS},
+    {"execute-duplicates", "AE-1", MISSED_IN_RUNS},          {"digest-not-exchanged", "CAP-AP", MISSED_IN_RUNS},
+    {"wait-for-others", "CAP-AP", MISSED_IN_RUNS},           {"prune-too-early", "CAP-AP", MISSED_IN_RUNS},
+    {"ack-before-sync", "AE-[12]|CAP-AP", MISSED_IN_RUNS},   {0},
 };
 
 const struct exhibit anti_entropy_exhibit = {
@@ -221,11 +169,9 @@ const struct exhibit anti_entropy_exhibit = {
     .needs = needs,
     .service = "till",
     .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,
-    .judge = {.create = create,
-              .clear = clear,
-              .watch = {.started = started, .stopped = stopped, .applied = applied, .turned = turned},
-              .finish = finish},
+    .judge = {.watch = {.applied = applied}, .finish = finish},
     .spares = spares,
+    .property = &property,
     .usual = {.nodes = 2, .requests = 1, .timers = {1}, .restarts = true, .symmetry = true},
     .terms = {.purpose = PURPOSE_SPREADS},
 };

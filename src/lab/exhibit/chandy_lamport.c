@@ -1,95 +1,54 @@
 /* Consistent snapshots across members: CL-1 (no message is received before and sent after the cut), CL-2 (what
  * a channel recorded is what was sent before and received after) and CL-3 (tokens are conserved), for every snapshot
  * as soon as its parts are there. */
-#include "lab/exhibit/exhibit.h"
-
-#include <stdio.h>
-
 #include "base/number.h"
+#include "lab/exhibit/facts_run.h"
 #include "protocol/recover/chandy_lamport.h"
 #include "service/token/token.h"
 
-/* ---- in a run ---- */
+/* ---- what members state ---- */
 
-enum { PLACES_MAX = 64 };
-
-struct snapshot_judge {
-    uint32_t node_count;
-    void *members[PLACES_MAX];
-    uint64_t judged[PLACES_MAX]; /* number of the newest snapshot of each initiator that was judged whole */
-    uint64_t completed;
-    bool some_turned; /* a snapshot of all can no longer be judged, nor demanded */
+/* By snapshot; a part is a channel, by the places of its two ends. */
+enum {
+    SENT,     /* messages before the cut */
+    RECEIVED, /* the highest number before the cut */
+    CARRIES,  /* as the sender sees it, those sent; as the receiver does, those received and those recorded */
+    HOLDS,    /* by the member's place: tokens in its state and in the channels to it */
+    IS_WHOLE, /* concluded: all have their parts */
 };
 
-static void *create(struct heap *heap, uint32_t node_count)
+static const char *has_no_orphan(struct facts *facts, struct fact fact)
 {
-    struct snapshot_judge *judge = heap_alloc_zero(heap, sizeof *judge);
-    if (judge != NULL)
-        judge->node_count = node_count;
-    return judge;
+    const struct fact *sent = facts_find(facts, SENT, fact.number, fact.part);
+    const struct fact *received = facts_find(facts, RECEIVED, fact.number, fact.part);
+    return sent != NULL && received != NULL && received->value > sent->value
+               ? "CL-1 a message was received before the cut and sent after it"
+               : NULL;
 }
 
-static void clear(void *self)
+static const char *conserves(struct facts *facts, struct fact fact)
 {
-    struct snapshot_judge *judge = self;
-    *judge = (struct snapshot_judge){.node_count = judge->node_count};
-}
-
-static void started(void *context, uint32_t place, const struct group_spec *spec, void *member, void *service)
-{
-    struct snapshot_judge *judge = context;
-    (void)spec;
-    (void)service;
-    judge->members[place] = member;
-}
-
-static void stopped(void *context, uint32_t place)
-{
-    struct snapshot_judge *judge = context;
-    judge->members[place] = NULL;
-}
-
-static void turned(void *context, uint32_t place)
-{
-    struct snapshot_judge *judge = context;
-    (void)place;
-    judge->some_turned = true;
-}
-
-/* The cut of that snapshot at a member; false when it is not there. */
-static bool cut_of(const struct snapshot_judge *judge, uint32_t place, uint32_t initiator, uint64_t number,
-                   struct chandy_lamport_cut *out)
-{
-    return judge->members[place] != NULL && chandy_lamport_cut(judge->members[place], initiator, out) &&
-           out->number == number;
-}
-
-/* Two members' parts of one snapshot, for the messages from the first to the second. */
-static const char *check_channel(const struct chandy_lamport_cut *from, uint32_t from_place,
-                                 const struct chandy_lamport_cut *to, uint32_t to_place)
-{
-    if (to->highest[from_place] > from->sent[to_place])
-        return "CL-1 a message was received before the cut and sent after it";
-    if (to->complete && to->recorded[from_place] != from->sent[to_place] - to->received[from_place])
-        return "CL-2 a recorded channel is not what was sent before and received after the cut";
-    return NULL;
-}
-
-static const char *check_pairs(struct snapshot_judge *judge, uint32_t place, uint32_t initiator,
-                               const struct chandy_lamport_cut *cut)
-{
-    for (uint32_t other = 0; other < judge->node_count; other++) {
-        struct chandy_lamport_cut theirs;
-        if (!cut_of(judge, other, initiator, cut->number, &theirs))
-            continue;
-        const char *broken = check_channel(cut, place, &theirs, other);
-        if (broken == NULL)
-            broken = check_channel(&theirs, other, cut, place);
-        if (broken != NULL)
-            return broken;
+    uint64_t tokens = 0, parts = 0;
+    for (const struct fact *at = facts_first(facts, HOLDS, fact.number); at != NULL; at = facts_next(facts, at)) {
+        tokens += at->value;
+        parts++;
     }
-    return NULL;
+    if (parts < facts->member_count)
+        return NULL;
+    if (tokens != token_total(facts->member_count))
+        return "CL-3 the snapshot lost or gained tokens";
+    return facts_put(facts, (struct fact){.kind = IS_WHOLE});
 }
+
+static const struct fact_kind kinds[] = {
+    [SENT] = {.name = "sent", .standing = true, .rule = has_no_orphan},
+    [RECEIVED] = {.name = "received", .standing = true, .rule = has_no_orphan},
+    [CARRIES] = {.name = "carries",
+                 .standing = true,
+                 .differ = "CL-2 a recorded channel is not what was sent before and received after the cut"},
+    [HOLDS] = {.name = "holds", .standing = true, .rule = conserves},
+    [IS_WHOLE] = {.name = "is whole", .passing = true},
+    {0}};
 
 /* ":7" and the like; false for anything else. */
 static bool integer_of(struct span answer, int64_t *out)
@@ -98,49 +57,49 @@ static bool integer_of(struct span answer, int64_t *out)
            number_parse_i64(span_of(answer.data + 1, answer.size - 3), out);
 }
 
-/* Once all have all: recorded states and channels hold every token. */
-static const char *check_tokens(struct snapshot_judge *judge, uint32_t initiator, uint64_t number)
+static void state_cut(const struct group_spec *spec, uint64_t snapshot, const struct chandy_lamport_cut *cut,
+                      struct fact_rows *out)
 {
-    uint64_t tokens = 0;
-    for (uint32_t place = 0; place < judge->node_count; place++) {
-        struct chandy_lamport_cut cut;
-        int64_t held;
-        if (!cut_of(judge, place, initiator, number, &cut) || !cut.complete || !integer_of(cut.answer, &held))
-            return NULL;
-        tokens += (uint64_t)held;
-        for (uint32_t from = 0; from < judge->node_count; from++)
-            tokens += cut.recorded[from];
+    uint64_t own = (uint64_t)spec_member_place(spec, spec->self), under_way = 0;
+    for (uint64_t other = 0; other < spec->member_count; other++) {
+        uint64_t to = own * FACT_PLACES_MAX + other, from = other * FACT_PLACES_MAX + own;
+        fact_state(out, SENT, snapshot, to, cut->sent[other]);
+        fact_state(out, RECEIVED, snapshot, from, cut->highest[other]);
+        fact_state(out, CARRIES, snapshot, to, cut->sent[other]);
+        if (cut->complete)
+            fact_state(out, CARRIES, snapshot, from, cut->received[other] + cut->recorded[other]);
+        under_way += cut->recorded[other];
     }
-    judge->judged[initiator - 1] = number;
-    judge->completed++;
-    return tokens == token_total(judge->node_count) ? NULL : "CL-3 the snapshot lost or gained tokens";
+    int64_t held;
+    if (cut->complete && spec->service == &token_service && integer_of(cut->answer, &held))
+        fact_state(out, HOLDS, snapshot, own, (uint64_t)held + under_way);
 }
 
-static const char *stepped(void *context, uint32_t place, const struct event *event)
+static void look(const struct explore_view *view, struct fact_rows *out)
 {
-    struct snapshot_judge *judge = context;
-    (void)event;
-    for (uint32_t initiator = 1; initiator <= judge->node_count; initiator++) {
+    uint64_t *told = view->memo; /* by initiator: the snapshot, and how far it had come */
+    for (uint32_t i = 0; view->up && i < view->spec->member_count; i++) {
         struct chandy_lamport_cut cut;
-        if (!chandy_lamport_cut(judge->members[place], initiator, &cut) || judge->judged[initiator - 1] >= cut.number)
+        if (!chandy_lamport_cut(view->self, view->spec->members[i], &cut))
             continue;
-        const char *broken = check_pairs(judge, place, initiator, &cut);
-        if (broken == NULL)
-            broken = check_tokens(judge, initiator, cut.number);
-        if (broken != NULL)
-            return broken;
+        uint64_t stage = 4 * cut.number + 1 + cut.complete + (cut.answer.size > 0);
+        if (told[i] != stage)
+            state_cut(view->spec, cut.number * FACT_PLACES_MAX + i, &cut, out);
+        told[i] = stage;
     }
-    return NULL;
 }
 
+/* With a member turned a snapshot of all cannot be demanded. */
 static void finish(void *self, struct world *world)
 {
-    struct snapshot_judge *judge = self;
-    if (judge->completed == 0 && !judge->some_turned)
+    const struct facts_run *run = self;
+    if (facts_first(&run->facts, IS_WHOLE, 0) == NULL && run->turned == 0)
         world_violate(world, "PROGRESS", "no snapshot was ever completed");
 }
 
 /* ---- what is known of it ---- */
+
+static const struct explore_property property = {.name = "chandy-lamport", .kinds = kinds, .look = look};
 
 static const struct exhibit_spare spares[] = {
     {"damaged-end-cut", "no disk is hurt in its runs"},
@@ -165,11 +124,9 @@ const struct exhibit chandy_lamport_exhibit = {
     .service = "token",
     .faults = WORLD_PAUSE | WORLD_PARTITION | WORLD_LOSS | WORLD_DUPLICATE | WORLD_REORDER | WORLD_CORRUPT |
               WORLD_DELAY | WORLD_DISK | WORLD_CLOCK,
-    .judge = {.create = create,
-              .clear = clear,
-              .watch = {.started = started, .stopped = stopped, .stepped = stepped, .turned = turned},
-              .finish = finish},
+    .judge = {.finish = finish},
     .spares = spares,
+    .property = &property,
     .usual = {.nodes = 2, .requests = 1, .timers = {0, 0, 1, 1}, .restarts = true, .symmetry = true},
     .terms = {.purpose = PURPOSE_OBSERVES},
 };

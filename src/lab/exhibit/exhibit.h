@@ -12,9 +12,11 @@
 
 /* ---- runs in the world ---- */
 
-/* What is checked across the members of a run, beside what the world checks of each. */
+/* What is checked beside the facts of the property, since only a world shows it: messages as they leave, services, and
+ * how it all ends. It hears of each thing after the facts have. */
 struct exhibit_judge {
-    /* Everything from the heap; NULL when it has no room. */
+    /* Everything from the heap; NULL when it has no room. Without these two it is handed the run's facts (struct
+     * facts_run), which know the members. */
     void *(*create)(struct heap *heap, uint32_t node_count);
     void (*clear)(void *self); /* for the next run */
     struct world_watch watch;  /* without its context */

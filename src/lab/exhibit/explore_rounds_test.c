@@ -214,7 +214,7 @@ static void symmetry_loses_nothing(void **state)
 enum { SEEN_MAX = 1 << 16 };
 
 struct seen {
-    uint32_t facts_size, nodes, count;
+    uint32_t nodes, count;
     uint64_t hashes[SEEN_MAX];
 };
 
@@ -224,9 +224,12 @@ static void see(void *context, const void *const *facts, const void *ghost, uint
     uint64_t hash = UINT64_C(0xcbf29ce484222325);
     (void)ghost;
     (void)depth;
-    for (uint32_t i = 0; i < seen->nodes; i++)
-        for (uint32_t k = 0; k < seen->facts_size; k++)
-            hash = (hash ^ ((const uint8_t *)facts[i])[k]) * UINT64_C(0x100000001b3);
+    for (uint32_t i = 0; i < seen->nodes; i++) {
+        struct fact_rows rows = explore_rows(facts[i]);
+        hash = (hash ^ rows.count) * UINT64_C(0x100000001b3);
+        for (size_t k = 0; k < rows.count * sizeof *rows.list; k++)
+            hash = (hash ^ ((const uint8_t *)rows.list)[k]) * UINT64_C(0x100000001b3);
+    }
     uint32_t at = (uint32_t)(hash % SEEN_MAX);
     while (seen->hashes[at] != 0 && seen->hashes[at] != hash)
         at = (at + 1) % SEEN_MAX;
@@ -255,7 +258,7 @@ static void the_order_of_members_loses_nothing(void **state)
         config.values = rows[i].values;
         config.visit = see;
         config.context = &apart;
-        apart = (struct seen){.facts_size = explore_facts_size(config.property), .nodes = rows[i].nodes};
+        apart = (struct seen){.nodes = rows[i].nodes};
         together = apart;
         struct explore_result less = run(&config);
         config.reduction = false;
@@ -284,7 +287,7 @@ static void every_lie_is_told(void **state)
     struct explore_config config = config_of(&oral_messages_protocol, 2, 1, 0);
     config.visit = see;
     config.context = &seen;
-    seen = (struct seen){.facts_size = explore_facts_size(config.property), .nodes = 2};
+    seen = (struct seen){.nodes = 2};
     ends(&config, NULL);
     assert_int_equal(seen.count, 1 + 3 + (3 + 3 + 2));
 }

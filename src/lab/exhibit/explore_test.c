@@ -11,7 +11,6 @@
 #include <cmocka.h>
 
 #include "lab/exhibit/exhibit.h"
-#include "lab/exhibit/two_phase_commit.h"
 #include "protocol/commit/two_phase_commit.h"
 #include "protocol/consensus/paxos.h"
 #include "protocol/consensus/raft.h"
@@ -170,6 +169,33 @@ static void bounds_are_said(void **state)
     assert_int_equal(result.verdict, EXPLORE_BOUNDED);
     assert_string_equal(result.bound, "depth");
     assert_int_equal(result.depth, 6);
+}
+
+static uint64_t facts_a_term;
+
+static void tell_much(const void *member, struct fact_rows *out)
+{
+    for (uint64_t i = 0; i < facts_a_term * raft_term(member); i++)
+        fact_state(out, 0, i, 0, 0);
+}
+
+static void facts_that_find_no_room_end_it(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < 4; i++) {
+        const struct fact_kind kinds[] = {{.name = "says", .passing = i < 2}, {0}};
+        facts_a_term = (uint64_t)(i < 2 ? EXPLORE_FACTS_MAX : EXPLORE_GHOST_MAX) + i % 2;
+        struct explore_config config = config_of(&raft_protocol);
+        config.property = &(struct explore_property){.kinds = kinds, .tell = tell_much};
+        config.nodes = 2;
+        limit(&config, 1, 0, 0);
+        char why[300];
+        struct explore_result result;
+        struct explorer *explorer = explore_create(&config, why, sizeof why);
+        explore_run(explorer, &result);
+        assert_int_equal(result.verdict, i % 2 == 0 ? EXPLORE_COMPLETE : EXPLORE_FAILED);
+        explore_destroy(explorer);
+    }
 }
 
 static void what_cannot_be_explored_is_refused(void **state)
@@ -454,25 +480,44 @@ static uint32_t model_without_votes_of_aborted(void)
     return count;
 }
 
+/* What a member shows of the first transaction of member 1: the parts of one fact. */
+enum { STATE, VOTED, DECISION, ENDED, VOTES };
+
+static void show(const struct explore_view *view, struct fact_rows *out)
+{
+    struct transaction_id id = {.node = 1, .sequence = 1};
+    fact_state(out, 0, 0, STATE, two_phase_commit_state(view->restored, id));
+    fact_state(out, 0, 0, VOTED, two_phase_commit_voted_commit(view->restored, id));
+    enum transaction_state decision = two_phase_commit_decision(view->restored, &id);
+    fact_state(out, 0, 0, DECISION, decision);
+    fact_state(out, 0, 0, ENDED,
+               id.sequence == 1 && decision == TRANSACTION_INIT && !two_phase_commit_undecided(view->restored));
+    uint64_t votes = 0;
+    for (uint32_t i = 0; i < RMS; i++)
+        votes |= (uint64_t)two_phase_commit_vote_counted(view->self, i + 1) << i;
+    fact_state(out, 0, 0, VOTES, votes);
+}
+
+static uint8_t shown(const void *facts, uint32_t part)
+{
+    return (uint8_t)explore_rows(facts).list[part].value;
+}
+
 /* Ours on their variables. What is durable counts, because what they call one step, we do when the disk has it: state
  * and message together. The coordinator is member 1; what it decided, once all have acknowledged and it has forgotten,
  * is what they did. */
 static struct model projection(const void *const *facts)
 {
     static const uint8_t names[] = {WORKING, PREPARED, COMMITTED, ABORTED, ABORTED};
-    const struct explore_tpc_facts *coordinator = facts[0];
-    struct model m = {.tm = names[coordinator->restored_decision]};
+    struct model m = {.tm = names[shown(facts[0], DECISION)]};
     for (int i = 0; i < RMS; i++) {
-        const struct explore_tpc_part *part = &((const struct explore_tpc_facts *)facts[i])->parts[0][0];
-        m.rm[i] = names[part->restored_state];
-        if (part->restored_voted)
+        m.rm[i] = names[shown(facts[i], STATE)];
+        if (shown(facts[i], VOTED))
             m.prepared_sent = (uint8_t)(m.prepared_sent | 1u << i);
     }
-    bool ended = coordinator->restored_sequence == 1 && coordinator->restored_decision == TRANSACTION_INIT &&
-                 !coordinator->restored_undecided;
-    if (ended)
+    if (shown(facts[0], ENDED))
         m.tm = m.rm[0];
-    m.tm_prepared = m.tm == ABORTED ? 0 : m.tm == COMMITTED ? (1 << RMS) - 1 : coordinator->votes;
+    m.tm_prepared = m.tm == ABORTED ? 0 : m.tm == COMMITTED ? (1 << RMS) - 1 : shown(facts[0], VOTES);
     m.commit_sent = m.tm == COMMITTED;
     m.abort_sent = m.tm == ABORTED;
     return m;
@@ -521,6 +566,8 @@ static struct counted project(uint8_t ready_timeouts, uint32_t crashes)
     config.refusals = true;
     config.crashes = crashes;
     limit(&config, 1, ready_timeouts, 1);
+    static const struct fact_kind kinds[] = {{.name = "shows", .momentary = true}, {0}};
+    config.property = &(struct explore_property){.kinds = kinds, .look = show};
     config.visit = count_projection;
     config.context = &counted;
     complete(&config);
@@ -558,6 +605,7 @@ int main(void)
         cmocka_unit_test(depth_first_finds_the_same_states),
         cmocka_unit_test(runs_are_repeatable),
         cmocka_unit_test(bounds_are_said),
+        cmocka_unit_test(facts_that_find_no_room_end_it),
         cmocka_unit_test(what_cannot_be_explored_is_refused),
         cmocka_unit_test(ablations_of_two_phase_commit_are_found),
         cmocka_unit_test(ablations_of_raft_are_found),

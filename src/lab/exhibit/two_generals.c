@@ -7,115 +7,71 @@
  * is a plan with at most b + 1 messages. */
 #include "lab/exhibit/exhibit.h"
 
-#include "protocol/consensus/rounds.h"
 #include "protocol/consensus/two_generals.h"
 
-/* ---- in a run ---- */
+/* ---- what members state ---- */
 
-struct generals_judge {
-    uint32_t node_count;
-    void *members[ROUNDS_MEMBERS_MAX];
-    uint64_t judged[ROUNDS_MEMBERS_MAX];    /* number of the newest plan that was, by proposer */
-    uint64_t forgotten[ROUNDS_MEMBERS_MAX]; /* plan of the proposer during which its partner started or stopped */
+/* By the number of a plan. A member's partner is at the next place. */
+enum {
+    PLANS,   /* its newest: whether it attacks */
+    HEARS,   /* the same of the newest that it is the partner of */
+    BEGINS,  /* a life: it cannot know all of the plan that is under way */
+    EXCUSED, /* by the proposer's place: the plan is not judged */
+    DAWNS,   /* by the proposer's place */
 };
 
-static void *create(struct heap *heap, uint32_t node_count)
+static bool do_the_same(const struct fact_rows *proposer, const struct fact_rows *partner)
 {
-    struct generals_judge *judge = heap_alloc_zero(heap, sizeof *judge);
-    if (judge != NULL)
-        judge->node_count = node_count;
-    return judge;
+    const struct fact *plan = fact_row(proposer, PLANS, 0), *heard = fact_row(partner, HEARS, 0);
+    return heard == NULL || plan->value == (heard->number == plan->number && heard->value);
 }
 
-static void clear(void *self)
+static const char *excuses(struct facts *facts, struct fact begins)
 {
-    struct generals_judge *judge = self;
-    *judge = (struct generals_judge){.node_count = judge->node_count};
-}
-
-/* It begins or ends a life: of the plan that its proposer has under way it cannot know all. */
-static void forget(struct generals_judge *judge, uint32_t place)
-{
-    uint32_t proposer = (place + judge->node_count - 1) % judge->node_count;
-    struct two_generals_plan plan = {0};
-    if (judge->members[proposer] != NULL && proposer != place)
-        two_generals_proposed(judge->members[proposer], &plan);
-    judge->forgotten[proposer] = plan.number;
-}
-
-static void started(void *context, uint32_t place, const struct group_spec *spec, void *member, void *service)
-{
-    struct generals_judge *judge = context;
-    (void)spec;
-    (void)service;
-    judge->members[place] = member;
-    forget(judge, place);
-}
-
-static void stopped(void *context, uint32_t place)
-{
-    struct generals_judge *judge = context;
-    judge->members[place] = NULL;
-    forget(judge, place);
-}
-
-static const char *stepped(void *context, uint32_t place, const struct event *event)
-{
-    struct generals_judge *judge = context;
-    struct two_generals_plan own, theirs;
-    uint32_t partner = (place + 1) % judge->node_count;
-    if (judge->members[place] == NULL)
+    uint64_t proposer = (begins.part + facts->member_count - 1) % facts->member_count;
+    const struct fact *plan = fact_row(&facts->now[proposer], PLANS, 0);
+    if (plan == NULL)
         return NULL;
-    two_generals_proposed(judge->members[place], &own);
-    if (event->kind == EVENT_PEER)
-        judge->forgotten[place] = own.number;
-    if (!own.dawned || judge->judged[place] == own.number || judge->node_count < 2)
+    return facts_put(facts, (struct fact){.kind = EXCUSED, .number = plan->number, .part = proposer});
+}
+
+/* In an exploration dawn may come at any time, and proves nothing. */
+static const char *at_dawn(struct facts *facts, struct fact dawn)
+{
+    if (facts->sight == FACTS_EXPLORED || facts_find(facts, EXCUSED, dawn.number, dawn.part) != NULL ||
+        do_the_same(&facts->now[dawn.part], &facts->now[(dawn.part + 1) % facts->member_count]))
         return NULL;
-    judge->judged[place] = own.number;
-    if (judge->members[partner] == NULL || judge->forgotten[place] == own.number)
-        return NULL;
-    two_generals_heard(judge->members[partner], &theirs);
-    bool attacks = theirs.number == own.number && theirs.attacks;
-    return attacks == own.attacks ? NULL : "TG-1 one general attacks and the other does not";
+    return "TG-1 one general attacks and the other does not";
 }
 
-/* ---- in an exploration ---- */
+static const struct fact_kind kinds[] = {[PLANS] = {.name = "plans", .momentary = true},
+                                         [HEARS] = {.name = "hears", .momentary = true},
+                                         [BEGINS] = {.name = "begins", .momentary = true, .rule = excuses},
+                                         [EXCUSED] = {.name = "excused", .passing = true},
+                                         [DAWNS] = {.name = "dawns", .passing = true, .rule = at_dawn},
+                                         {0}};
 
-struct member_facts {
-    struct two_generals_plan proposed, heard;
-};
-
-static void observe(const struct explore_view *view, void *out)
+static void look(const struct explore_view *view, struct fact_rows *out)
 {
-    struct member_facts *facts = out;
-    *facts = (struct member_facts){0};
-    two_generals_proposed(view->self, &facts->proposed);
-    two_generals_heard(view->self, &facts->heard);
+    struct two_generals_plan own, heard;
+    uint64_t place = (uint64_t)spec_member_place(view->spec, view->spec->self);
+    two_generals_proposed(view->self, &own);
+    two_generals_heard(view->self, &heard);
+    fact_state(out, PLANS, own.number, 0, own.attacks);
+    fact_state(out, HEARS, heard.number, 0, heard.attacks);
+    if (view->event != NULL && view->event->kind == EVENT_START)
+        fact_state(out, BEGINS, 0, place, 0);
+    if (view->event != NULL && view->event->kind == EVENT_PEER)
+        fact_state(out, EXCUSED, own.number, place, 0);
+    if (own.dawned)
+        fact_state(out, DAWNS, own.number, place, 0);
 }
 
-static const char *check(const void *const *facts, uint32_t count, uint32_t stepped, void *ghost)
-{
-    (void)facts;
-    (void)count;
-    (void)stepped;
-    (void)ghost;
-    return NULL; /* they may differ while messages are under way */
-}
-
-static void ghost_canonical(const void *ghost, struct canon *out)
-{
-    (void)ghost;
-    (void)out;
-}
-
-/* Do the two generals of each plan do the same? */
-static bool agree(const void *const *facts, uint32_t count)
+static bool goal(const void *const *facts, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        const struct two_generals_plan *own = &((const struct member_facts *)facts[i])->proposed;
-        const struct two_generals_plan *heard = &((const struct member_facts *)facts[(i + 1) % count])->heard;
-        bool partner_attacks = heard->number == own->number && heard->attacks;
-        if (own->attacks != partner_attacks)
+        struct fact_rows proposer = explore_rows(facts[i]), partner = explore_rows(facts[(i + 1) % count]);
+        if (!do_the_same(&proposer, &partner))
             return false;
     }
     return true;
@@ -125,12 +81,9 @@ static bool agree(const void *const *facts, uint32_t count)
 
 static const struct explore_property property = {
     .name = "two-generals",
-    .facts_size = sizeof(struct member_facts),
-    .ghost_size = 1,
-    .observe = observe,
-    .check = check,
-    .ghost_canonical = ghost_canonical,
-    .goal = agree,
+    .kinds = kinds,
+    .look = look,
+    .goal = goal,
     .stuck = "TG-1 one general attacks, and whatever happens from here the other does not",
 };
 
@@ -141,9 +94,6 @@ const struct exhibit two_generals_exhibit = {
     .service = "proposal",
     .faults = WORLD_DUPLICATE,
     .nodes = 2,
-    .judge = {.create = create,
-              .clear = clear,
-              .watch = {.started = started, .stopped = stopped, .stepped = stepped, .turned = stopped}},
     .spares = spares,
     .property = &property,
     /* Dawn never comes: whatever may happen, may happen before it. */

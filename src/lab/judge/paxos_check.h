@@ -1,26 +1,35 @@
-/* Paxos' invariants across the members of one group, looked at after every turn of any of them.
+/* What members of Paxos state, with one slot (the synod) or many, and what must hold among it.
  *
  *   PAX-1 one value a slot and ballot               PAX-4 agreement: one value is chosen in a slot (MPX-1)
  *   PAX-2 promises and acceptances that were told   PAX-5 a ballot is used by one life of one member
  *         survive restarts                          PAX-D what is known to be chosen is on a majority's disks
  *   PAX-3 what is proposed in a higher ballot than one in which a value was chosen is that value
  *
- * (Lamport, "Paxos Made Simple", 2001, section 2.2: P1a, P2a to P2c.) The checker sees what a spectator of all
- * members would: which member has accepted what in which ballot, and has it on disk. So it knows that a value is
- * chosen before any member does, and a later proposal of another value at once. Values are told apart by the time
- * that their first proposer gave them, their commands' count and their origin; the bytes are compared when they are
- * delivered (DIGEST, and the judge of all orders). */
+ * (Lamport, "Paxos Made Simple", 2001, section 2.2: P1a, P2a to P2c.) Facts say which member has accepted what in which
+ * ballot, and has it on disk. So a value is known to be chosen before any member knows, and a later proposal of another
+ * value is seen at once. */
 #ifndef LOCKSTEP_LAB_PAXOS_CHECK_H
 #define LOCKSTEP_LAB_PAXOS_CHECK_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "base/heap.h"
-#include "contract/event.h"
+#include "host/explore/explore.h"
 #include "protocol/consensus/paxos.h"
+#include "protocol/consensus/synod.h"
 
-/* How to look into a member. Those of paxos.h are PAXOS_ACCESSORS; tests hand in others. */
+/* Numbers are slots. */
+enum paxos_fact {
+    PAX_ACCEPTS,    /* by ballot: a value that it proposes, has accepted or was told of */
+    PAX_STORES,     /* the same, accepted and on disk at some time */
+    PAX_KEEPS,      /* the same, and it counts towards a majority */
+    PAX_CHOSEN,     /* concluded from that */
+    PAX_LEARNS,     /* by the round in which it does: the value is chosen */
+    PAX_IS_DONE,    /* what an exploration must be able to reach */
+    PAX_WANTS,      /* of the synod: the value of a client */
+    PAX_LEADS,      /* of many slots: a round, by its node, in which life of which member */
+    PAX_LEADS_WITH, /* by the round that it was elected for: what it holds, or that it holds nothing */
+};
+extern const struct fact_kind paxos_kinds[], synod_kinds[];
+
+/* How to look into a member: by those of paxos.h, and in tests by others. */
 struct paxos_accessors {
     struct paxos_ballot (*promised)(const void *paxos);
     enum paxos_role (*role)(const void *paxos);
@@ -32,24 +41,20 @@ struct paxos_accessors {
 };
 extern const struct paxos_accessors PAXOS_ACCESSORS;
 
-struct paxos_check;
+/* States the slots that were open when the view's memo was last used, and all above. */
+void paxos_state_facts(const struct paxos_accessors *look, const struct explore_view *view, struct fact_rows *out);
+/* The synod's only slot is 0. */
+void synod_state_facts(const struct synod_seen *seen, uint32_t node, struct fact_rows *out);
 
-/* A checker for at most 64 members, named by their places. NULL when the heap has no room. The accessors are
- * borrowed. */
-struct paxos_check *paxos_check_create(struct heap *heap, uint32_t members, const struct paxos_accessors *accessors);
-/* Back to the state after creation, for the next run; keeps the memory. */
-void paxos_check_clear(struct paxos_check *check);
-
-/* Call after every step of a member. NULL when all holds, else a literal that begins with the tag of what does not.
- * When the heap is full, what can no longer be remembered is no longer checked. */
-const char *paxos_check_step(struct paxos_check *check, uint32_t place, const void *paxos, const struct event *event);
-
-/* A message of this type (enum paxos_message) and body leaves the member for the node `to`: what it tells must
- * survive a crash from now on. */
-void paxos_check_sent(struct paxos_check *check, uint32_t place, uint32_t to, uint16_t type, const void *body);
-
-/* From now on this member may say and do what is wrong: nothing is concluded from what it holds, nor is PAX-D judged.
- * */
-void paxos_check_turned(struct paxos_check *check, uint32_t place);
+/* The latest promise and acceptance that have left a member, which it must know after any crash. */
+struct paxos_word {
+    struct paxos_ballot promise, ballot;
+    uint64_t match;
+};
+void paxos_word_promise(struct paxos_word *word, uint32_t to, const struct paxos_promise *promise);
+void paxos_word_accept(struct paxos_word *word, uint32_t to, const struct paxos_accepted *accepted);
+/* After START. NULL, or the sentence of PAX-2. */
+const char *paxos_word_check(const struct paxos_accessors *look, struct paxos_word *word, const struct facts *facts,
+                             const struct explore_view *view, enum start_kind kind);
 
 #endif

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/heap_system.h"
+#include "lab/exhibit/facts_run.h"
 #include "lab/judge/paxos_check.h"
 
 enum { SLOTS = 8, MEMBERS = 3 };
@@ -63,9 +64,18 @@ static bool slot_at(const void *self, uint64_t slot, struct paxos_accepted_slot 
 
 static const struct paxos_accessors FAKE = {promised, role, recovering, commit_slot, first_slot, top_slot, slot_at};
 
+static void look(const struct explore_view *view, struct fact_rows *out)
+{
+    paxos_state_facts(&FAKE, view, out);
+}
+
+static const struct explore_property property = {.kinds = paxos_kinds, .look = look};
+static const struct group_spec specs[3] = {{.self = 1}, {.self = 2}, {.self = 3}};
+static struct facts_run *run;
+static struct world_watch watch;
+
 struct stage {
     struct heap *heap;
-    struct paxos_check *check;
     struct fake members[MEMBERS];
 };
 
@@ -73,19 +83,24 @@ static const char *start(struct stage *stage, uint32_t place, enum start_kind ki
 {
     uint64_t position = kind == START_FIRST ? 0 : 100;
     const struct event event = {.kind = EVENT_START, .start = {.kind = kind, .position = position}};
-    return paxos_check_step(stage->check, place, &stage->members[place], &event);
+    const struct facts_member *member = &run->members[place];
+    watch.stopped(run, place);
+    watch.started(run, place, &specs[place], &stage->members[place], NULL);
+    const char *broken = watch.stepped(run, place, &event);
+    return broken != NULL ? broken : paxos_word_check(&FAKE, member->word, &run->facts, &member->view, kind);
 }
 
 static const char *turn(struct stage *stage, uint32_t place)
 {
-    return paxos_check_step(stage->check, place, &stage->members[place], &(struct event){.kind = EVENT_TURN});
+    (void)stage;
+    return watch.stepped(run, place, &(struct event){.kind = EVENT_TURN});
 }
 
 /* The member's disk has everything up to `position`; then its turn. */
 static const char *stored(struct stage *stage, uint32_t place, uint64_t position)
 {
     const struct event event = {.kind = EVENT_STORED, .stored = {.position = position}};
-    const char *broken = paxos_check_step(stage->check, place, &stage->members[place], &event);
+    const char *broken = watch.stepped(run, place, &event);
     return broken != NULL ? broken : turn(stage, place);
 }
 
@@ -94,8 +109,8 @@ static void accept(struct stage *stage, uint32_t place, uint64_t slot, struct pa
                    uint64_t position)
 {
     struct fake *fake = &stage->members[place];
-    fake->slots[slot] = (struct paxos_accepted_slot){
-        .ballot = ballot, .position = position, .time_ns = time, .count = 1, .origin = 1};
+    fake->slots[slot] =
+        (struct paxos_accepted_slot){.ballot = ballot, .position = position, .time_ns = time, .count = 1, .origin = 1};
     if (fake->top < slot)
         fake->top = slot;
     if (paxos_ballot_compare(ballot, fake->promised) > 0)
@@ -106,8 +121,8 @@ static int set_up(void **state)
 {
     static struct stage stage;
     stage = (struct stage){.heap = heap_create_system((size_t)1 << 24)};
-    stage.check = paxos_check_create(stage.heap, MEMBERS, &FAKE);
-    assert_non_null(stage.check);
+    run = facts_run_create(stage.heap, &property, MEMBERS);
+    watch = facts_run_begin(run);
     for (uint32_t place = 0; place < MEMBERS; place++) {
         stage.members[place].first = 1;
         assert_null(start(&stage, place, START_FIRST));
@@ -275,7 +290,7 @@ static void a_restart_takes_back_a_promise(void **state)
     struct stage *stage = *state;
     const struct paxos_promise promise = {.round = 3};
     stage->members[0].promised = three;
-    paxos_check_sent(stage->check, 0, 3, PAXOS_PROMISE, &promise);
+    paxos_word_promise(run->members[0].word, 3, &promise);
     assert_null(start(stage, 0, START_RESTARTED));
     stage->members[0].promised = two;
     assert_tag(start(stage, 0, START_RESTARTED), "PAX-2");
@@ -288,7 +303,7 @@ static void a_question_is_no_promise(void **state)
 {
     struct stage *stage = *state;
     const struct paxos_promise promise = {.round = 3, .pre = 1};
-    paxos_check_sent(stage->check, 0, 3, PAXOS_PROMISE, &promise);
+    paxos_word_promise(run->members[0].word, 3, &promise);
     assert_null(start(stage, 0, START_RESTARTED));
 }
 
@@ -298,7 +313,7 @@ static void a_restart_takes_back_an_acceptance(void **state)
     const struct paxos_accepted accepted = {.round = 1, .match = 1, .voter = 1};
     accept(stage, 0, 1, one, 10, 1);
     assert_null(stored(stage, 0, 1));
-    paxos_check_sent(stage->check, 0, 1, PAXOS_ACCEPTED, &accepted);
+    paxos_word_accept(run->members[0].word, 1, &accepted);
     assert_null(start(stage, 0, START_RESTARTED));
     stage->members[0].slots[1].position = 0;
     assert_tag(start(stage, 0, START_RESTARTED), "PAX-2");
@@ -309,7 +324,7 @@ static void a_member_that_forgot_must_not_promise(void **state)
     struct stage *stage = *state;
     const struct paxos_promise promise = {.round = 3};
     stage->members[0].promised = three;
-    paxos_check_sent(stage->check, 0, 3, PAXOS_PROMISE, &promise);
+    paxos_word_promise(run->members[0].word, 3, &promise);
     assert_tag(start(stage, 0, START_AMNESIAC), "PAX-2");
 }
 
@@ -318,13 +333,34 @@ static void who_was_turned_is_not_believed(void **state)
     struct stage *stage = *state;
     accept(stage, 0, 1, one, 10, 1);
     assert_null(turn(stage, 0));
-    paxos_check_turned(stage->check, 1);
+    watch.turned(run, 1);
     accept(stage, 1, 1, one, 11, 1);
     assert_null(turn(stage, 1));
-    paxos_check_clear(stage->check);
-    accept(stage, 1, 1, one, 11, 1);
-    assert_null(turn(stage, 1));
-    assert_tag(turn(stage, 0), "PAX-1");
+    facts_run_begin(run);
+    assert_null(start(stage, 1, START_FIRST));
+    assert_tag(start(stage, 0, START_FIRST), "PAX-1");
+}
+
+static void a_leader_lacks_what_was_chosen(void **state)
+{
+    struct stage *stage = *state;
+    choose_first(stage);
+    stage->members[2].promised = three;
+    stage->members[2].role = PAXOS_LEADER;
+    assert_tag(turn(stage, 2), "PAX-3");
+}
+
+static void what_a_lost_disk_had_chooses_nothing_later(void **state)
+{
+    struct stage *stage = *state;
+    accept(stage, 0, 1, one, 10, 1);
+    assert_null(stored(stage, 0, 1));
+    stage->members[0] = (struct fake){.first = 1, .recovering = true};
+    assert_null(start(stage, 0, START_AMNESIAC));
+    accept(stage, 1, 1, one, 10, 1);
+    assert_null(stored(stage, 1, 1));
+    accept(stage, 2, 1, three, 20, 1);
+    assert_null(turn(stage, 2));
 }
 
 #define on_stage(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
@@ -348,6 +384,8 @@ int main(void)
         on_stage(a_restart_takes_back_an_acceptance),
         on_stage(a_member_that_forgot_must_not_promise),
         on_stage(who_was_turned_is_not_believed),
+        on_stage(a_leader_lacks_what_was_chosen),
+        on_stage(what_a_lost_disk_had_chooses_nothing_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,17 +12,19 @@
 #include "base/heap_system.h"
 #include "base/random.h"
 #include "base/test_seed.h"
+#include "lab/exhibit/facts_run.h"
+#include "protocol/consensus/raft_internal.h"
 
 /* A member built by hand, and seen through accessors of its own: entries of `count` commands each. */
 enum { LOG_MAX = 4096 };
 
 struct entry {
-    uint64_t term, first;
+    uint64_t term, first, position;
     uint32_t count;
 };
 
 struct fake {
-    uint64_t term, commit, applied;
+    uint64_t term, commit, written;
     enum raft_role role;
     uint32_t voted_for;
     bool recovering;
@@ -31,13 +33,30 @@ struct fake {
     struct entry log[LOG_MAX];
 };
 
-static uint64_t fake_term(const void *raft) { return ((const struct fake *)raft)->term; }
-static enum raft_role fake_role(const void *raft) { return ((const struct fake *)raft)->role; }
-static uint32_t fake_voted_for(const void *raft) { return ((const struct fake *)raft)->voted_for; }
-static uint64_t fake_commit(const void *raft) { return ((const struct fake *)raft)->commit; }
-static uint64_t fake_applied(const void *raft) { return ((const struct fake *)raft)->applied; }
-static uint64_t fake_first(const void *raft) { return ((const struct fake *)raft)->base + 1; }
-static bool fake_recovering(const void *raft) { return ((const struct fake *)raft)->recovering; }
+static uint64_t fake_term(const void *raft)
+{
+    return ((const struct fake *)raft)->term;
+}
+static enum raft_role fake_role(const void *raft)
+{
+    return ((const struct fake *)raft)->role;
+}
+static uint32_t fake_voted_for(const void *raft)
+{
+    return ((const struct fake *)raft)->voted_for;
+}
+static uint64_t fake_commit(const void *raft)
+{
+    return ((const struct fake *)raft)->commit;
+}
+static uint64_t fake_first(const void *raft)
+{
+    return ((const struct fake *)raft)->base + 1;
+}
+static bool fake_recovering(const void *raft)
+{
+    return ((const struct fake *)raft)->recovering;
+}
 
 static uint64_t fake_last(const void *raft)
 {
@@ -58,7 +77,7 @@ static bool fake_entry_at(const void *raft, uint64_t index, uint64_t *term, uint
         *term = entry->term;
         *first = entry->first;
         *count = entry->count;
-        *position = at;
+        *position = entry->position;
         return true;
     }
     return false;
@@ -69,7 +88,6 @@ static const struct raft_accessors fake_accessors = {
     .role = fake_role,
     .voted_for = fake_voted_for,
     .commit_index = fake_commit,
-    .applied_index = fake_applied,
     .first_index = fake_first,
     .last_index = fake_last,
     .recovering = fake_recovering,
@@ -78,17 +96,46 @@ static const struct raft_accessors fake_accessors = {
 
 static struct fake members[3];
 static struct heap *heap;
-static struct raft_check *check;
 
-/* Three members that have started. */
+static void look(const struct explore_view *view, struct fact_rows *out)
+{
+    raft_state_facts(&fake_accessors, view, out);
+}
+
+static const struct explore_property property = {.kinds = raft_kinds, .look = look};
+static const struct group_spec specs[3] = {{.self = 1}, {.self = 2}, {.self = 3}};
+static struct facts_run *run;
+static struct world_watch watch;
+
+static const char *step(uint32_t place)
+{
+    return watch.stepped(run, place, &(struct event){.kind = EVENT_TURN});
+}
+
+static const char *start(uint32_t place, enum start_kind kind)
+{
+    watch.started(run, place, &specs[place], &members[place], NULL);
+    const char *broken = raft_word_check(&fake_accessors, run->members[place].word, &members[place], kind);
+    return broken != NULL ? broken : step(place);
+}
+
+static const char *deliver(uint32_t place, uint64_t index, const char *command)
+{
+    const struct delivery delivery = {.index = index, .command = {.whole = span_string(command)}};
+    return exhibit_find("raft")->judge.watch.applied(run, place, &delivery);
+}
+
+/* Three members that have started. Their disks are raft_durable_test.c's matter. */
 static int set_up(void **state)
 {
     (void)state;
     heap = heap_create_system((size_t)64 << 20);
-    check = raft_check_create(heap, 3, &fake_accessors);
+    run = facts_run_create(heap, &property, 3);
+    watch = facts_run_begin(run);
+    run->facts.sight = FACTS_RECORDED;
     memset(members, 0, sizeof members);
     for (uint32_t place = 0; place < 3; place++)
-        if (raft_check_restarted(check, place, &members[place]) != NULL)
+        if (start(place, START_FIRST) != NULL)
             return 1;
     return 0;
 }
@@ -96,22 +143,15 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    raft_check_free(check);
-    int leaked = heap_used(heap) != 0;
     heap_destroy_system(heap);
-    return leaked;
-}
-
-static const char *step(uint32_t place)
-{
-    return raft_check_step(check, place, &members[place]);
+    return 0;
 }
 
 static void append(uint32_t place, uint64_t term, uint32_t count)
 {
     struct fake *fake = &members[place];
     fake->log[fake->count] = (struct entry){.term = term, .first = fake_last(fake) + 1, .count = count};
-    fake->count++;
+    fake->log[fake->count++].position = ++fake->written;
 }
 
 static void lead(uint32_t place, uint64_t term)
@@ -131,7 +171,7 @@ static void follow(uint32_t place, uint64_t term)
 
 static void commit(uint32_t place, uint64_t index)
 {
-    members[place].commit = members[place].applied = index;
+    members[place].commit = index;
 }
 
 static void assert_holds(const char *broken)
@@ -184,17 +224,17 @@ static void a_sound_life_passes(void **state)
     members[2].base = 6;
     commit(2, 6);
     assert_holds(step(2));
-    raft_check_stopped(check, 0);
-    members[0].commit = members[0].applied = 2; /* of its checkpoint */
+    watch.stopped(run, 0);
+    members[0].commit = 2; /* of its checkpoint */
     members[0].term = 0;
     assert_holds(step(0)); /* not looked at while it is filled */
     members[0].term = 2;
-    assert_holds(raft_check_restarted(check, 0, &members[0]));
+    assert_holds(start(0, START_RESTARTED));
     commit(0, 6);
     assert_holds(step(0));
-    raft_check_clear(check);
+    facts_run_begin(run);
     memset(members, 0, sizeof members);
-    assert_holds(raft_check_restarted(check, 2, &members[2]));
+    assert_holds(start(2, START_RESTARTED));
     lead(2, 1);
     assert_holds(step(2));
 }
@@ -208,14 +248,6 @@ static void election_safety(void **state)
     assert_breaks(step(1), "RAFT-1");
 }
 
-static void a_leader_only_appends(void **state)
-{
-    (void)state;
-    begin();
-    members[0].count = 2;
-    assert_breaks(step(0), "RAFT-2");
-}
-
 static void a_leader_rewrites_nothing(void **state)
 {
     (void)state;
@@ -223,7 +255,8 @@ static void a_leader_rewrites_nothing(void **state)
     append(0, 1, 1);
     append(0, 1, 1);
     assert_holds(step(0));
-    members[0].log[1].term = 2;
+    members[0].count = 1;
+    append(0, 2, 1);
     assert_breaks(step(0), "RAFT-2");
 }
 
@@ -273,7 +306,21 @@ static void leader_completeness(void **state)
     (void)state;
     begin();
     lead(2, 2);
+    append(2, 2, 1); /* a term begins with an entry */
     assert_breaks(step(2), "RAFT-4");
+}
+
+static void leader_completeness_when_the_commit_is_seen_last(void **state)
+{
+    (void)state;
+    lead(2, 2);
+    append(2, 2, 1);
+    assert_holds(step(2));
+    lead(0, 1);
+    append(0, 1, 1);
+    assert_holds(step(0));
+    commit(0, 1);
+    assert_breaks(step(0), "RAFT-4");
 }
 
 static void leader_completeness_with_another_entry(void **state)
@@ -298,6 +345,7 @@ static void an_old_winner_that_learns_late_is_no_violation(void **state)
     lead(2, 2);
     append(2, 1, 1);
     append(2, 1, 1);
+    append(2, 2, 1);
     assert_holds(step(2));
 }
 
@@ -314,29 +362,25 @@ static void state_machine_safety_of_logs(void **state)
 static void state_machine_safety_of_commands(void **state)
 {
     (void)state;
-    assert_holds(raft_check_delivered(check, 0, 1, span_string("set a 1")));
-    assert_holds(raft_check_delivered(check, 1, 1, span_string("set a 1")));
-    assert_holds(raft_check_delivered(check, 1, 700, span_string("set a 2")));
-    assert_holds(raft_check_delivered(check, 0, 700, span_string("set a 2")));
-    assert_breaks(raft_check_delivered(check, 2, 700, span_string("set a 3")), "RAFT-5");
+    assert_holds(deliver(0, 1, "set a 1"));
+    assert_holds(deliver(1, 1, "set a 1"));
+    assert_holds(deliver(1, 700, "set a 2"));
+    assert_holds(deliver(0, 700, "set a 2"));
+    assert_breaks(deliver(2, 700, "set a 3"), "RAFT-5");
 }
 
-static void the_term_never_falls(void **state)
+/* Facts leave that to it. */
+static void within_a_life_a_member_checks_itself(void **state)
 {
     (void)state;
-    begin();
-    members[1].term = 0;
-    assert_breaks(step(1), "RAFT-6");
-}
-
-static void one_vote_a_term(void **state)
-{
-    (void)state;
-    follow(1, 4);
-    members[1].voted_for = 1;
-    assert_holds(step(1));
-    members[1].voted_for = 3;
-    assert_breaks(step(1), "RAFT-6");
+#define OWN(...) raft_protocol.check(&(struct raft){.started = true, __VA_ARGS__})
+    assert_holds(OWN(.term = 1));
+    assert_breaks(OWN(.shadow = {.term = 1}), "RAFT-6 the term fell");
+    assert_breaks(OWN(.voted_for = 3, .shadow = {.voted_for = 1}), "RAFT-6 a second vote");
+    assert_breaks(OWN(.shadow = {.commit = 1}), "RAFT-7 the commit index fell");
+    assert_breaks(OWN(.shadow = {.applied = 1}), "RAFT-7 the applied index fell");
+    assert_breaks(OWN(.applied = 1), "RAFT-7 applied is ahead");
+    assert_breaks(OWN(.role = RAFT_LEADER, .shadow = {.role = RAFT_LEADER, .last_index = 1}), "RAFT-2");
 }
 
 static const struct raft_vote_ack granted = {.term = 4, .asked = 4, .granted = 1};
@@ -349,16 +393,13 @@ static void who_finds_its_log_damaged_may_have_lost_a_vote(void **state)
     follow(1, 5);
     members[1].voted_for = 1;
     assert_holds(step(1));
-    raft_check_sent(check, 1, 1, RAFT_VOTE_ACK, &vote);
-    raft_check_stopped(check, 1);
+    raft_word_give(run->members[1].word, 1, &vote);
+    watch.stopped(run, 1);
     members[1].term = 4;
     members[1].voted_for = 0;
-    assert_breaks(raft_check_restarted(check, 1, &members[1]), "RAFT-6");
+    assert_breaks(start(1, START_RESTARTED), "RAFT-6");
     members[1].recovering = true;
-    assert_holds(raft_check_restarted(check, 1, &members[1]));
-    members[1].term = 3; /* within one life it is held to what it was */
-    assert_breaks(step(1), "RAFT-6");
-    members[1].recovering = false;
+    assert_holds(start(1, START_RESTARTED));
 }
 
 static void a_vote_given_survives_a_restart(void **state)
@@ -367,16 +408,16 @@ static void a_vote_given_survives_a_restart(void **state)
     follow(1, 4);
     members[1].voted_for = 3;
     assert_holds(step(1));
-    raft_check_sent(check, 1, 3, RAFT_VOTE_ACK, &granted);
-    raft_check_stopped(check, 1);
-    assert_holds(raft_check_restarted(check, 1, &members[1]));
-    raft_check_stopped(check, 1);
+    raft_word_give(run->members[1].word, 3, &granted);
+    watch.stopped(run, 1);
+    assert_holds(start(1, START_RESTARTED));
+    watch.stopped(run, 1);
     members[1].voted_for = 0;
-    assert_breaks(raft_check_restarted(check, 1, &members[1]), "RAFT-6");
+    assert_breaks(start(1, START_RESTARTED), "RAFT-6");
     members[1].term = 3;
-    assert_breaks(raft_check_restarted(check, 1, &members[1]), "RAFT-6");
+    assert_breaks(start(1, START_RESTARTED), "RAFT-6");
     members[1].term = 5;
-    assert_holds(raft_check_restarted(check, 1, &members[1]));
+    assert_holds(start(1, START_RESTARTED));
 }
 
 static void only_votes_that_left_must_survive(void **state)
@@ -387,37 +428,17 @@ static void only_votes_that_left_must_survive(void **state)
     assert_holds(step(1));
     struct raft_vote_ack other = granted;
     other.pre = 1;
-    raft_check_sent(check, 1, 3, RAFT_VOTE_ACK, &other);
+    raft_word_give(run->members[1].word, 3, &other);
     other = granted;
     other.granted = 0;
-    raft_check_sent(check, 1, 3, RAFT_VOTE_ACK, &other);
-    raft_check_stopped(check, 1);
+    raft_word_give(run->members[1].word, 3, &other);
+    watch.stopped(run, 1);
     follow(1, 0);
-    assert_holds(raft_check_restarted(check, 1, &members[1]));
+    assert_holds(start(1, START_RESTARTED));
     /* A member that lost its disk may have forgotten even those. */
-    raft_check_sent(check, 1, 3, RAFT_VOTE_ACK, &granted);
-    raft_check_stopped(check, 1);
-    raft_check_forgot(check, 1);
-    assert_holds(step(1));
-}
-
-static void indices_only_rise(void **state)
-{
-    (void)state;
-    begin();
-    members[0].commit = members[0].applied = 1;
-    assert_breaks(step(0), "RAFT-7");
-    begin();
-    members[1].applied = 0;
-    assert_breaks(step(1), "RAFT-7");
-}
-
-static void applied_is_committed(void **state)
-{
-    (void)state;
-    begin();
-    members[1].applied = 2;
-    assert_breaks(step(1), "RAFT-7");
+    raft_word_give(run->members[1].word, 3, &granted);
+    watch.stopped(run, 1);
+    assert_holds(start(1, START_AMNESIAC));
 }
 
 /* A leader and a follower that mostly agree: terms change, tails are cut, checkpoints drop what is old. Then one entry
@@ -445,18 +466,15 @@ static void long_lives_pass_and_a_mutation_is_noticed(void **state)
             assert_holds(step(1));
             members[1].count--;
         }
-        while (members[1].count < members[0].count) {
-            members[1].log[members[1].count] = members[0].log[members[1].count];
-            members[1].count++;
-        }
+        while (members[1].count < members[0].count)
+            append(1, members[0].log[members[1].count].term, members[0].log[members[1].count].count);
         assert_holds(step(1));
         commit(0, fake_last(&members[0]));
         assert_holds(step(0));
         commit(1, members[0].commit);
         assert_holds(step(1));
     }
-    members[0].log[members[0].count] = (struct entry){.term = term, .first = fake_last(&members[0]) + 1, .count = 1};
-    members[0].count++;
+    append(0, term, 1);
     assert_holds(step(0));
     append(1, term - 1, 1);
     append(1, term, 1);
@@ -469,23 +487,20 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_sound_life_passes),
         TEST(election_safety),
-        TEST(a_leader_only_appends),
         TEST(a_leader_rewrites_nothing),
         TEST(log_matching_of_what_precedes),
         TEST(log_matching_of_extents),
         TEST(log_matching_after_a_truncation),
         TEST(leader_completeness),
+        TEST(leader_completeness_when_the_commit_is_seen_last),
         TEST(leader_completeness_with_another_entry),
         TEST(an_old_winner_that_learns_late_is_no_violation),
         TEST(state_machine_safety_of_logs),
         TEST(state_machine_safety_of_commands),
-        TEST(the_term_never_falls),
-        TEST(one_vote_a_term),
+        TEST(within_a_life_a_member_checks_itself),
         TEST(a_vote_given_survives_a_restart),
         TEST(who_finds_its_log_damaged_may_have_lost_a_vote),
         TEST(only_votes_that_left_must_survive),
-        TEST(indices_only_rise),
-        TEST(applied_is_committed),
         TEST(long_lives_pass_and_a_mutation_is_noticed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* RAFT-D on made-up members: what it must accept, and what it must not. */
-#include "lab/judge/raft_durable.h"
+#include "lab/judge/raft_check.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/heap_system.h"
+#include "lab/exhibit/facts_run.h"
 
 /* Entry i has index i and lies at position 10 i; all are of one term. */
 struct fake {
@@ -16,10 +17,26 @@ struct fake {
     enum raft_role role;
 };
 
-static enum raft_role role(const void *raft) { return ((const struct fake *)raft)->role; }
-static uint64_t commit_index(const void *raft) { return ((const struct fake *)raft)->commit; }
-static uint64_t first_index(const void *raft) { return ((const struct fake *)raft)->first; }
-static uint64_t last_index(const void *raft) { return ((const struct fake *)raft)->last; }
+static enum raft_role role(const void *raft)
+{
+    return ((const struct fake *)raft)->role;
+}
+static uint64_t term_of(const void *raft)
+{
+    return ((const struct fake *)raft)->term;
+}
+static uint64_t commit_index(const void *raft)
+{
+    return ((const struct fake *)raft)->commit;
+}
+static uint64_t first_index(const void *raft)
+{
+    return ((const struct fake *)raft)->first;
+}
+static uint64_t last_index(const void *raft)
+{
+    return ((const struct fake *)raft)->last;
+}
 
 static bool entry_at(const void *raft, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,
                      uint64_t *position)
@@ -34,22 +51,36 @@ static bool entry_at(const void *raft, uint64_t index, uint64_t *term, uint64_t 
     return true;
 }
 
-static const struct raft_accessors accessors = {.role = role, .commit_index = commit_index, .first_index = first_index,
-                                                .last_index = last_index, .entry_at = entry_at};
+static const struct raft_accessors accessors = {.role = role,
+                                                .commit_index = commit_index,
+                                                .first_index = first_index,
+                                                .last_index = last_index,
+                                                .entry_at = entry_at,
+                                                .term = term_of};
 
 static struct fake members[3];
 static struct heap *heap;
-static struct raft_durable *durable;
+
+static void look(const struct explore_view *view, struct fact_rows *out)
+{
+    raft_state_facts(&accessors, view, out);
+}
+
+static const struct explore_property property = {.kinds = raft_kinds, .look = look};
+static const struct group_spec specs[3] = {{.self = 1}, {.self = 2}, {.self = 3}};
+static struct facts_run *run;
+static struct world_watch watch;
 
 static int begin(void **state)
 {
     (void)state;
     heap = heap_create_system(4 << 20);
-    durable = raft_durable_create(heap, 3, &accessors);
+    run = facts_run_create(heap, &property, 3);
+    watch = facts_run_begin(run);
     for (uint32_t i = 0; i < 3; i++)
         members[i] = (struct fake){.term = 1, .entry_term = 1, .first = 1, .last = 3, .role = RAFT_FOLLOWER};
     members[0].role = RAFT_LEADER;
-    return durable != NULL ? 0 : -1;
+    return 0;
 }
 
 static int end(void **state)
@@ -61,7 +92,9 @@ static int end(void **state)
 
 static const char *step(uint32_t place, struct event event)
 {
-    return raft_durable_step(durable, place, &members[place], &event);
+    if (event.kind == EVENT_START || run->members[place].view.self == NULL)
+        watch.started(run, place, &specs[place], &members[place], NULL);
+    return watch.stepped(run, place, &event);
 }
 
 static const char *stored(uint32_t place, uint64_t position)
@@ -96,8 +129,8 @@ static void what_was_on_disk_stays_there_over_a_crash(void **state)
 {
     (void)state;
     assert_null(stored(0, 30));
-    assert_null(step(1, (struct event){.kind = EVENT_START,
-                                       .start = {.kind = START_RESTARTED, .position = 30, .incarnation = 2}}));
+    assert_null(step(
+        1, (struct event){.kind = EVENT_START, .start = {.kind = START_RESTARTED, .position = 30, .incarnation = 2}}));
     assert_null(commits(3));
 }
 
@@ -113,10 +146,11 @@ static void what_an_amnesiac_had_counts_and_nothing_else(void **state)
     assert_non_null(commits(3));
 }
 
-static void a_checkpoint_counts_for_what_it_covers(void **state)
+static void what_has_gone_into_a_checkpoint_counts(void **state)
 {
     (void)state;
     assert_null(stored(0, 30));
+    assert_null(stored(1, 30));
     members[1].first = 4;
     assert_null(step(1, (struct event){.kind = EVENT_TURN}));
     assert_null(commits(3));
@@ -131,15 +165,12 @@ static void an_entry_of_another_term_does_not_count(void **state)
     assert_non_null(commits(3));
 }
 
-static void followers_and_the_blind_are_not_judged(void **state)
+static void who_may_be_lied_to_is_not_judged(void **state)
 {
     (void)state;
-    members[0].role = RAFT_FOLLOWER;
-    assert_null(commits(2));
-    members[0].role = RAFT_LEADER;
-    raft_durable_turned(durable);
+    watch.turned(run, 1);
     assert_null(commits(3));
-    raft_durable_clear(durable);
+    facts_run_begin(run);
     assert_non_null(commits(3));
 }
 
@@ -150,9 +181,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_leader_counts_only_what_its_disk_has, begin, end),
         cmocka_unit_test_setup_teardown(what_was_on_disk_stays_there_over_a_crash, begin, end),
         cmocka_unit_test_setup_teardown(what_an_amnesiac_had_counts_and_nothing_else, begin, end),
-        cmocka_unit_test_setup_teardown(a_checkpoint_counts_for_what_it_covers, begin, end),
+        cmocka_unit_test_setup_teardown(what_has_gone_into_a_checkpoint_counts, begin, end),
         cmocka_unit_test_setup_teardown(an_entry_of_another_term_does_not_count, begin, end),
-        cmocka_unit_test_setup_teardown(followers_and_the_blind_are_not_judged, begin, end),
+        cmocka_unit_test_setup_teardown(who_may_be_lied_to_is_not_judged, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,11 +20,9 @@ static void stopped(void *context, uint32_t place)
 static const char *stepped(void *context, uint32_t place, const struct event *event)
 {
     struct watch_pair *pair = context;
-    const char *broken = NULL;
-    for (int i = 0; i < 2 && broken == NULL; i++)
-        if (pair->watches[i].stepped != NULL)
-            broken = pair->watches[i].stepped(pair->watches[i].context, place, event);
-    return broken;
+    const struct world_watch *first = &pair->watches[0], *second = &pair->watches[1];
+    const char *broken = first->stepped != NULL ? first->stepped(first->context, place, event) : NULL;
+    return broken != NULL || second->stepped == NULL ? broken : second->stepped(second->context, place, event);
 }
 
 static void sent(void *context, uint32_t place, uint32_t to, struct span message)

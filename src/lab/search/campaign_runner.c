@@ -32,7 +32,7 @@ struct campaign_runner {
     struct world *made;            /* by the run under way */
     struct liveness_watch liveness;
     struct judge_agreement agreement;
-    struct watch_pair pairs[3];
+    struct watch_pair pairs[4];
 };
 
 /* Where a broken run jumps to; process-wide, as signals and the panic hook are. */
@@ -92,6 +92,8 @@ static bool make_judges(struct campaign_runner *runner, const struct world_optio
     bool states = property != NULL && property->kinds != NULL;
     if (states)
         runner->facts = facts_run_create(runner->heap, property, options->node_count);
+    if (!judges)
+        runner->judge = runner->facts;
     if (strcmp(options->service->name, "kv") == 0)
         runner->history = judge_history_create(runner->heap);
     return (!judges || runner->judge != NULL) && (!states || runner->facts != NULL) &&
@@ -192,9 +194,11 @@ void campaign_runner_run(struct campaign_runner *runner, const struct world_opti
     if (runner->facts != NULL)
         judged.watch = facts_run_begin(runner->facts);
     if (runner->judge != NULL) {
-        runner->exhibit->judge.clear(runner->judge);
-        judged.watch = runner->exhibit->judge.watch;
-        judged.watch.context = runner->judge;
+        struct world_watch facts = judged.watch, judge = runner->exhibit->judge.watch;
+        if (runner->exhibit->judge.clear != NULL)
+            runner->exhibit->judge.clear(runner->judge);
+        judge.context = runner->judge;
+        judged.watch = watch_pair(&runner->pairs[3], &facts, &judge);
     }
     struct world_watch own = judged.watch, spoilt;
     if (runner->history != NULL) {

@@ -47,4 +47,12 @@ bool anti_entropy_is_inert(const void *self);
 /* Updates that its log holds, because some member may lack them. */
 uint32_t anti_entropy_logged(const void *self);
 
+struct anti_entropy_update {
+    uint32_t origin;   /* node */
+    uint64_t number;   /* of its origin's updates, from 1 */
+    uint64_t position; /* of its record, here */
+};
+/* The update that it delivered `back` before the last; false when its log does not go back so far. */
+bool anti_entropy_update(const void *self, uint32_t back, struct anti_entropy_update *out);
+
 #endif

@@ -139,3 +139,13 @@ uint32_t anti_entropy_logged(const void *state)
 {
     return ((const struct ae_member *)state)->log_count;
 }
+
+bool anti_entropy_update(const void *state, uint32_t back, struct anti_entropy_update *out)
+{
+    const struct ae_member *self = state;
+    if (back >= self->done)
+        return false;
+    const struct ae_entry *entry = &self->log[self->done - 1 - back];
+    *out = (struct anti_entropy_update){self->spec->members[entry->origin], entry->number, entry->position};
+    return true;
+}
