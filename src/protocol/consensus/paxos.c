@@ -226,7 +226,7 @@ static void step(void *member, const struct event *event, struct effects *out)
     struct paxos *self = member;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
-    self->lives = event->level == 0 || event->level >= LEVEL_LIVES;
+    self->refill.lives = event->level == 0 || event->level >= LEVEL_LIVES;
     switch (event->kind) {
     case EVENT_RESTORE:
         paxos_restore(self, event);
@@ -306,6 +306,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     invariant(self->reported != NULL, "heap_size covers what a member takes");
     election_timer_create(&self->timer, &self->random, spec->tuning.election_timeout_ns, PAXOS_SLOT,
                           PAXOS_TIMER_ELECTION);
+    self->refill.peers = &self->peers;
     paxos_request_create(self);
     return self;
 }

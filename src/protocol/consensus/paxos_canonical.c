@@ -109,14 +109,8 @@ static void canon_recovery(struct canon *out, const struct paxos *self)
 {
     canon_u8(out, self->restore_damaged);
     canon_u8(out, self->restore_adopted);
-    if (!self->recovering)
-        return;
-    canon_u64(out, self->recover_answers);
-    canon_ballot(out, self->recover_ballot);
-    canon_ballot(out, self->recover_target_ballot);
-    canon_u64(out, self->recover_target);
-    canon_ballot(out, self->recover_leader_ballot);
-    canon_u64(out, self->recover_leader_last);
+    if (self->recovering)
+        refill_canonical(&self->refill, out);
 }
 
 void paxos_canonical(const void *member, struct canon *out)

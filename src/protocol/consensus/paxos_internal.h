@@ -16,6 +16,7 @@
 #include "protocol/consensus/paxos.h"
 #include "protocol/consensus/paxos_window.h"
 #include "protocol/consensus/reads.h"
+#include "protocol/consensus/refill.h"
 #include "protocol/consensus/untold_part.h"
 
 enum {
@@ -99,14 +100,11 @@ struct paxos {
     uint64_t adopt_slot; /* with which the checkpoint that is adopted ends */
 
     /* restart and recovery */
-    bool lives; /* the group knows of lost disks by PEER_ANEW (contract/level.h) */
     bool restore_damaged, restore_adopted, restore_part_seen, restore_begun;
     struct untold_part restore_untold;
     uint64_t restore_position; /* of the first record behind the part */
     uint64_t restore_commit; /* as the records tell */
-    struct paxos_ballot recover_ballot, recover_target_ballot, recover_leader_ballot;
-    uint64_t recover_target, recover_leader_last;
-    uint32_t recover_answers;
+    struct refill refill;
 
     const char *broken; /* an invariant that check() is to report */
     struct paxos_shadow shadow;

@@ -204,7 +204,7 @@ static void step(void *member, const struct event *event, struct effects *out)
     struct raft *self = member;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
-    self->lives = event->level == 0 || event->level >= LEVEL_LIVES;
+    self->refill.lives = event->level == 0 || event->level >= LEVEL_LIVES;
     switch (event->kind) {
     case EVENT_RESTORE:
         raft_restore(self, event);
@@ -279,6 +279,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     peers_create(&self->peers, heap, spec);
     election_timer_create(&self->timer, &self->random, spec->tuning.election_timeout_ns, RAFT_SLOT,
                           RAFT_TIMER_ELECTION);
+    self->refill.peers = &self->peers;
     raft_request_create(self);
     return self;
 }

@@ -94,14 +94,8 @@ static void canon_recovery(struct canon *out, const struct raft *self)
     canon_u64(out, self->restore_index);
     canon_u64(out, self->restore_term);
     canon_u64(out, self->part_base_index);
-    if (!self->recovering)
-        return;
-    canon_u64(out, self->recover_answers);
-    canon_u64(out, self->recover_term);
-    canon_u64(out, self->recover_target);
-    canon_u64(out, self->recover_target_term);
-    canon_u64(out, self->recover_leader_term);
-    canon_u64(out, self->recover_leader_last);
+    if (self->recovering)
+        refill_canonical(&self->refill, out);
 }
 
 void raft_canonical(const void *member, struct canon *out)

@@ -15,6 +15,7 @@
 #include "protocol/consensus/raft.h"
 #include "protocol/consensus/raft_log.h"
 #include "protocol/consensus/reads.h"
+#include "protocol/consensus/refill.h"
 #include "protocol/consensus/untold_part.h"
 
 enum {
@@ -92,10 +93,7 @@ struct raft {
     struct untold_part restore_untold;
     uint64_t restore_index, restore_term, restore_position, part_base_index;
     int64_t restore_time_ns;
-    bool lives; /* the group knows of lost disks by PEER_ANEW (contract/level.h) */
-    uint64_t recover_term, recover_target, recover_target_term;
-    uint64_t recover_leader_term, recover_leader_last;
-    uint32_t recover_answers;
+    struct refill refill;
 
     struct raft_shadow shadow;
 };

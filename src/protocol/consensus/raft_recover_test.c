@@ -86,7 +86,7 @@ static void everybody_must_answer(void **state)
     assert_true(recovering(2));
     const struct raft_recover_ack old = {.nonce = driver.members[2].incarnation - 1, .term = 1};
     replica_inject(&driver, 1, 2, 1, RAFT_RECOVER_ACK, &old);
-    assert_int_equal(replica_raft(&driver, 2)->recover_answers, 1);
+    assert_int_equal(replica_raft(&driver, 2)->refill.answers, 1);
     replica_start(&driver, 1, START_RESTARTED);
     driver_run(&driver, 1500);
     assert_false(recovering(2));
@@ -112,7 +112,7 @@ static void target_is_the_leaders_index_after_the_loss(void **state)
     const struct raft_append late = {.term = 1, .last = 0};
     replica_inject(&driver, 0, 2, 1, RAFT_APPEND, &late);
     assert_true(recovering(2));
-    assert_int_equal(replica_raft(&driver, 2)->recover_target, 4);
+    assert_int_equal(replica_raft(&driver, 2)->refill.target, 4);
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 100);
     assert_false(recovering(2));
