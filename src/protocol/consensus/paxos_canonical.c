@@ -98,10 +98,10 @@ static void canon_leader(struct canon *out, const struct paxos *self, uint64_t s
 static void canon_checkpoints(struct canon *out, const struct paxos *self)
 {
     canon_u64(out, self->checkpoint_slot);
-    canon_u64(out, self->checkpoint_index);
-    canon_u8(out, self->checkpoint_pending);
-    canon_u8(out, self->adopt_pending);
-    canon_node(out, self->adopt_holder);
+    canon_u64(out, self->checkpoints.index);
+    canon_u8(out, self->checkpoints.writing);
+    canon_u8(out, self->checkpoints.adopting);
+    canon_node(out, self->checkpoints.holder);
     canon_u64(out, self->adopt_slot);
 }
 

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "contract/event.h"
 #include "contract/protocol.h"
+#include "protocol/consensus/checkpoints.h"
 #include "protocol/consensus/election_timer.h"
 #include "protocol/consensus/intake.h"
 #include "protocol/consensus/leader_room.h"
@@ -90,13 +91,9 @@ struct paxos {
     uint64_t checkpoint_wanted; /* slot that somebody's checkpoint must cover */
 
     /* checkpoints */
-    uint64_t checkpoint_slot, checkpoint_index, checkpoint_digest; /* the latest durable one */
-    bool checkpoint_pending;
+    struct checkpoints checkpoints;
+    uint64_t checkpoint_slot;            /* with which the latest durable one ends */
     uint64_t pending_slot, pending_keep; /* of the one under way */
-    uint64_t applied_slots, applied_bytes; /* since the last checkpoint was asked for */
-    uint64_t send_from; /* records of slots before this one may go at any moment */
-    bool adopt_pending;
-    uint32_t adopt_holder;
     uint64_t adopt_slot; /* with which the checkpoint that is adopted ends */
 
     /* restart and recovery */
@@ -223,7 +220,7 @@ void paxos_on_state(struct paxos *self, const struct event *event, struct effect
 /* First slot whose record may be named in a message. */
 static inline uint64_t paxos_first_sendable(const struct paxos *self)
 {
-    return self->send_from > self->window.head ? self->send_from : self->window.head;
+    return self->checkpoints.send_from > self->window.head ? self->checkpoints.send_from : self->window.head;
 }
 
 /* paxos_recover.c */

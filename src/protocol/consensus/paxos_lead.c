@@ -171,6 +171,7 @@ void paxos_lead_turn(struct paxos *self, const struct event *event, struct effec
     if (self->peers.commit_due)
         choose_counted(self);
     paxos_read_beats(self, event, out);
-    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->window.head, self->send_from};
+    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->window.head,
+                                         self->checkpoints.send_from};
     pacing_turn(&self->peers, &source, self, &bounds, out);
 }

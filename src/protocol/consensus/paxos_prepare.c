@@ -158,7 +158,7 @@ void paxos_election_timeout(struct paxos *self, const struct event *event, struc
     }
     paxos_make_room(self);
     bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
-    bool able = !self->recovering && !self->adopt_pending && !hangs && paxos_window_room(&self->window) > 0;
+    bool able = !self->recovering && !self->checkpoints.adopting && !hangs && paxos_window_room(&self->window) > 0;
     if (able && election_timer_leaves(&self->timer, self->disk.full, event->now_ns)) {
         election_timer_arm(&self->timer, out);
         return;

@@ -82,7 +82,7 @@ void paxos_print(const void *member, struct text *out)
     }
     if (self->checkpoint_slot > 0)
         number(out, "checkpoint", self->checkpoint_slot);
-    if (self->adopt_pending)
+    if (self->checkpoints.adopting)
         text_add(out, " adopts=yes");
     if (self->disk.full)
         text_add(out, " disk=full");

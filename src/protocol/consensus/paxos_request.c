@@ -116,7 +116,7 @@ void paxos_read_beats(struct paxos *self, const struct event *event, struct effe
 
 void paxos_read_deliver(struct paxos *self, struct effects *out)
 {
-    if (self->adopt_pending)
+    if (self->checkpoints.adopting)
         return;
     const struct reads_applied applied = {
         self->applied, self->applied_index, self->applied_time_ns, self->role == PAXOS_LEADER};

@@ -6,15 +6,15 @@
  * delivered, and keeps some slots before it for members that lag a little. One that lags more is told to adopt the
  * leader's checkpoint; node/ moves its bytes.
  *
- * Right before ADOPT the member stores its promise anew, as the adopted checkpoint takes the place of the own one, whose
- * part may have held the only copy. What it has accepted above the checkpoint may be chosen already, so the records kept
- * behind it begin with the first of those. (There are members that cannot keep them: they say which slot is the highest,
- * and the leader takes a checkpoint that covers it, which needs a majority without them.) */
+ * Right before ADOPT the member stores its promise anew, as the adopted checkpoint takes the place of the own one,
+ * whose part may have held the only copy. What it has accepted above the checkpoint may be chosen already, so the
+ * records kept behind it begin with the first of those. (There are members that cannot keep them: they say which slot
+ * is the highest, and the leader takes a checkpoint that covers it, which needs a majority without them.) */
 #include "protocol/consensus/paxos_internal.h"
 
 void paxos_deliver(struct paxos *self, struct effects *out)
 {
-    if (self->adopt_pending)
+    if (self->checkpoints.adopting)
         return; /* nothing until STATE: the service is being replaced */
     for (uint32_t i = 0; self->applied < self->commit; i++) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, self->applied + 1);
@@ -28,10 +28,10 @@ void paxos_deliver(struct paxos *self, struct effects *out)
         effect_deliver_record(out, cell->index, self->applied_time_ns, cell->position)->count = cell->count;
         self->applied++;
         self->applied_index += cell->count;
-        self->applied_slots++;
+        self->checkpoints.entries++;
         if (self->applied_position < cell->position)
             self->applied_position = cell->position;
-        self->applied_bytes += cell->size;
+        self->checkpoints.bytes += cell->size;
     }
 }
 
@@ -42,12 +42,6 @@ void paxos_make_room(struct paxos *self)
         paxos_window_evict(&self->window, self->window.head + 1);
 }
 
-static bool window_tight(const struct paxos *self)
-{
-    uint64_t capacity = self->window.mask + 1;
-    return self->applied_slots >= capacity / 8 && paxos_window_room(&self->window) < capacity / 8;
-}
-
 /* Is the record of everything that was applied on the own disk? */
 static bool applied_stored(const struct paxos *self)
 {
@@ -56,17 +50,15 @@ static bool applied_stored(const struct paxos *self)
 
 static bool checkpoint_due(const struct paxos *self)
 {
-    const struct tuning *tuning = &self->spec->tuning;
-    bool many = self->applied_slots > 0 && self->applied_slots >= tuning->log_entries_max / 2;
-    bool large = tuning->checkpoint_log_bytes > 0 && self->applied_bytes >= tuning->checkpoint_log_bytes;
+    bool ripe = checkpoints_ripe(&self->checkpoints, &self->spec->tuning);
+    bool tight = checkpoints_tight(&self->checkpoints, self->window.mask + 1, paxos_window_room(&self->window));
     bool wanted = self->role == PAXOS_LEADER && self->checkpoint_slot < self->checkpoint_wanted &&
                   self->applied >= self->checkpoint_wanted;
     bool cut = self->disk.cut != 0 && self->applied > 0; /* a full disk may be why something is not stored */
-    return window_tight(self) || cut || (applied_stored(self) && (many || large || wanted));
+    return tight || cut || (applied_stored(self) && (ripe || wanted));
 }
 
-/* The first slot to keep for laggards: a quarter of the window at most, and half of a checkpoint's worth of bytes; none
- * that the disk has no room for.
+/* The first slot to keep for laggards.
  * None of what was applied, if a crash could take the newest record of a slot: what an older record of it says was
  * not chosen, and a restart could not tell, as the checkpoint covers the slot. */
 static uint64_t keep_slot(const struct paxos *self)
@@ -74,37 +66,32 @@ static uint64_t keep_slot(const struct paxos *self)
     if (!applied_stored(self))
         return self->applied + 1;
     uint64_t keep = self->applied + 1, bytes = 0;
-    uint64_t slots_max = self->spec->tuning.log_entries_max / 4;
-    uint64_t bytes_max = self->spec->tuning.checkpoint_log_bytes / 2;
-    while (keep > self->window.head && self->applied + 1 - keep < slots_max &&
-           paxos_window_at(&self->window, keep - 1)->position >= self->disk.cut) {
-        bytes += paxos_window_at(&self->window, keep - 1)->size;
-        if (bytes_max > 0 && bytes > bytes_max)
+    for (; keep > self->window.head; keep--) {
+        const struct paxos_cell *cell = paxos_window_at(&self->window, keep - 1);
+        bytes += cell->size;
+        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->applied + 2 - keep, bytes, cell->position))
             break;
-        keep--;
     }
     return keep;
 }
 
-/* Slots are accepted in any order, so the first one kept need not have the first record. Never beyond what is on disk:
- * after a crash the positions that follow it are given out again. */
-static uint64_t keep_position(const struct paxos *self, uint64_t keep, uint64_t next_position)
+/* The first record of the slots from `keep` on, which are accepted in any order; `first` at most. */
+static uint64_t keep_position(const struct paxos *self, uint64_t keep, uint64_t first)
 {
-    uint64_t first = next_position;
     for (uint64_t slot = keep; slot <= self->window.top; slot++) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, slot);
         if (cell != NULL && cell->position < first)
             first = cell->position;
     }
-    return first > self->disk.stored + 1 ? self->disk.stored + 1 : first;
+    return first;
 }
 
 void paxos_checkpoint(struct paxos *self, struct effects *out)
 {
-    if (self->checkpoint_pending || self->adopt_pending || !checkpoint_due(self))
+    if (checkpoints_busy(&self->checkpoints) || !checkpoint_due(self))
         return;
-    /* It may be on disk before the log is: else it would say of a member that was just filled that it counts, before what
-     * it was filled with is there. */
+    /* It may be on disk before the log is: else it would say of a member that was just filled that it counts, before
+     * what it was filled with is there. */
     if (self->state_dirty || self->state_position > self->disk.stored)
         return;
     uint64_t keep = keep_slot(self);
@@ -119,14 +106,10 @@ void paxos_checkpoint(struct paxos *self, struct effects *out)
         .flags = self->recovering ? PAXOS_RECOVERING : 0,
         .head = keep,
     };
-    uint8_t bytes[MESSAGE_HEAD_SIZE_MAX];
-    struct span none;
-    size_t size = message_encode(&paxos_part_type, &part, bytes, &none);
-    effect_checkpoint(out, keep_position(self, keep, out->next_position), effects_copy(out, bytes, size));
-    self->checkpoint_pending = true;
+    uint64_t keep_from = keep_position(self, keep, out->next_position);
+    checkpoints_write(&self->checkpoints, &self->disk, &paxos_part_type, &part, keep, keep_from, out);
     self->pending_slot = self->applied;
-    self->pending_keep = self->send_from = keep;
-    self->applied_slots = self->applied_bytes = self->disk.cut = 0;
+    self->pending_keep = keep;
 }
 
 void paxos_install_send(void *member, uint32_t to, struct effects *out)
@@ -135,24 +118,12 @@ void paxos_install_send(void *member, uint32_t to, struct effects *out)
     const struct paxos_install install = {
         .round = self->promised.round,
         .slot = self->checkpoint_slot,
-        .index = self->checkpoint_index,
-        .digest = self->checkpoint_digest,
+        .index = self->checkpoints.index,
+        .digest = self->checkpoints.digest,
         .beat = self->peers.beat,
         .last = self->window.top,
     };
     effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_INSTALL, &install, to);
-}
-
-/* The first record that must stay behind a checkpoint that ends with this slot: the promise, or what was accepted above. */
-static uint64_t kept_behind(const struct paxos *self, uint64_t slot)
-{
-    uint64_t first = self->state_position;
-    while (++slot <= self->window.top) {
-        const struct paxos_cell *cell = paxos_window_at(&self->window, slot);
-        if (cell != NULL && cell->position < first)
-            first = cell->position;
-    }
-    return first;
 }
 
 void paxos_on_install(struct paxos *self, const struct event *event, struct effects *out)
@@ -163,25 +134,13 @@ void paxos_on_install(struct paxos *self, const struct event *event, struct effe
     self->ack_due = true;
     if (install->slot <= self->commit)
         return; /* it can go on from there: the answer says so */
-    if (self->adopt_pending || self->checkpoint_pending)
+    if (checkpoints_busy(&self->checkpoints))
         return; /* one at a time; the leader repeats itself */
     self->state_dirty = true;
     (void)paxos_state_after(self, event, out);
-    self->adopt_pending = true;
-    self->adopt_holder = event->message.from.node;
     self->adopt_slot = install->slot;
-    effect_adopt(out, &self->adopt_holder, 1, install->index, install->digest)->keep_from =
-        kept_behind(self, install->slot);
-}
-
-static void on_durable(struct paxos *self, const struct event_state *state)
-{
-    self->checkpoint_pending = false;
-    self->checkpoint_slot = self->pending_slot;
-    self->checkpoint_index = state->index;
-    self->checkpoint_digest = state->digest;
-    self->send_from = 0;
-    paxos_window_evict(&self->window, self->pending_keep);
+    checkpoints_adopt(&self->checkpoints, event->message.from.node, install->index, install->digest, out)->keep_from =
+        keep_position(self, install->slot + 1, self->state_position);
 }
 
 /* The service's state is that of the checkpoint now. */
@@ -189,10 +148,9 @@ static void on_adopted(struct paxos *self, const struct event *event, struct eff
 {
     const struct event_state *state = &event->state;
     struct paxos_part part = {0};
-    self->adopt_pending = false;
     if (!message_decode(&paxos_part_type, state->part, &part) || part.index != state->index ||
         part.slot != self->adopt_slot) {
-        paxos_reject(out, "rejected: part of an adopted checkpoint", self->adopt_holder);
+        paxos_reject(out, "rejected: part of an adopted checkpoint", self->checkpoints.holder);
         part = (struct paxos_part){.slot = self->adopt_slot, .index = state->index, .time = self->applied_time_ns};
     }
     if (self->role != PAXOS_FOLLOWER)
@@ -205,10 +163,7 @@ static void on_adopted(struct paxos *self, const struct event *event, struct eff
     self->applied = part.slot;
     self->applied_index = part.index;
     self->applied_time_ns = part.time;
-    self->applied_slots = self->applied_bytes = 0;
     self->checkpoint_slot = part.slot;
-    self->checkpoint_index = part.index;
-    self->checkpoint_digest = state->digest;
     if (self->matched < self->commit)
         self->matched = self->commit;
     self->ack_due = true;
@@ -216,18 +171,11 @@ static void on_adopted(struct paxos *self, const struct event *event, struct eff
 
 void paxos_on_state(struct paxos *self, const struct event *event, struct effects *out)
 {
-    switch (event->state.kind) {
-    case STATE_DURABLE:
-        on_durable(self, &event->state);
-        return;
-    case STATE_ADOPTED:
+    checkpoints_ended(&self->checkpoints, &event->state);
+    if (event->state.kind == STATE_DURABLE) {
+        self->checkpoint_slot = self->pending_slot;
+        paxos_window_evict(&self->window, self->pending_keep);
+    } else if (event->state.kind == STATE_ADOPTED) {
         on_adopted(self, event, out);
-        return;
-    case STATE_FAILED:
-        /* A checkpoint is tried again after more slots, or when node/ wants the log cut; an adoption with the next
-         * INSTALL. */
-        self->checkpoint_pending = self->adopt_pending = false;
-        self->send_from = 0;
-        return;
     }
 }

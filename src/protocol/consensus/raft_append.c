@@ -191,6 +191,7 @@ void raft_lead_turn(struct raft *self, const struct event *event, struct effects
     if (self->peers.commit_due)
         commit_counted(self);
     raft_read_rounds(self, event, out);
-    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head, self->send_from};
+    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head,
+                                         self->checkpoints.send_from};
     pacing_turn(&self->peers, &source, self, &bounds, out);
 }

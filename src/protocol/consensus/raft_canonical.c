@@ -79,11 +79,11 @@ static void canon_candidate(struct canon *out, const struct raft *self)
 
 static void canon_checkpoints(struct canon *out, const struct raft *self)
 {
-    canon_u64(out, self->checkpoint_index);
+    canon_u64(out, self->checkpoints.index);
     canon_u64(out, self->checkpoint_term);
-    canon_u8(out, self->checkpoint_pending);
-    canon_u8(out, self->adopt_pending);
-    canon_node(out, self->adopt_holder);
+    canon_u8(out, self->checkpoints.writing);
+    canon_u8(out, self->checkpoints.adopting);
+    canon_node(out, self->checkpoints.holder);
 }
 
 static void canon_recovery(struct canon *out, const struct raft *self)

@@ -139,7 +139,7 @@ void raft_election_timeout(struct raft *self, const struct event *event, struct 
     }
     raft_log_make_room(self);
     bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
-    bool able = !self->recovering && !self->adopt_pending && !hangs && raft_log_room(&self->log) > 0;
+    bool able = !self->recovering && !self->checkpoints.adopting && !hangs && raft_log_room(&self->log) > 0;
     if (able && election_timer_leaves(&self->timer, self->disk.full, event->now_ns)) {
         election_timer_arm(&self->timer, out);
         return;

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "contract/event.h"
 #include "contract/protocol.h"
+#include "protocol/consensus/checkpoints.h"
 #include "protocol/consensus/election_timer.h"
 #include "protocol/consensus/intake.h"
 #include "protocol/consensus/leader_room.h"
@@ -79,14 +80,9 @@ struct raft {
     uint64_t uncommitted_bytes;
 
     /* checkpoints */
-    uint64_t checkpoint_index, checkpoint_digest; /* the latest durable one */
-    bool checkpoint_pending;
-    uint64_t applied_entries, applied_bytes; /* since the last checkpoint was asked for */
-    uint64_t checkpoint_term; /* of its last index */
+    struct checkpoints checkpoints;
+    uint64_t checkpoint_term; /* of the last index of the latest durable one */
     uint64_t pending_term;    /* of that of the one under way */
-    uint64_t send_from;       /* records of entries before this ordinal may go at any moment */
-    bool adopt_pending;
-    uint32_t adopt_holder;
 
     /* restart and recovery */
     bool restore_damaged, restore_adopted, restore_part_seen, restore_begun;

@@ -68,9 +68,9 @@ void raft_print(const void *member, struct text *out)
     } else {
         number(out, "matched", self->matched);
     }
-    if (self->checkpoint_index > 0)
-        number(out, "checkpoint", self->checkpoint_index);
-    if (self->adopt_pending)
+    if (self->checkpoints.index > 0)
+        number(out, "checkpoint", self->checkpoints.index);
+    if (self->checkpoints.adopting)
         text_add(out, " adopts=yes");
     if (self->disk.full)
         text_add(out, " disk=full");

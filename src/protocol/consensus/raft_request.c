@@ -92,7 +92,7 @@ void raft_read_rounds(struct raft *self, const struct event *event, struct effec
 
 void raft_read_deliver(struct raft *self, struct effects *out)
 {
-    if (self->adopt_pending)
+    if (self->checkpoints.adopting)
         return;
     const struct reads_applied applied = {
         self->applied, self->applied, self->applied_time_ns, self->role == RAFT_LEADER};

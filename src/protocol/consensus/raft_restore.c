@@ -6,9 +6,10 @@
  * - A service's checkpoint may be ahead of the own log, because committed entries are delivered before the own disk
  *   has them. Then, and after adopting another member's checkpoint, the log goes on after the checkpoint; a BASE record
  *   says so to the next replay.
- * - The part of an adopted checkpoint is another member's, or this one's from before its disk was lost: its term and vote
- *   are not ours. The own hard state was stored in the log right before the checkpoint was asked for (raft_snapshot.c): the
- *   records begin with it, or it is lost. untold_part.h has the rules for files that do not say whether they were adopted.
+ * - The part of an adopted checkpoint is another member's, or this one's from before its disk was lost: its term and
+ * vote are not ours. The own hard state was stored in the log right before the checkpoint was asked for
+ * (raft_snapshot.c): the records begin with it, or it is lost. untold_part.h has the rules for files that do not say
+ * whether they were adopted.
  *
  * Damage in the middle of what this member wrote means that promises may be lost: it keeps the good prefix and is
  * treated as a member that forgot (raft_recover.c). The first record that it stores then says so, and where the log
@@ -38,7 +39,7 @@ static void restore_part(struct raft *self, const struct event_restore *restore)
     self->commit = self->applied = part.last_index;
     self->applied_term = part.last_term;
     self->applied_time_ns = part.last_time;
-    self->checkpoint_index = part.last_index;
+    self->checkpoints.index = part.last_index;
     self->checkpoint_term = part.last_term;
     self->restore_position = restore->position;
     bool by_name = raft_ablated(self, RAFT_ABLATION_PART_BY_NAME);

@@ -14,7 +14,7 @@
 
 void raft_deliver(struct raft *self, struct effects *out)
 {
-    if (self->adopt_pending)
+    if (self->checkpoints.adopting)
         return; /* nothing until STATE: the service is being replaced */
     for (uint32_t i = 0; self->apply < self->log.tail; i++) {
         const struct raft_slot *slot = raft_log_at(&self->log, self->apply);
@@ -28,8 +28,8 @@ void raft_deliver(struct raft *self, struct effects *out)
         self->applied = raft_slot_last(slot);
         self->applied_term = slot->term;
         self->applied_time_ns = slot->time_ns;
-        self->applied_entries++;
-        self->applied_bytes += slot->size;
+        self->checkpoints.entries++;
+        self->checkpoints.bytes += slot->size;
         self->apply++;
     }
 }
@@ -38,44 +38,36 @@ void raft_log_make_room(struct raft *self)
 {
     if (raft_log_room(&self->log) > 2 * RAFT_ROOM_RESERVED || self->log.head >= self->apply)
         return;
-    if (raft_slot_last(raft_log_at(&self->log, self->log.head)) <= self->checkpoint_index)
+    if (raft_slot_last(raft_log_at(&self->log, self->log.head)) <= self->checkpoints.index)
         raft_log_evict(&self->log, self->log.head + 1);
 }
 
 static bool checkpoint_due(const struct raft *self)
 {
-    const struct tuning *tuning = &self->spec->tuning;
-    uint64_t capacity = self->log.mask + 1;
-    bool many = self->applied_entries > 0 && self->applied_entries >= tuning->log_entries_max / 2;
-    bool large = tuning->checkpoint_log_bytes > 0 && self->applied_bytes >= tuning->checkpoint_log_bytes;
-    bool tight = self->applied_entries >= capacity / 8 && raft_log_room(&self->log) < capacity / 8;
+    bool tight = checkpoints_tight(&self->checkpoints, self->log.mask + 1, raft_log_room(&self->log));
     bool wanted = self->disk.cut != 0 && self->applied > 0;
-    return many || large || tight || wanted;
+    return checkpoints_ripe(&self->checkpoints, &self->spec->tuning) || tight || wanted;
 }
 
-/* The first entry to keep for laggards: a quarter of the table at most, and half of a checkpoint's worth of bytes; none
- * that the disk has no room for. */
+/* The first entry to keep for laggards. */
 static uint64_t keep_ordinal(const struct raft *self)
 {
     uint64_t keep = self->apply, bytes = 0;
-    uint64_t entries_max = self->spec->tuning.log_entries_max / 4;
-    uint64_t bytes_max = self->spec->tuning.checkpoint_log_bytes / 2;
-    while (keep > self->log.head && self->apply - keep < entries_max &&
-           raft_log_at(&self->log, keep - 1)->position >= self->disk.cut) {
-        bytes += raft_log_at(&self->log, keep - 1)->size;
-        if (bytes_max > 0 && bytes > bytes_max)
+    for (; keep > self->log.head; keep--) {
+        const struct raft_slot *slot = raft_log_at(&self->log, keep - 1);
+        bytes += slot->size;
+        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->apply - keep + 1, bytes, slot->position))
             break;
-        keep--;
     }
     return keep;
 }
 
 void raft_checkpoint(struct raft *self, struct effects *out)
 {
-    if (self->checkpoint_pending || self->adopt_pending || !checkpoint_due(self))
+    if (checkpoints_busy(&self->checkpoints) || !checkpoint_due(self))
         return;
-    /* It may be on disk before the log is: else it would say of a member that was just filled that it counts, before what
-     * it was filled with is there. */
+    /* It may be on disk before the log is: else it would say of a member that was just filled that it counts, before
+     * what it was filled with is there. */
     if (self->hard_dirty || self->hard_position > self->disk.stored)
         return;
     uint64_t keep = keep_ordinal(self);
@@ -91,18 +83,9 @@ void raft_checkpoint(struct raft *self, struct effects *out)
         .base_index = raft_log_before_index(&self->log, keep),
         .base_term = raft_log_before_term(&self->log, keep),
     };
-    /* Never beyond what is on disk: after a crash the positions that follow it are given out again. */
     uint64_t keep_from = keep < self->log.tail ? raft_log_at(&self->log, keep)->position : out->next_position;
-    if (keep_from > self->disk.stored + 1)
-        keep_from = self->disk.stored + 1;
-    uint8_t bytes[MESSAGE_HEAD_SIZE_MAX];
-    struct span none;
-    size_t size = message_encode(&raft_part_type, &part, bytes, &none);
-    effect_checkpoint(out, keep_from, effects_copy(out, bytes, size));
-    self->checkpoint_pending = true;
+    checkpoints_write(&self->checkpoints, &self->disk, &raft_part_type, &part, keep, keep_from, out);
     self->pending_term = self->applied_term;
-    self->send_from = keep;
-    self->applied_entries = self->applied_bytes = self->disk.cut = 0;
 }
 
 void raft_install_send(void *member, uint32_t to, struct effects *out)
@@ -110,9 +93,9 @@ void raft_install_send(void *member, uint32_t to, struct effects *out)
     struct raft *self = member;
     const struct raft_install install = {
         .term = self->term,
-        .index = self->checkpoint_index,
+        .index = self->checkpoints.index,
         .index_term = self->checkpoint_term,
-        .digest = self->checkpoint_digest,
+        .digest = self->checkpoints.digest,
         .round = self->peers.beat,
     };
     effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_INSTALL, &install, to);
@@ -140,13 +123,11 @@ void raft_on_install(struct raft *self, const struct event *event, struct effect
         self->ack_due = true;
         return;
     }
-    if (self->adopt_pending || self->checkpoint_pending)
+    if (checkpoints_busy(&self->checkpoints))
         return; /* one at a time; the leader repeats itself */
     self->hard_dirty = true;
     (void)raft_hard_after(self, event, out);
-    self->adopt_pending = true;
-    self->adopt_holder = event->message.from.node;
-    effect_adopt(out, &self->adopt_holder, 1, install->index, install->digest);
+    checkpoints_adopt(&self->checkpoints, event->message.from.node, install->index, install->digest, out);
 }
 
 /* Records before this position are gone: their entries have been applied. */
@@ -156,16 +137,6 @@ static void drop_before(struct raft *self, uint64_t position)
     while (keep < self->apply && raft_log_at(&self->log, keep)->position < position)
         keep++;
     raft_log_evict(&self->log, keep);
-    self->send_from = 0;
-}
-
-static void on_durable(struct raft *self, const struct event_state *state)
-{
-    self->checkpoint_pending = false;
-    self->checkpoint_index = state->index;
-    self->checkpoint_digest = state->digest;
-    self->checkpoint_term = self->pending_term;
-    drop_before(self, state->position);
 }
 
 /* The service's state is that of the checkpoint now. Entries after it stay when the log joins it (thesis figure 5.3,
@@ -175,10 +146,9 @@ static void on_adopted(struct raft *self, const struct event *event, struct effe
     const struct event_state *state = &event->state;
     struct raft_part part = {0};
     if (!message_decode(&raft_part_type, state->part, &part) || part.last_index != state->index) {
-        raft_reject(out, "rejected: part of an adopted checkpoint", self->adopt_holder);
+        raft_reject(out, "rejected: part of an adopted checkpoint", self->checkpoints.holder);
         part = (struct raft_part){.last_index = state->index};
     }
-    self->adopt_pending = false;
     bool joined = raft_log_after(&self->log, part.last_index, &self->apply) &&
                   raft_log_before_term(&self->log, self->apply) == part.last_term;
     if (!joined) {
@@ -197,27 +167,18 @@ static void on_adopted(struct raft *self, const struct event *event, struct effe
     self->applied = part.last_index;
     self->applied_term = part.last_term;
     self->applied_time_ns = part.last_time;
-    self->applied_entries = self->applied_bytes = 0;
-    self->checkpoint_index = part.last_index;
     self->checkpoint_term = part.last_term;
-    self->checkpoint_digest = state->digest;
     self->ack_due = true;
     drop_before(self, state->position);
 }
 
 void raft_on_state(struct raft *self, const struct event *event, struct effects *out)
 {
-    switch (event->state.kind) {
-    case STATE_DURABLE:
-        on_durable(self, &event->state);
-        return;
-    case STATE_ADOPTED:
+    checkpoints_ended(&self->checkpoints, &event->state);
+    if (event->state.kind == STATE_DURABLE) {
+        self->checkpoint_term = self->pending_term;
+        drop_before(self, event->state.position);
+    } else if (event->state.kind == STATE_ADOPTED) {
         on_adopted(self, event, out);
-        return;
-    case STATE_FAILED:
-        /* A checkpoint is tried again after more log, or when node/ wants the log cut; an adoption with the next INSTALL. */
-        self->checkpoint_pending = self->adopt_pending = false;
-        self->send_from = 0;
-        return;
     }
 }
