@@ -3,6 +3,7 @@
 
 #include "base/panic.h"
 #include "protocol/commit/two_phase_commit_member.h"
+#include "protocol/no_progress.h"
 
 enum {
     EFFECTS_MAX = TPC_HISTORY_MAX + 24, /* START delivers again what was committed since the checkpoint */
@@ -325,14 +326,6 @@ static void status(const void *state, struct member_status *out)
                                   .voter = !self->inert};
 }
 
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false; /* a coordinator knows of others only whether they have voted */
-}
-
 static const struct timer_kind timers[] = {{"wait", TPC_TIMER_WAIT, false},
                                            {"ready", TPC_TIMER_READY, false},
                                            {"resend", TPC_TIMER_RESEND, false},
@@ -369,7 +362,7 @@ const struct protocol two_phase_commit_protocol = {
     .step = step,
     .check = tpc_check,
     .status = status,
-    .progress = progress,
+    .progress = no_progress,
     .print = tpc_print,
     .canonical = tpc_canonical,
 };

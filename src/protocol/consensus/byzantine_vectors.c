@@ -2,6 +2,7 @@
 #include "protocol/consensus/byzantine_vectors.h"
 
 #include "base/panic.h"
+#include "protocol/no_progress.h"
 
 enum { LAST_ROUND = 2 };
 
@@ -19,7 +20,6 @@ struct member {
     struct cell *reported;                  /* [reporter * n + about], in round 2 */
     struct cell result[ROUNDS_MEMBERS_MAX];
     bool decided;
-    struct heap *heap;
 };
 
 static bool ablated(const struct member *self, enum byzantine_vectors_ablation ablation)
@@ -103,11 +103,7 @@ static void end(void *state, uint32_t round, struct effects *out)
     for (uint32_t i = 0; i < rounds_members(&self->rounds); i++)
         self->result[i] = element(self, i);
     self->decided = true;
-    struct buffer text;
-    buffer_init(&text, self->heap);
-    invariant(cells_reply(&text, self->result, rounds_members(&self->rounds)), "the heap has room for an answer");
-    rounds_answer(&self->rounds, buffer_span(&text), out);
-    buffer_free(&text);
+    rounds_answer_vector(&self->rounds, self->result, out);
     effect_note(out, "decided", self->rounds.instance);
 }
 
@@ -183,26 +179,12 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     size_t reports = (size_t)spec->member_count * spec->member_count * sizeof(struct cell);
     (void)seed; /* nothing is drawn */
     invariant(self != NULL, "heap_size() counts what create() needs");
-    self->heap = heap;
     self->reported = heap_alloc_zero(heap, reports);
     invariant(self->reported != NULL, "heap_size() counts what create() needs");
     rounds_init(&self->rounds, heap, spec, &rules, self, LAST_ROUND, vector_size(spec));
     if (spec->member_count > ROUNDS_MEMBERS_MAX)
         self->rounds.too_many = "ERR byzantine-vectors takes at most 64 members";
     return self;
-}
-
-static void status(const void *state, struct member_status *out)
-{
-    rounds_status(&((const struct member *)state)->rounds, out);
-}
-
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false; /* a member knows of others only what they said of their values */
 }
 
 static void print(const void *state, struct text *out)
@@ -279,8 +261,8 @@ const struct protocol byzantine_vectors_protocol = {
     .create = create,
     .step = step,
     .check = check,
-    .status = status,
-    .progress = progress,
+    .status = rounds_status,
+    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -2,6 +2,7 @@
 #include "protocol/consensus/flooding.h"
 
 #include "base/panic.h"
+#include "protocol/no_progress.h"
 
 static const struct field proposal_fields[] = {MESSAGE_FIELDS(flooding_proposal, FLOODING_PROPOSAL_FIELDS)};
 static const struct field decided_fields[] = {MESSAGE_FIELDS(flooding_decided, FLOODING_DECIDED_FIELDS)};
@@ -20,7 +21,6 @@ struct member {
     bool decision_heard; /* another's */
     struct cell decision;
     bool advanced_for_nothing; /* FLD-4 */
-    struct heap *heap;
 };
 
 static bool ablated(const struct member *self, enum flooding_ablation ablation)
@@ -119,11 +119,7 @@ static struct cell choose(const struct member *self)
 
 static void answer(struct member *self, struct effects *out)
 {
-    struct buffer text;
-    buffer_init(&text, self->heap);
-    invariant(cell_reply(&text, self->decision), "the heap has room for an answer");
-    rounds_answer(&self->rounds, buffer_span(&text), out);
-    buffer_free(&text);
+    rounds_answer(&self->rounds, self->decision, out);
     effect_note(out, "decided", self->decision.value);
 }
 
@@ -227,7 +223,6 @@ static void *create_variant(struct heap *heap, const struct group_spec *spec, bo
 {
     struct member *self = heap_alloc_zero(heap, sizeof *self);
     invariant(self != NULL, "heap_size() counts what create() needs");
-    self->heap = heap;
     self->early = early;
     rounds_init(&self->rounds, heap, spec, &rules, self, last_round(spec), set_size(spec));
     if (spec->member_count > ROUNDS_MEMBERS_MAX)
@@ -245,19 +240,6 @@ static void *create_early(struct heap *heap, const struct group_spec *spec, uint
 {
     (void)seed;
     return create_variant(heap, spec, true);
-}
-
-static void status(const void *state, struct member_status *out)
-{
-    rounds_status(&((const struct member *)state)->rounds, out);
-}
-
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false; /* a member knows of others only whether they spoke */
 }
 
 static void print(const void *state, struct text *out)
@@ -328,8 +310,8 @@ static const char *const early_ablations[] = {
     .question = "consensus", .order = ORDER_NONE, .atomic = false, .durable = false, .masks = MASKS_CRASH,             \
     .members_for_k = MEMBERS_K_PLUS_1, .maturity = MATURITY_LAB,                                                       \
     .messages = {.types = message_types, .count = FLOODING_MESSAGES}, .heap_size = heap_bytes,                         \
-    .effects_max = effects_max, .scratch_max = scratch_max, .step = step, .check = check, .status = status,            \
-    .progress = progress, .print = print, .canonical = canonical
+    .effects_max = effects_max, .scratch_max = scratch_max, .step = step, .check = check, .status = rounds_status,     \
+    .progress = no_progress, .print = print, .canonical = canonical
 
 const struct protocol flooding_protocol = {
     .name = "flooding",

@@ -3,6 +3,7 @@
 #include "protocol/consensus/oral_messages.h"
 
 #include "base/panic.h"
+#include "protocol/no_progress.h"
 
 enum { LEVELS_MAX = ORAL_M_MAX + 1 };
 
@@ -19,7 +20,6 @@ struct member {
     bool decided;
     uint64_t values_sent;
     uint8_t *scratch; /* one message */
-    struct heap *heap;
 };
 
 static bool ablated(const struct group_spec *spec, enum oral_messages_ablation ablation)
@@ -191,11 +191,7 @@ static void end(void *state, uint32_t round, struct effects *out)
     if (round < self->rounds.last)
         return;
     decide(self);
-    struct buffer text;
-    buffer_init(&text, self->heap);
-    invariant(cells_reply(&text, self->result, rounds_members(&self->rounds)), "the heap has room for an answer");
-    rounds_answer(&self->rounds, buffer_span(&text), out);
-    buffer_free(&text);
+    rounds_answer_vector(&self->rounds, self->result, out);
     effect_note(out, "decided", self->rounds.instance);
 }
 
@@ -267,7 +263,6 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
 {
     struct member *self = allocate(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
-    self->heap = heap;
     self->scratch = allocate(heap, message_size_max(spec));
     for (uint32_t length = 1; fits(spec) && length <= oral_messages_m(spec->member_count) + 1; length++)
         self->levels[length - 1] =
@@ -277,19 +272,6 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     if (!fits(spec))
         self->rounds.too_many = "ERR oral-messages takes at most 12 members: its messages grow with n^m";
     return self;
-}
-
-static void status(const void *state, struct member_status *out)
-{
-    rounds_status(&((const struct member *)state)->rounds, out);
-}
-
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false; /* a member knows of others only what was said of their values */
 }
 
 static void print(const void *state, struct text *out)
@@ -388,8 +370,8 @@ const struct protocol oral_messages_protocol = {
     .create = create,
     .step = step,
     .check = check,
-    .status = status,
-    .progress = progress,
+    .status = rounds_status,
+    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

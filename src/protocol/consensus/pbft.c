@@ -1,6 +1,7 @@
 /* PBFT: tables, sizes, creation and the dispatch of events (pbft.h tells what the other files hold). */
 #include "base/sha256.h"
 #include "protocol/consensus/pbft_internal.h"
+#include "protocol/no_progress.h"
 
 #define FIELDS(S, LIST) static const struct field S##_fields[] = {MESSAGE_FIELDS(S, LIST)};
 FIELDS(pbft_vote, PBFT_VOTE_FIELDS)
@@ -370,7 +371,10 @@ static void status(const void *member, struct member_status *out)
 {
     const struct pbft *self = member;
     *out = (struct member_status){
-        .role = self->forgot ? "forgot" : !self->active ? "changing view" : pbft_leads(self) ? "primary" : "backup",
+        .role = self->forgot       ? "forgot"
+                : !self->active    ? "changing view"
+                : pbft_leads(self) ? "primary"
+                                   : "backup",
         .term = self->view,
         .orderer = self->peers[pbft_primary_place(self, self->view)].node,
         .commit_index = self->index + pbft_behind(self),
@@ -379,14 +383,6 @@ static void status(const void *member, struct member_status *out)
         .time_ns = self->time_ns,
         .voter = !self->forgot,
     };
-}
-
-static bool progress(const void *member, uint32_t place, struct member_progress *out)
-{
-    (void)member;
-    (void)place;
-    (void)out;
-    return false; /* nobody's word for its own progress counts */
 }
 
 /* ---- for the laboratory ---- */
@@ -460,7 +456,7 @@ const struct protocol pbft_protocol = {
     .step = step,
     .check = pbft_check,
     .status = status,
-    .progress = progress,
+    .progress = no_progress,
     .print = pbft_print,
     .canonical = pbft_canonical,
 };

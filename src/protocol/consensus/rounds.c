@@ -242,7 +242,7 @@ static void on_request(struct rounds *rounds, const struct event_request *reques
     }
 }
 
-void rounds_answer(struct rounds *rounds, struct span bytes, struct effects *out)
+static void reply(struct rounds *rounds, struct span bytes, struct effects *out)
 {
     if (!rounds->answering)
         return;
@@ -251,6 +251,24 @@ void rounds_answer(struct rounds *rounds, struct span bytes, struct effects *out
     rounds->queue_first = (rounds->queue_first + 1) % ROUNDS_QUEUE_MAX;
     rounds->queue_count--;
     rounds->answering = false;
+}
+
+void rounds_answer(struct rounds *rounds, struct cell value, struct effects *out)
+{
+    struct buffer text;
+    buffer_init(&text, rounds->heap);
+    invariant(cell_reply(&text, value), "the heap has room for an answer");
+    reply(rounds, buffer_span(&text), out);
+    buffer_free(&text);
+}
+
+void rounds_answer_vector(struct rounds *rounds, const struct cell *values, struct effects *out)
+{
+    struct buffer text;
+    buffer_init(&text, rounds->heap);
+    invariant(cells_reply(&text, values, rounds_members(rounds)), "the heap has room for an answer");
+    reply(rounds, buffer_span(&text), out);
+    buffer_free(&text);
 }
 
 /* ---- the rest ---- */
@@ -324,8 +342,9 @@ void rounds_print(const struct rounds *rounds, struct text *out)
     number(out, " ahead=", rounds->ahead);
 }
 
-void rounds_status(const struct rounds *rounds, struct member_status *out)
+void rounds_status(const void *self, struct member_status *out)
 {
+    const struct rounds *rounds = self;
     *out = (struct member_status){.role = state_name(rounds->state),
                                   .term = rounds->instance,
                                   .orderer = rounds->spec->self,
@@ -370,8 +389,10 @@ void rounds_init(struct rounds *rounds, struct heap *heap, const struct group_sp
 {
     uint32_t count = spec->member_count, others = 0;
     int place = spec_member_place(spec, spec->self);
+    invariant(self == rounds, "a member begins with its rounds");
     *rounds = (struct rounds){.spec = spec,
                               .rules = rules,
+                              .heap = heap,
                               .self = self,
                               .place = place < 0 ? 0 : (uint32_t)place,
                               .last = last,

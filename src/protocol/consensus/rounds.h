@@ -77,7 +77,8 @@ struct rounds_request {
 struct rounds {
     const struct group_spec *spec;
     const struct rounds_rules *rules;
-    void *self; /* the protocol's member */
+    struct heap *heap;
+    void *self;           /* the protocol's member, which begins with this struct */
     const char *too_many; /* NULL, or why this group cannot work: the text of all refusals */
     enum rounds_state state;
     uint32_t place;
@@ -108,8 +109,9 @@ void rounds_step(struct rounds *rounds, const struct event *event, struct effect
 /* The protocol has decoded a message of that instance and round. Bytes are copied. */
 void rounds_message(struct rounds *rounds, uint32_t from_node, uint64_t instance, uint32_t round, struct span bytes,
                     struct effects *out);
-/* Answers the client whose proposal runs in this instance, if there is one, with RESP3 bytes (copied). */
-void rounds_answer(struct rounds *rounds, struct span bytes, struct effects *out);
+/* Answers the client whose proposal runs in this instance, if there is one, with a value or with each member's. */
+void rounds_answer(struct rounds *rounds, struct cell value, struct effects *out);
+void rounds_answer_vector(struct rounds *rounds, const struct cell *values, struct effects *out);
 
 /* NULL, or what does not hold. */
 const char *rounds_check(const struct rounds *rounds);
@@ -119,7 +121,8 @@ typedef void rounds_letter_canon(const struct rounds *rounds, uint32_t round, ui
 void rounds_canonical(const struct rounds *rounds, rounds_letter_canon *letter, struct canon *out);
 /* "round=2/3 instance=7 state=running own=4". */
 void rounds_print(const struct rounds *rounds, struct text *out);
-void rounds_status(const struct rounds *rounds, struct member_status *out);
+/* As protocol.status. */
+void rounds_status(const void *self, struct member_status *out);
 
 static inline uint32_t rounds_members(const struct rounds *rounds)
 {

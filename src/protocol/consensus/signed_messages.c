@@ -2,6 +2,7 @@
 #include "protocol/consensus/signed_messages.h"
 
 #include "base/panic.h"
+#include "protocol/no_progress.h"
 
 enum {
     VALUES_MAX = 2, /* of one commander: two show that it is a traitor */
@@ -27,7 +28,6 @@ struct member {
     uint64_t rejected;
     uint8_t *outbox; /* chains to be sent in the next round */
     size_t outbox_size;
-    struct heap *heap;
 };
 
 static bool ablated(const struct group_spec *spec, enum signed_messages_ablation ablation)
@@ -152,11 +152,7 @@ static void end(void *state, uint32_t round, struct effects *out)
     }
     self->result[self->rounds.place] = self->rounds.own;
     self->decided = true;
-    struct buffer text;
-    buffer_init(&text, self->heap);
-    invariant(cells_reply(&text, self->result, rounds_members(&self->rounds)), "the heap has room for an answer");
-    rounds_answer(&self->rounds, buffer_span(&text), out);
-    buffer_free(&text);
+    rounds_answer_vector(&self->rounds, self->result, out);
     effect_note(out, "decided", self->rounds.instance);
 }
 
@@ -210,26 +206,12 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     struct member *self = heap_alloc_zero(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
     invariant(self != NULL, "heap_size() counts what create() needs");
-    self->heap = heap;
     self->outbox = heap_alloc_zero(heap, message_size_max(spec));
     invariant(self->outbox != NULL, "heap_size() counts what create() needs");
     rounds_init(&self->rounds, heap, spec, &rules, self, last_round(spec), message_size_max(spec));
     if (!fits(spec))
         self->rounds.too_many = "ERR signed-messages takes at most 16 members: its chains have a byte for each";
     return self;
-}
-
-static void status(const void *state, struct member_status *out)
-{
-    rounds_status(&((const struct member *)state)->rounds, out);
-}
-
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false; /* a member knows of others only what they signed */
 }
 
 static void print(const void *state, struct text *out)
@@ -311,8 +293,8 @@ const struct protocol signed_messages_protocol = {
     .create = create,
     .step = step,
     .check = check,
-    .status = status,
-    .progress = progress,
+    .status = rounds_status,
+    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -6,6 +6,7 @@
 #include "contract/command.h"
 #include "contract/text.h"
 #include "protocol/consensus/synod_internal.h"
+#include "protocol/no_progress.h"
 
 enum { ASKED_DOUBLING = 3, ANSWER_SIZE = NUMBER_INTEGER_SIZE_MAX + 4 };
 
@@ -348,14 +349,6 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     return self;
 }
 
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false;
-}
-
 static const struct timer_kind timers[] = {
     {"retry", SYNOD_TIMER_RETRY, false}, {"ask", SYNOD_TIMER_ASK, false}, {0}};
 
@@ -393,7 +386,7 @@ const struct protocol synod_protocol = {
     .step = step,
     .check = synod_check,
     .status = synod_status,
-    .progress = progress,
+    .progress = no_progress,
     .print = synod_print,
     .canonical = synod_canonical,
 };

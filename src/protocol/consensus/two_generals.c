@@ -5,6 +5,7 @@
 #include "base/panic.h"
 #include "contract/command.h"
 #include "contract/text.h"
+#include "protocol/no_progress.h"
 
 #define LETTER_FIELDS(FIELD, S)                                                                                        \
     FIELD(S, U64, plan) FIELD(S, U32, number) FIELD(S, U32, bound) FIELD(S, U32, copy) FIELD(S, U32, copies)
@@ -267,14 +268,6 @@ static void status(const void *state, struct member_status *out)
                                   .voter = true};
 }
 
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false;
-}
-
 static void print_plan(const char *name, const struct two_generals_plan *plan, struct text *out)
 {
     text_add(out, name);
@@ -351,7 +344,7 @@ const struct protocol two_generals_protocol = {
     .step = step,
     .check = check,
     .status = status,
-    .progress = progress,
+    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -3,6 +3,7 @@
 
 #include "base/panic.h"
 #include "contract/command.h"
+#include "protocol/no_progress.h"
 #include "protocol/recover/chandy_lamport_member.h"
 
 /* ---- tables ---- */
@@ -399,9 +400,8 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->gathering.reported = allocate(heap, spec->member_count * sizeof(bool));
     buffer_init(&self->gathering.question, heap);
     buffer_init(&self->gathering.parts, heap);
-    self->fifo = fifo_create(heap, spec,
-                             &(struct fifo_config){.slot = CL_SLOT_CHANNELS,
-                                                   .unordered = cl_ablated(self, CL_NON_FIFO)});
+    self->fifo = fifo_create(
+        heap, spec, &(struct fifo_config){.slot = CL_SLOT_CHANNELS, .unordered = cl_ablated(self, CL_NON_FIFO)});
     return self;
 }
 
@@ -418,14 +418,6 @@ static void status(const void *state, struct member_status *out)
                                   .applied_index = self->index,
                                   .last_index = self->index,
                                   .voter = true};
-}
-
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false; /* members do not follow one another */
 }
 
 static const struct timer_kind timers[] = {{"period", CL_TIMER_PERIOD, false},
@@ -462,7 +454,7 @@ const struct protocol chandy_lamport_protocol = {
     .step = step,
     .check = cl_check,
     .status = status,
-    .progress = progress,
+    .progress = no_progress,
     .print = cl_print,
     .canonical = cl_canonical,
 };
