@@ -69,14 +69,13 @@ void paxos_heartbeat(struct paxos *self, const struct event *event, struct effec
         paxos_prepare_again(self, event, out);
     if (self->role != PAXOS_LEADER)
         return;
-    int64_t timeout_ns = self->spec->tuning.election_timeout_ns;
     const char *why = better_not(self, event->now_ns);
     if (why != NULL) {
         effect_note(out, why, self->promised.round);
         paxos_become_follower(self, event, self->promised, 0, out);
         return;
     }
-    peers_heartbeat(&self->peers, event->now_ns, timeout_ns, out);
+    peers_heartbeat(&self->peers, event->now_ns, out);
     effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 

@@ -14,7 +14,7 @@ size_t peers_bytes(const struct group_spec *spec)
 {
     size_t of_one = sizeof(struct peer) + flight_max(spec) * sizeof(struct flight);
     of_one += 2 * sizeof(uint32_t) + 2 * (sizeof(uint64_t) + 2 * sizeof(uint32_t));
-    return spec->member_count * of_one;
+    return spec->member_count * of_one + detector_of(spec->protocol)->size(spec);
 }
 
 static void *take(struct heap *heap, size_t size)
@@ -47,6 +47,9 @@ void peers_create(struct peers *peers, struct heap *heap, const struct group_spe
         .majority = count / 2 + 1,
         .flight_max = flight_max(spec),
     };
+    peers->detector = detector_of(spec->protocol);
+    peers->detector_state = take(heap, peers->detector->size(spec));
+    peers->detector->init(peers->detector_state, spec, 0);
     quorum_create(heap, &peers->match_quorum, count);
     quorum_create(heap, &peers->beat_quorum, count);
     uint32_t others = 0;
@@ -85,6 +88,8 @@ enum peer_life peers_life(struct peer *peer, uint64_t incarnation)
 
 void peers_lead(struct peers *peers, uint64_t next, int64_t now_ns, int64_t timeout_ns)
 {
+    if (peers->detector->expect != NULL)
+        peers->detector->expect(peers->detector_state, now_ns);
     peers->beat = 0;
     peers->beat_due = peers->heartbeat_due = peers->told_due = false;
     peers->window_end_ns = now_ns + timeout_ns;
@@ -94,7 +99,6 @@ void peers_lead(struct peers *peers, uint64_t next, int64_t now_ns, int64_t time
         pacing_probe(peer, next);
         peer->voter = own;
         peer->heard = peer->suspected = peer->told = peer->quick = peer->full = false;
-        peer->heard_ns = now_ns;
         peer->match = 0;
         peer->read_gathered = peer->read_flying = 0;
         quorum_set(&peers->match_quorum, i, 0);
@@ -102,13 +106,17 @@ void peers_lead(struct peers *peers, uint64_t next, int64_t now_ns, int64_t time
     }
 }
 
+static void suspect(struct peer *peer, uint32_t level, struct effects *out)
+{
+    if (peer->suspected != (level > 0))
+        effect_suspect(out, peer->node, level);
+    peer->suspected = level > 0;
+}
+
 void peers_unlead(struct peers *peers, struct effects *out)
 {
-    for (uint32_t i = 0; i < peers->count; i++) {
-        if (peers->list[i].suspected)
-            effect_suspect(out, peers->list[i].node, 0);
-        peers->list[i].suspected = false;
-    }
+    for (uint32_t i = 0; i < peers->count; i++)
+        suspect(&peers->list[i], 0, out);
 }
 
 static bool quorum_heard(struct peers *peers)
@@ -129,16 +137,11 @@ bool peers_alone(struct peers *peers, int64_t now_ns, int64_t timeout_ns)
     return !quorum_heard(peers);
 }
 
-void peers_heartbeat(struct peers *peers, int64_t now_ns, int64_t timeout_ns, struct effects *out)
+void peers_heartbeat(struct peers *peers, int64_t now_ns, struct effects *out)
 {
-    for (uint32_t i = 0; i < peers->count; i++) {
-        struct peer *peer = &peers->list[i];
-        bool silent = now_ns - peer->heard_ns > timeout_ns;
-        if (i == peers->self_place || peer->suspected || !silent)
-            continue;
-        peer->suspected = true;
-        effect_suspect(out, peer->node, 1);
-    }
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (i != peers->self_place)
+            suspect(&peers->list[i], peers->detector->suspicion(peers->detector_state, i, now_ns).level, out);
     peers->heartbeat_due = true;
 }
 
@@ -146,10 +149,11 @@ struct peer *peers_heard(struct peers *peers, uint32_t node, int64_t now_ns, str
 {
     struct peer *peer = peers_find(peers, node);
     peer->heard = true;
-    peer->heard_ns = now_ns;
+    uint32_t place = (uint32_t)(peer - peers->list);
+    if (peers->detector->answered != NULL)
+        peers->detector->answered(peers->detector_state, place, now_ns);
     if (peer->suspected)
-        effect_suspect(out, node, 0);
-    peer->suspected = false;
+        suspect(peer, peers->detector->suspicion(peers->detector_state, place, now_ns).level, out);
     return peer;
 }
 
@@ -242,6 +246,8 @@ void peers_canonical(const struct peers *peers, struct canon *out)
         canon_u64(out, peer->refused_last);
         canon_u8(out, peer->recover_answered);
     }
+    if (peers->detector->canonical != NULL)
+        peers->detector->canonical(peers->detector_state, out);
 }
 
 /* What a leader knows of one member. */

@@ -1,5 +1,6 @@
 /* The members of a group as one of them sees them, for protocols with a leader whom a majority follows: which life of
- * each it hears, who counts, who is silent, and what a majority has reached.
+ * each it hears, who counts, who is suspected, and what a majority has reached. Whom a leader suspects, the protocol's
+ * detector says (detect/detector.h).
  *
  * Words. A member's *place* is that in the specification's list. A *mark* is a number that rises along the protocol's
  * entries (Raft's index, Paxos' slot); `match` is the mark up to which a member has them on disk. A *beat* is a
@@ -18,6 +19,7 @@
 #include "contract/spec.h"
 #include "contract/text.h"
 #include "protocol/consensus/quorum.h"
+#include "protocol/detect/detector.h"
 
 enum { PEERS_FLIGHTS_MAX = 4096 }; /* bound of tuning.append_inflight_max */
 
@@ -46,7 +48,6 @@ struct peer {
     bool heard; /* since the window of the quorum check began */
     bool suspected;
     uint64_t match;
-    int64_t heard_ns;
 
     /* what it is sent (pacing.h) */
     enum pace pace;
@@ -83,12 +84,23 @@ struct peers {
     bool beat_due, heartbeat_due, told_due;
     bool commit_due; /* what a majority has on disk may have risen */
     int64_t window_end_ns;
+    const struct detector *detector;
+    void *detector_state;
 };
 
 /* Bytes of the heap that peers_create takes. */
 size_t peers_bytes(const struct group_spec *spec);
 
 void peers_create(struct peers *peers, struct heap *heap, const struct group_spec *spec);
+
+/* Every event goes here first. True: it was the detector's own, and is nothing to the protocol. */
+static inline bool peers_detect(struct peers *peers, const struct event *event, struct effects *out)
+{
+    if (peers->detector->step == NULL)
+        return false;
+    peers->detector->step(peers->detector_state, event, out);
+    return detector_owns(event);
+}
 
 /* The member with this node id, or NULL. */
 struct peer *peers_find(const struct peers *peers, uint32_t node);
@@ -105,10 +117,10 @@ void peers_lead(struct peers *peers, uint64_t next, int64_t now_ns, int64_t time
 /* It leads no more: nobody is suspected by it. */
 void peers_unlead(struct peers *peers, struct effects *out);
 
-/* The heartbeat timer fired: has a majority been silent for a whole timeout? Else suspects who is silent, and a
+/* The heartbeat timer fired: has a majority been silent for a whole timeout? Else the detector is asked, and a
  * heartbeat is due. */
 bool peers_alone(struct peers *peers, int64_t now_ns, int64_t timeout_ns);
-void peers_heartbeat(struct peers *peers, int64_t now_ns, int64_t timeout_ns, struct effects *out);
+void peers_heartbeat(struct peers *peers, int64_t now_ns, struct effects *out);
 
 /* A sign of life from the member with this node id, which is one. */
 struct peer *peers_heard(struct peers *peers, uint32_t node, int64_t now_ns, struct effects *out);

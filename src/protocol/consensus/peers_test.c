@@ -115,12 +115,12 @@ static void the_silent_are_suspected_until_they_are_heard(void **state)
 {
     (void)state;
     (void)peers_heard(&group.peers, 1, 10, &group.out);
-    peers_heartbeat(&group.peers, GROUP_TIMEOUT_NS + 5, GROUP_TIMEOUT_NS, &group.out);
+    peers_heartbeat(&group.peers, GROUP_TIMEOUT_NS + 5, &group.out);
     assert_true(group.peers.heartbeat_due);
     assert_int_equal(group_effects(&group, EFFECT_SUSPECT, NULL), 3); /* all but 1 and the own one */
     assert_false(peer(1)->suspected || peer(3)->suspected);
     group_clear(&group);
-    peers_heartbeat(&group.peers, GROUP_TIMEOUT_NS + 6, GROUP_TIMEOUT_NS, &group.out);
+    peers_heartbeat(&group.peers, GROUP_TIMEOUT_NS + 6, &group.out);
     assert_int_equal(group.out.count, 0); /* once */
     (void)peers_heard(&group.peers, 4, GROUP_TIMEOUT_NS + 7, &group.out);
     const struct effect *trust = NULL;

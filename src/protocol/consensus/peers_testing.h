@@ -15,6 +15,7 @@
 #include "contract/command.h"
 #include "protocol/consensus/leader_messages.h"
 #include "protocol/consensus/peers.h"
+#include "protocol/detect/silence.h"
 
 enum { GROUP_EFFECTS_MAX = 64, GROUP_TIMEOUT_NS = 100 * NS_PER_MS };
 
@@ -62,7 +63,10 @@ static inline void group_create(struct group *group)
     static const uint32_t members[] = {1, 2, 3, 4, 5};
     *group = (struct group){.spec = {.group = 1, .name = "test", .self = 3, .members = members, .member_count = 5,
                                      .k = 2}};
+    static const struct protocol protocol = {.parts = {[DETECTOR_SLOT] = &silence_detector.part}};
+    group->spec.protocol = &protocol;
     spec_defaults(&group->spec.tuning);
+    group->spec.tuning.election_timeout_ns = GROUP_TIMEOUT_NS;
     group->spec.tuning.append_inflight_max = 4;
     size_t size = HEAP_REGION_SIZE_MIN + 2 * peers_bytes(&group->spec);
     size = (size + HEAP_ALIGNMENT - 1) / HEAP_ALIGNMENT * HEAP_ALIGNMENT;

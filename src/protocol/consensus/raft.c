@@ -1,6 +1,7 @@
 /* Raft: tables, sizes, creation and the dispatch of events (raft.h tells what the other files hold). */
 #include "contract/command.h"
 #include "protocol/consensus/raft_internal.h"
+#include "protocol/detect/silence.h"
 
 #define FIELDS(S, LIST) static const struct field S##_fields[] = {MESSAGE_FIELDS(S, LIST)};
 FIELDS(raft_append, RAFT_APPEND_FIELDS)
@@ -202,6 +203,8 @@ static void on_turn(struct raft *self, const struct event *event, struct effects
 static void step(void *member, const struct event *event, struct effects *out)
 {
     struct raft *self = member;
+    if (peers_detect(&self->peers, event, out))
+        return;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
     self->refill.lives = event->level == 0 || event->level >= LEVEL_LIVES;
@@ -256,14 +259,14 @@ static size_t heap_bytes(const struct group_spec *spec)
 static uint32_t effects_max(const struct group_spec *spec)
 {
     return RAFT_APPEND_RECORDS_MAX + RAFT_DELIVERIES_MAX + 3 * READS_RANGES_MAX + 32 +
-           (PACING_SENDS_MAX + 6) * spec->member_count;
+           (PACING_SENDS_MAX + 6) * spec->member_count + DETECTOR_EFFECTS_MAX;
 }
 
 /* An effect's head is never longer than its struct, aligned; besides there are lists of receivers. */
 static size_t scratch_max(const struct group_spec *spec)
 {
     return effects_max(spec) * (sizeof(struct raft_append) + 32) +
-           (size_t)(PACING_SENDS_MAX + 4) * (spec->member_count * sizeof(uint32_t) + 8) + 1024;
+           (size_t)(PACING_SENDS_MAX + 4) * (spec->member_count * sizeof(uint32_t) + 8) + 1024 + DETECTOR_SCRATCH_MAX;
 }
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
@@ -402,6 +405,7 @@ const struct protocol raft_protocol = {
     .messages = {message_types, RAFT_MESSAGE_COUNT},
     .records = {record_types, RAFT_RECORD_COUNT},
     .timers = timers,
+    .parts = {[DETECTOR_SLOT] = &silence_detector.part},
     .ablations = ablations,
     .heap_size = heap_bytes,
     .effects_max = effects_max,

@@ -81,14 +81,13 @@ void raft_heartbeat(struct raft *self, const struct event *event, struct effects
 {
     if (self->role != RAFT_LEADER)
         return;
-    int64_t timeout_ns = self->spec->tuning.election_timeout_ns;
     const char *why = better_not(self, event->now_ns);
     if (why != NULL) {
         effect_note(out, why, self->term);
         raft_become_follower(self, event, self->term, 0, out);
         return;
     }
-    peers_heartbeat(&self->peers, event->now_ns, timeout_ns, out);
+    peers_heartbeat(&self->peers, event->now_ns, out);
     effect_arm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 

@@ -1,0 +1,56 @@
+/* What a failure detector is to the protocol that embeds it (Chandra and Toueg, "Unreliable failure detectors for
+ * reliable distributed systems", JACM 1996): something to ask whether a member has crashed, which may be wrong.
+ *
+ * A protocol names its detector in `parts[DETECTOR_SLOT]` and nowhere else, so a copy of its table with another one
+ * there is the same protocol over that detector. All members of a group have the same.
+ *
+ * A detector learns in either of two ways: by itself, from the member's events and with messages and timers of its own
+ * (step); or from its embedder, who asks the others anyway and says when they answer (expect, answered). */
+#ifndef LOCKSTEP_PROTOCOL_DETECT_DETECTOR_H
+#define LOCKSTEP_PROTOCOL_DETECT_DETECTOR_H
+
+#include "contract/protocol.h"
+
+enum { DETECTOR_SLOT = 1 };
+
+struct suspicion {
+    uint32_t level;       /* 0 is trust, as in EFFECT_SUSPECT */
+    uint64_t incarnation; /* the life that is meant; 0: none is known */
+    int64_t timeout_ns;   /* silence that is borne */
+};
+
+struct detector {
+    struct part part; /* first: detector_of() */
+
+    /* Its state is that many bytes, which the embedder takes from its heap and clears. The spec is borrowed.
+     * `ablations`: bit n switches off the detector's n-th rule. */
+    size_t (*size)(const struct group_spec *spec);
+    void (*init)(void *self, const struct group_spec *spec, uint32_t ablations);
+    /* Of another member. */
+    struct suspicion (*suspicion)(const void *self, uint32_t place, int64_t now_ns);
+
+    /* Each of the following may be NULL. */
+
+    /* Every event of the member, before its embedder sees it. Writes at most DETECTOR_EFFECTS_MAX effects. */
+    void (*step)(void *self, const struct event *event, struct effects *out);
+    /* From now on everybody is asked regularly; what went before means nothing. */
+    void (*expect)(void *self, int64_t now_ns);
+    void (*answered)(void *self, uint32_t place, int64_t now_ns);
+    void (*canonical)(const void *self, struct canon *out);
+};
+
+enum { DETECTOR_EFFECTS_MAX = 4, DETECTOR_SCRATCH_MAX = DETECTOR_EFFECTS_MAX * EFFECT_SCRATCH_SIZE_MAX };
+
+static inline const struct detector *detector_of(const struct protocol *protocol)
+{
+    return (const struct detector *)protocol->parts[DETECTOR_SLOT];
+}
+
+/* Is it a message or a timer of the detector's own? */
+static inline bool detector_owns(const struct event *event)
+{
+    return (event->kind == EVENT_MESSAGE && event->message.slot == DETECTOR_SLOT) ||
+           (event->kind == EVENT_TIMEOUT && event->timeout.slot == DETECTOR_SLOT);
+}
+
+#endif
