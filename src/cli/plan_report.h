@@ -9,8 +9,10 @@
 #include "lab/plan/plan_model.h"
 #include "lab/plan/plan_protocols.h"
 #include "lab/plan/plan_simulate.h"
+#include "protocol/protocol_list.h"
 
-enum { PLAN_PROTOCOLS_MAX = 64, PLAN_SIZES_MAX = 6 };
+#define PLAN_ONE_MORE(name) +1
+enum { PLAN_PROTOCOLS_MAX = 0 PROTOCOL_LIST(PLAN_ONE_MORE), PLAN_SIZES_MAX = 6 };
 
 struct plan_arguments {
     struct plan_question question;
