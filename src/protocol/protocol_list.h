@@ -18,6 +18,8 @@ struct protocol; /* contract/protocol.h */
     X(byzantine_vectors)                                                                                               \
     X(oral_messages)                                                                                                   \
     X(synod)                                                                                                           \
-    X(signed_messages)
+    X(signed_messages)                                                                                                 \
+    X(heartbeat)                                                                                                       \
+    /* a new one goes above this line */
 
 #endif

@@ -1,0 +1,135 @@
+/* Heartbeats with a fixed timeout (heartbeat.h). */
+#include "protocol/detect/heartbeat.h"
+
+#include "protocol/detect/monitor.h"
+
+enum { TIMER_BEAT };
+
+const struct message_type heartbeat_messages[HEARTBEAT_MESSAGES] = {[HEARTBEAT_BEAT] = {.name = "HEARTBEAT"}};
+const struct timer_kind heartbeat_timers[] = {{"beat", TIMER_BEAT, false}, {0}};
+
+static bool ablated(const struct heartbeat *self, enum heartbeat_ablation rule)
+{
+    return (self->ablations >> rule & 1) != 0;
+}
+
+static bool is_suspected(const struct heartbeat_peer *peer)
+{
+    return peer->silent > peer->timeout;
+}
+
+size_t heartbeat_size(const struct group_spec *spec)
+{
+    return sizeof(struct heartbeat) + spec->member_count * (sizeof(struct heartbeat_peer) + sizeof(uint32_t));
+}
+
+void heartbeat_init(void *state, const struct group_spec *spec, uint32_t ablations)
+{
+    struct heartbeat *self = state;
+    self->spec = spec;
+    self->ablations = ablations;
+    if (!ablated(self, HEARTBEAT_NO_ALLOWANCE))
+        self->allowance = (spec->tuning.election_timeout_ns - 1) / spec->tuning.heartbeat_ns + 1;
+    self->others = (uint32_t *)&self->peers[spec->member_count];
+    for (uint32_t place = 0, count = 0; place < spec->member_count; place++) {
+        self->peers[place].timeout = 1 + self->allowance;
+        if (spec->members[place] != spec->self)
+            self->others[count++] = spec->members[place];
+    }
+}
+
+static void beat(struct heartbeat *self, int64_t now_ns, struct effects *out)
+{
+    const struct group_spec *spec = self->spec;
+    for (uint32_t place = 0; place < spec->member_count; place++) {
+        struct heartbeat_peer *peer = &self->peers[place];
+        bool watched = peer->incarnation != 0 || !ablated(self, HEARTBEAT_WATCH_HEARD_ONLY);
+        if (spec->members[place] != spec->self && watched && !is_suspected(peer))
+            peer->silent++;
+    }
+    if (spec->member_count > 1)
+        effect_send(out, &heartbeat_detector.part.messages, DETECTOR_SLOT, HEARTBEAT_BEAT, NULL, self->others,
+                    spec->member_count - 1);
+    effect_arm(out, DETECTOR_SLOT, TIMER_BEAT, 0, now_ns + spec->tuning.heartbeat_ns);
+}
+
+/* NULL: it is no member. */
+static struct heartbeat_peer *peer_of(struct heartbeat *self, uint32_t node)
+{
+    int place = spec_member_place(self->spec, node);
+    return place < 0 ? NULL : &self->peers[place];
+}
+
+static void on_message(struct heartbeat *self, const struct event_message *message)
+{
+    struct heartbeat_peer *peer = peer_of(self, message->from.node);
+    if (peer == NULL || (message->incarnation < peer->incarnation && !ablated(self, HEARTBEAT_FORMER_LIFE_COUNTS)))
+        return;
+    peer->incarnation = message->incarnation;
+    if (!is_suspected(peer) || !ablated(self, HEARTBEAT_NEVER_TRUST_AGAIN))
+        peer->silent = 0;
+}
+
+/* Who has lost its disk may go on with any incarnation. */
+static void on_peer(struct heartbeat *self, const struct event_peer *news)
+{
+    struct heartbeat_peer *peer = peer_of(self, news->node);
+    if (peer != NULL && news->state == PEER_ANEW)
+        peer->incarnation = 0;
+}
+
+void heartbeat_step(void *self, const struct event *event, struct effects *out)
+{
+    if (event->kind == EVENT_MESSAGE)
+        on_message(self, &event->message);
+    else if (event->kind == EVENT_PEER)
+        on_peer(self, &event->peer);
+    else if (event->kind == EVENT_START || detector_owns(event))
+        beat(self, event->now_ns, out);
+}
+
+struct suspicion heartbeat_suspicion(const void *state, uint32_t place, int64_t now_ns)
+{
+    const struct heartbeat *self = state;
+    const struct heartbeat_peer *peer = &self->peers[place];
+    (void)now_ns;
+    return (struct suspicion){is_suspected(peer), peer->incarnation, peer->timeout * self->spec->tuning.heartbeat_ns};
+}
+
+void heartbeat_canonical(const void *state, struct canon *out)
+{
+    const struct heartbeat *self = state;
+    for (uint32_t i = 0; i < self->spec->member_count; i++) {
+        const struct heartbeat_peer *peer = &self->peers[canon_place(out, i)];
+        canon_u64(out, peer->incarnation);
+        canon_u64(out, (uint64_t)peer->silent);
+        canon_u64(out, (uint64_t)peer->timeout);
+    }
+}
+
+const struct detector heartbeat_detector = {
+    .part = {"heartbeat", {heartbeat_messages, HEARTBEAT_MESSAGES}, heartbeat_timers},
+    .size = heartbeat_size,
+    .init = heartbeat_init,
+    .suspicion = heartbeat_suspicion,
+    .step = heartbeat_step,
+    .canonical = heartbeat_canonical,
+};
+
+static const char *const ablations[] = {
+    [HEARTBEAT_NO_ALLOWANCE] = "no-allowance",
+    [HEARTBEAT_WATCH_HEARD_ONLY] = "watch-heard-only",
+    [HEARTBEAT_NEVER_TRUST_AGAIN] = "never-trust-again",
+    [HEARTBEAT_FORMER_LIFE_COUNTS] = "former-life-counts",
+    NULL,
+};
+
+const struct protocol heartbeat_protocol = {
+    MONITOR_PROTOCOL(heartbeat_detector),
+    .name = "heartbeat",
+    .summary = "Who is silent for a fixed time is suspected: all who crash, and nobody else while delays are bounded.",
+    .masks = MASKS_CRASH,
+    .timers = monitor_timers,
+    .ablations = ablations,
+    .check = monitor_check,
+};

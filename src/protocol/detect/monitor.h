@@ -1,0 +1,50 @@
+/* A failure detector as a protocol of its own, so that it can be simulated, explored and drawn: members that do nothing
+ * but watch each other. They say what their detector thinks (SUSPECT, and the notes "suspects" and "trusts" with the
+ * node). Nobody orders, so there are no requests; nothing is stored.
+ *
+ * A monitor also checks its detector, with a timer and a count of its own:
+ * FD-C  completeness: who was silent for the detector's timeout and two heartbeats is suspected;
+ * FD-L  the life that a suspicion means is never followed by an earlier one. */
+#ifndef LOCKSTEP_PROTOCOL_DETECT_MONITOR_H
+#define LOCKSTEP_PROTOCOL_DETECT_MONITOR_H
+
+#include "protocol/detect/detector.h"
+
+/* Of one other member. */
+struct monitor_peer {
+    struct suspicion now;
+    struct suspicion checked; /* as check() saw it last */
+    int64_t quiet;            /* own heartbeats since its last message, up to the bound of FD-C */
+};
+
+struct monitor {
+    const struct group_spec *spec;
+    void *detector;
+    uint32_t place;
+    uint64_t incarnation;
+    struct monitor_peer peers[]; /* by place; the own one stays zero */
+};
+
+extern const struct timer_kind monitor_timers[];
+
+size_t monitor_heap_size(const struct group_spec *spec);
+uint32_t monitor_effects_max(const struct group_spec *spec);
+size_t monitor_scratch_max(const struct group_spec *spec);
+void *monitor_create(struct heap *heap, const struct group_spec *spec, uint64_t seed);
+void monitor_step(void *self, const struct event *event, struct effects *out);
+/* A protocol with more rules compares `checked` and `now` first, and then calls this. */
+const char *monitor_check(void *self);
+void monitor_status(const void *self, struct member_status *out);
+bool monitor_progress(const void *self, uint32_t place, struct member_progress *out);
+/* suspects=2,3 (or none), then of each other node: timeout2=250 (milliseconds) life2=1 */
+void monitor_print(const void *self, struct text *out);
+void monitor_canonical(const void *self, struct canon *out);
+
+/* The table of such a protocol, but for name, summary, masks, timers, ablations (the detector's rules) and check. */
+#define MONITOR_PROTOCOL(of)                                                                                           \
+    .question = "detect", .order = ORDER_NONE, .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,                 \
+    .parts = {[DETECTOR_SLOT] = &(of).part}, .heap_size = monitor_heap_size, .effects_max = monitor_effects_max,       \
+    .scratch_max = monitor_scratch_max, .create = monitor_create, .step = monitor_step, .status = monitor_status,      \
+    .progress = monitor_progress, .print = monitor_print, .canonical = monitor_canonical
+
+#endif
