@@ -90,7 +90,13 @@ PBFT_SEEDS = {
     "greet": SEEDS["greet"],
 }
 
-for folder, seeds in ("peer", SEEDS), ("peer_paxos", PAXOS_SEEDS), ("peer_pbft", PBFT_SEEDS):
+PART = 1 << 4  # slot 1, above the type
+PART_SEEDS = {
+    "beats": b"\0" + message(PART, b"") + op(WAIT, 50) * 20 + op(ECHO) + op(FRAGMENTS) + message(PART, b"long"),
+    "slots": b"\0" + b"".join(op(FORGED, 0, bytes([1, 0, slot, 1, 0])) for slot in (0, 1, 2, 4, 255)),
+}
+
+for folder, seeds in ("peer", SEEDS), ("peer_paxos", PAXOS_SEEDS), ("peer_pbft", PBFT_SEEDS), ("peer_part", PART_SEEDS):
     (CORPUS / folder).mkdir(parents=True, exist_ok=True)
     for name, seed in seeds.items():
         (CORPUS / folder / name).write_bytes(seed)

@@ -25,6 +25,9 @@
 
 enum { GROUP = 0, OPERATIONS_MAX = 300, INPUT_MAX = 1 << 17, HEARD_MAX = 1 << 16 };
 
+#ifndef PEER_SERVICE
+#define PEER_SERVICE "kv"
+#endif
 #ifndef PEER_MASKED
 #define PEER_MASKED 1 /* faults that the three are to mask */
 #endif
@@ -76,8 +79,14 @@ static void answered(void *context, uint64_t cookie, const struct answer *answer
 
 static void open_node(bool init)
 {
-    spec = (struct group_spec){.group = GROUP, .name = "fuzz", .self = 1, .members = members, .member_count = 3, .k = PEER_MASKED,
-                               .protocol = protocol_find(PEER_PROTOCOL), .service = service_find("kv")};
+    spec = (struct group_spec){.group = GROUP,
+                               .name = "fuzz",
+                               .self = 1,
+                               .members = members,
+                               .member_count = 3,
+                               .k = PEER_MASKED,
+                               .protocol = protocol_find(PEER_PROTOCOL),
+                               .service = service_find(PEER_SERVICE)};
     spec_defaults(&spec.tuning);
     spec.tuning.log_entries_max = 512;
     spec.tuning.service_heap_bytes = 8 << 20;

@@ -12,6 +12,7 @@ SOURCE = pathlib.Path(os.environ.get("LOCKSTEP_SOURCE") or pathlib.Path(__file__
 BUILD = pathlib.Path(os.environ.get("LOCKSTEP_BUILD") or SOURCE / "build-fuzz") / "fuzz-build"
 SECONDS = int(os.environ.get("FUZZ_SECONDS", "60"))
 TARGETS = ["resp", "peer", "peer_paxos", "peer_pbft", "wal", "kv"]
+SMALL_TARGETS = ["peer_part"]  # little code of their own: a twentieth of the time
 CANARY_SECONDS = 60
 
 
@@ -23,7 +24,7 @@ def build():
     configure = run(["cmake", "--preset", "fuzz", "-B", str(BUILD)], cwd=SOURCE)
     if configure.returncode != 0:
         sys.exit(configure.stdout)
-    names = [name + "_fuzz" for name in TARGETS + ["canary"]]
+    names = [name + "_fuzz" for name in TARGETS + SMALL_TARGETS + ["canary"]]
     made = run(["cmake", "--build", str(BUILD), "--target", *names])
     if made.returncode != 0:
         sys.exit(made.stdout[-8000:])
@@ -50,8 +51,9 @@ def main():
     failed = False
     with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:
         results = list(pool.map(lambda name: fuzz(name, SECONDS), TARGETS))
+    results += [fuzz(name, max(1, SECONDS // 20)) for name in SMALL_TARGETS]
     for name, status, runs, output in results:
-        print(f"{name}: {runs} inputs in {SECONDS} s: {'ok' if status == 0 else 'FAILED'}")
+        print(f"{name}: {runs} inputs: {'ok' if status == 0 else 'FAILED'}")
         if status != 0:
             failed = True
             print(output[-6000:])
