@@ -20,6 +20,7 @@ struct protocol; /* contract/protocol.h */
     X(synod)                                                                                                           \
     X(signed_messages)                                                                                                 \
     X(heartbeat)                                                                                                       \
+    X(adaptive_heartbeat)                                                                                              \
     /* a new one goes above this line */
 
 #endif
