@@ -98,8 +98,14 @@ bool facts_by_majority(const struct facts *facts, const struct fact *fact)
 
 /* ---- the rules ---- */
 
-/* Asks the rules of sentences of the fact at that place, by one pass over those of its number. */
-static const char *check(const struct facts *facts, uint32_t at)
+static const char *ask_rule(struct facts *facts, struct fact fact)
+{
+    const struct fact_kind *kind = &facts->kinds[fact.kind];
+    return kind->rule != NULL ? kind->rule(facts, fact) : NULL;
+}
+
+/* Asks all rules of the fact at that place, by one pass over those of its number. */
+static const char *check(struct facts *facts, uint32_t at)
 {
     const struct fact *fact = &facts->list[at];
     const struct fact_kind *own = &facts->kinds[fact->kind];
@@ -122,13 +128,8 @@ static const char *check(const struct facts *facts, uint32_t at)
             strays = theirs->strays;
     }
     bool groundless = own->groundless != NULL && grounds && !grounded && facts->sight != FACTS_RECORDED;
-    return groundless ? own->groundless : strays;
-}
-
-static const char *ask_rule(struct facts *facts, struct fact fact)
-{
-    const struct fact_kind *kind = &facts->kinds[fact.kind];
-    return kind->rule != NULL ? kind->rule(facts, fact) : NULL;
+    const char *broken = groundless ? own->groundless : ask_rule(facts, *fact);
+    return broken != NULL ? broken : strays; /* what is wrong with the fact itself comes first */
 }
 
 const char *facts_put(struct facts *facts, struct fact fact)
@@ -146,8 +147,7 @@ const char *facts_put(struct facts *facts, struct fact fact)
     memmove(&facts->list[at + 1], &facts->list[at], (facts->count - at) * sizeof fact);
     facts->list[at] = fact;
     facts->count++;
-    const char *broken = check(facts, at);
-    return broken != NULL ? broken : ask_rule(facts, fact);
+    return check(facts, at);
 }
 
 const char *facts_add(struct facts *facts, uint32_t place, const struct fact_rows *rows)

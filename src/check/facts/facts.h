@@ -38,7 +38,7 @@ struct fact_kind {
     const char *missing;    /* in the end who stated one of the kind `ground` has stated none of this for that part */
     const char *strays;     /* one of the kind `settled` has the same number, a lower part, and another value */
     uint8_t ground, settled;
-    /* What these cannot say: asked after them, when the fact is new. NULL, or a sentence. It may add facts. */
+    /* What these cannot say: asked when the fact is new. NULL, or a sentence. It may add facts. */
     const char *(*rule)(struct facts *facts, struct fact fact);
     bool whole;   /* values may not differ between parts either: the part only says since when it is known */
     bool counted; /* it matters who states it: the rule is asked for each one more */
