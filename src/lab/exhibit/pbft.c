@@ -32,9 +32,9 @@ static uint64_t number_of(const struct pbft_value *value)
 
 static void tell(const void *member, struct fact_rows *out)
 {
-    uint64_t first = pbft_stable(member) + 1, end = first + pbft_window(member);
+    uint64_t first = pbft_stable(member) + 1, end = first + pbft_window(member), top = pbft_top(member);
     fact_state(out, EXECUTES, 0, 0, pbft_executed(member));
-    for (uint64_t number = first; number < end; number++) {
+    for (uint64_t number = first; number < end && number <= top; number++) {
         struct pbft_value prepared = {0}, committed;
         uint64_t view = UINT64_MAX;
         if (pbft_prepared_at(member, number, &view, &prepared))

@@ -407,6 +407,11 @@ uint64_t pbft_window(const void *self)
     return ((const struct pbft *)self)->window;
 }
 
+uint64_t pbft_top(const void *self)
+{
+    return ((const struct pbft *)self)->top;
+}
+
 bool pbft_prepared_at(const void *self, uint64_t number, uint64_t *view, struct pbft_value *value)
 {
     const struct pbft_slot *slot = pbft_slot_known(self, number);

@@ -12,9 +12,9 @@
  * Files: pbft.c (tables, creation, dispatch), pbft_request.c (requests and reads as they come in), pbft_known.c (the
  * requests that are kept), pbft_client.c (whose were executed), pbft_order.c (what is ordered next, patience),
  * pbft_relay.c (requests that reached some members
- * only), pbft_look.c (reads of clients that compare answers), pbft_agree.c (the three phases, execution), pbft_choose.c (what
- * a set of VIEW-CHANGEs decides; pure), pbft_view.c (view change), pbft_checkpoint.c (checkpoints, water marks, state
- * transfer), pbft_status.c (what others lack), pbft_restore.c (restart), pbft_recover.c (restart without a disk),
+ * only), pbft_look.c (reads of clients that compare answers), pbft_agree.c (the three phases, execution), pbft_choose.c
+ * (what a set of VIEW-CHANGEs decides; pure), pbft_view.c (view change), pbft_checkpoint.c (checkpoints, water marks,
+ * state transfer), pbft_status.c (what others lack), pbft_restore.c (restart), pbft_recover.c (restart without a disk),
  * pbft_check.c (invariants), pbft_print.c (state for people), pbft_canonical.c (for the explorer).
  *
  * Deviations. The view change is that of MACs (Castro02, section 3.2.4), for signatures too; the new primary sends the
@@ -51,17 +51,17 @@ enum pbft_message {
     PBFT_PRE_PREPARE, /* primary */
     PBFT_PREPARE,
     PBFT_COMMIT,
-    PBFT_COMMITTED,   /* this number has this request for ever: k+1 who say so are believed */
-    PBFT_FETCH,       /* who has the request with this digest? */
-    PBFT_BODY,        /* answer to FETCH */
+    PBFT_COMMITTED, /* this number has this request for ever: k+1 who say so are believed */
+    PBFT_FETCH,     /* who has the request with this digest? */
+    PBFT_BODY,      /* answer to FETCH */
     PBFT_CHECKPOINT,
     PBFT_VIEW_CHANGE,
     PBFT_VIEW_CHANGE_ACK,
     PBFT_NEW_VIEW,
-    PBFT_STATUS,      /* how far the sender is; others send what it lacks */
-    PBFT_RECOVER,     /* the sender may have forgotten promises: how far are others? */
+    PBFT_STATUS,  /* how far the sender is; others send what it lacks */
+    PBFT_RECOVER, /* the sender may have forgotten promises: how far are others? */
     PBFT_RECOVERY_MARKS,
-    PBFT_HAVE,        /* requests that wait at the sender */
+    PBFT_HAVE,           /* requests that wait at the sender */
     PBFT_RECOVERY_REACH, /* RECOVERY_MARKS, and up to where the asker's votes may count */
     PBFT_MESSAGE_COUNT,
 };
@@ -145,9 +145,9 @@ MESSAGE_STRUCT(pbft_record_state, PBFT_RECORD_STATE_FIELDS)
 
 /* Rules that the laboratory can switch off: bits of spec.ablations, in the order of pbft_protocol.ablations. */
 enum pbft_ablation {
-    PBFT_ABLATION_NO_PREPARE = ABLATION_PROTOCOL_FIRST << 0,      /* what the primary says is committed at once */
-    PBFT_ABLATION_NO_CERTIFICATES = ABLATION_PROTOCOL_FIRST << 1, /* a new view takes anybody's word for P */
-    PBFT_ABLATION_COMMIT_2K = ABLATION_PROTOCOL_FIRST << 2,       /* quorums of 2k instead of 2k+1 */
+    PBFT_ABLATION_NO_PREPARE = ABLATION_PROTOCOL_FIRST << 0,       /* what the primary says is committed at once */
+    PBFT_ABLATION_NO_CERTIFICATES = ABLATION_PROTOCOL_FIRST << 1,  /* a new view takes anybody's word for P */
+    PBFT_ABLATION_COMMIT_2K = ABLATION_PROTOCOL_FIRST << 2,        /* quorums of 2k instead of 2k+1 */
     PBFT_ABLATION_CHECKPOINT_ALONE = ABLATION_PROTOCOL_FIRST << 3, /* one member's word for a checkpoint is enough */
     PBFT_ABLATION_REQUEST_UNPROVEN = ABLATION_PROTOCOL_FIRST << 4, /* a request need not come from its origin */
     PBFT_ABLATION_NOT_STORED = ABLATION_PROTOCOL_FIRST << 5,       /* votes are sent before they are stored */
@@ -171,6 +171,7 @@ uint64_t pbft_view(const void *self);
 uint64_t pbft_executed(const void *self); /* sequence numbers, not commands */
 uint64_t pbft_stable(const void *self);   /* the low water mark */
 uint64_t pbft_window(const void *self);   /* L */
+uint64_t pbft_top(const void *self);      /* nothing is known of higher numbers */
 /* What prepared at this number, in the latest view in which something did; false: nothing that is still known. */
 bool pbft_prepared_at(const void *self, uint64_t number, uint64_t *view, struct pbft_value *value);
 /* What is committed locally at this number; false: nothing that is still known. */
