@@ -9,6 +9,7 @@ be noticed.
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -94,6 +95,28 @@ def check_replays(recordings):
             sys.exit(f"recording_test: {output}")
 
 
+def check_together(directory, recordings):
+    """One cluster's members agree. Those of two, which were asked other things, are as one that has split."""
+    status, output = run("replay", f"{directory}/recorded", recordings[0])
+    shared = re.search(r"no violation among \d+ facts, (\d+) of them", output)
+    if status != 0 or not shared or int(shared[1]) < 70:
+        sys.exit(f"recording_test: together: {output}")
+    os.mkdir(f"{directory}/other")
+    cluster = Cluster(f"{directory}/other")
+    try:
+        for i in range(10):
+            cluster.until(i % 3, "SET", "other", i)
+    finally:
+        cluster.stop()
+    others = sorted(glob.glob(f"{directory}/other/recorded/*.rec"))
+    for arguments, expected_status, expected in (([others[2]], 1, r"violation at step \d+ of .*: RAFT-[1345] "),
+                                                 ([others[0]], 2, "of another cluster"),
+                                                 ([recordings[1], "--print", "1"], 2, "steps of one recording")):
+        status, output = run("replay", recordings[0], *arguments)
+        if status != expected_status or not re.search(expected, output):
+            sys.exit(f"recording_test: '{expected}' gave status {status}: {output}")
+
+
 def check_diagram(directory):
     """All recordings in one trace."""
     trace = f"{directory}/trace.jsonl"
@@ -154,6 +177,7 @@ def main():
     try:
         recordings = record(directory)
         check_replays(recordings)
+        check_together(directory, recordings)
         received = check_diagram(directory)
         check_changes_are_noticed(directory, recordings[0])
     finally:

@@ -1,4 +1,4 @@
-/* lockstep replay: steps the members of a recorded node again. */
+/* lockstep replay: steps the members of recorded nodes again, and judges them together. */
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "cli/recordings.h"
 #include "cli/words.h"
 #include "host/replay/replay.h"
+#include "lab/exhibit/facts_recorded.h"
 #include "lab/trace/trace_text.h"
 
 struct arguments {
@@ -94,29 +95,66 @@ static int replay_all(const struct arguments *arguments, struct replay *replay, 
     return print_end(arguments->path, item, steps, differs);
 }
 
+static int replay_one(const struct arguments *arguments, struct span bytes, struct heap *heap)
+{
+    char why[256];
+    struct replay *replay;
+    if (replay_open(&replay, bytes, heap, why, sizeof why) != OK) {
+        fprintf(stderr, "lockstep replay: %s: %s\n", arguments->path, why);
+        return CLI_USAGE;
+    }
+    warn_of_build(arguments->path, replay_head(replay));
+    int status = replay_all(arguments, replay, heap);
+    replay_close(replay);
+    return status;
+}
+
+static int judge_together(const struct recordings *recordings, struct heap *heap)
+{
+    char why[4400];
+    struct recorded_verdict verdict;
+    if (facts_recorded(heap, recordings->list, recordings->count, &verdict, why, sizeof why) != OK) {
+        fprintf(stderr, "lockstep replay: %s\n", why);
+        return CLI_USAGE;
+    }
+    if (verdict.broken != NULL) {
+        printf("together: violation at step %llu of %s: %s\n", (unsigned long long)verdict.step, verdict.recording,
+               verdict.broken);
+        return CLI_FAILED;
+    }
+    printf("together: no violation among %llu facts, %llu of them stated by several members\n",
+           (unsigned long long)verdict.facts, (unsigned long long)verdict.shared);
+    return CLI_OK;
+}
+
 static int replay_run(int argc, char **argv)
 {
     struct arguments arguments = {.first = 0};
     static struct recordings recordings;
     int count = subcommand_read(&cli_replay, &arguments, argc, argv);
-    if (count != 1)
-        subcommand_refuse(&cli_replay, "it wants the name of one recording, such as 'node-1-….rec', and %d are given", count);
-    arguments.path = argv[1];
-    if (recordings_add("replay", &recordings, arguments.path) != CLI_OK)
-        return CLI_USAGE;
-    if (recordings.count != 1)
-        subcommand_refuse(&cli_replay, "one recording is replayed at a time, and there are several in '%s'", arguments.path);
-    char why[256];
-    struct replay *replay;
+    if (count == 0)
+        subcommand_refuse(&cli_replay, "it wants the name of one recording, such as 'node-1-….rec', of several, or of "
+                                       "their directory");
+    for (int i = 1; i <= count; i++)
+        if (recordings_add("replay", &recordings, argv[i]) != CLI_OK)
+            return CLI_USAGE;
+    if (recordings.count > 1 && arguments.first != 0)
+        subcommand_refuse(&cli_replay, "--print shows steps of one recording, and %u are given", recordings.count);
     struct heap *heap = heap_create_system((size_t)64 << 30);
-    if (heap == NULL || replay_open(&replay, recordings.list[0].bytes, heap, why, sizeof why) != OK) {
-        fprintf(stderr, "lockstep replay: %s: %s\n", arguments.path, heap != NULL ? why : "there is no memory");
-        heap_destroy_system(heap);
+    if (heap == NULL) {
+        fputs("lockstep replay: there is no memory\n", stderr);
         return CLI_USAGE;
     }
-    warn_of_build(arguments.path, replay_head(replay));
-    int status = replay_all(&arguments, replay, heap);
-    replay_close(replay);
+    int status = CLI_OK;
+    for (uint32_t i = 0; i < recordings.count; i++) {
+        arguments.path = recordings.list[i].name;
+        int own = replay_one(&arguments, recordings.list[i].bytes, heap);
+        status = own > status ? own : status;
+    }
+    if (recordings.count > 1 && status == CLI_OK)
+        status = judge_together(&recordings, heap);
+    else if (recordings.count > 1)
+        puts("together: not judged, since not each of them replays as it was");
     heap_destroy_system(heap);
     return status;
 }
@@ -127,9 +165,17 @@ static const struct option options[] = {
     {0}};
 
 const struct subcommand cli_replay = {
-    "replay", "step the members of a recorded node again", replay_run, .argument = "FILE", .options = options,
-    .about = "Steps the members of one node again, from a recording that a node started with --record DIR has made, and\n"
-             "compares what they want with what they wanted then. Prints the first difference, if there is any. For a look\n"
-             "into a member, run it under a debugger with a breakpoint in its protocol's step function.\n"
-             "\n"
-             "Exit status: 0 no difference, 1 a difference, 2 the file cannot be replayed."};
+    "replay",
+    "step the members of a recorded node again",
+    replay_run,
+    .argument = "FILE...",
+    .options = options,
+    .about =
+        "Steps the members of one node again, from a recording that a node started with --record DIR has made, and\n"
+        "compares what they want with what they wanted then. Prints the first difference, if there is any. For a look\n"
+        "into a member, run it under a debugger with a breakpoint in its protocol's step function.\n"
+        "\n"
+        "Several recordings of one cluster, or their directory, are also judged together, by the check across members\n"
+        "that simulation and exploration use.\n"
+        "\n"
+        "Exit status: 0 no difference, 1 a difference or a violation, 2 a file cannot be replayed."};

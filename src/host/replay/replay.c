@@ -102,6 +102,15 @@ const struct group_spec *replay_group(const struct replay *replay, uint32_t plac
     return &replay->groups[place].spec;
 }
 
+uint64_t replay_incarnation(const struct replay *replay)
+{
+    struct recording_step step;
+    for (size_t at = replay->at; recording_next(replay->bytes, &at, &step) == RECORDING_STEP;)
+        if (step.event.kind == EVENT_START)
+            return step.event.start.incarnation;
+    return 0;
+}
+
 static int place_of(const struct replay *replay, uint32_t group)
 {
     for (uint32_t i = 0; i < replay->head.group_count; i++)

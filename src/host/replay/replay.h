@@ -21,12 +21,14 @@ void replay_close(struct replay *replay);
 
 const struct recording_head *replay_head(const struct replay *replay);
 const struct group_spec *replay_group(const struct replay *replay, uint32_t place);
+/* Before the first step: which start of its node it is; later ones have higher numbers. 0: no member started. */
+uint64_t replay_incarnation(const struct replay *replay);
 
 /* One step, as it went again. */
 struct replay_moment {
     uint64_t number; /* of the step, from 1 */
     const struct group_spec *spec;
-    const void *member; /* after the step */
+    void *member;       /* after the step */
     struct event event; /* decoded; borrowed until the next step */
     const struct effects *effects; /* of the replay; the same */
     uint32_t recorded_count; /* of effects */
