@@ -499,6 +499,13 @@ class Notations(unittest.TestCase):
             self.assertEqual(check(lists % ("[1]", "[1]"), *options)[0], 0 if level == "read-uncommitted" else 1)
         self.assertEqual(check(lists % ("[]", "[1]"), "--model", "list-append")[0], 2)
 
+    def test_micro_operations(self):
+        for model in ("register", "cas-register", "multi-register", "kv", "rw-register"):
+            for value, expected in ((1, 0), (2, 1)):
+                text = after_another((0, "txn", [["write", "x", 1]], [["write", "x", 1]]),
+                                     (1, "txn", [["read", "x", None]], [["read", "x", value]]))
+                self.assertEqual(check(text, "--model", model)[0], expected, model)
+
     def test_errors(self):
         note = '{"process":0,"type":"invoke","f":"%s","value":%s}\n{"process":0,"type":"ok","value":%s,"error":"x"}\n'
         self.compare("ok", "-: ok", note % ("write", 1, 1))

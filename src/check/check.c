@@ -123,6 +123,8 @@ bool check_find(const char *model, const char *level, const struct record *recor
         *out = (struct check_choice){.model = rows[row].model, .type = rows[row].type, .at = row_level(row, level)};
         out->level = level_name(rows[row].checker, out->at);
         out->checker = rows[row].checker;
+        if (transactions && out->checker == CHECK_OBJECT && out->type == OBJECT_REGISTER)
+            out->type = OBJECT_MULTI_REGISTER; /* micro-operations name their registers */
         return true;
     }
     say_missing(model, level == NULL ? "" : level, why, why_size);
@@ -133,10 +135,10 @@ bool check_begin_with(const struct check_choice *choice, struct record *record, 
                       size_t why_size)
 {
     uint32_t value;
-    bool registers = choice->checker == CHECK_CAUSAL || choice->checker == CHECK_RW_REGISTER ||
-                     (choice->checker == CHECK_OBJECT &&
-                      (choice->type == OBJECT_REGISTER || choice->type == OBJECT_KV ||
-                       choice->type == OBJECT_MULTI_REGISTER));
+    bool registers =
+        choice->checker == CHECK_CAUSAL || choice->checker == CHECK_RW_REGISTER ||
+        (choice->checker == CHECK_OBJECT &&
+         (choice->type == OBJECT_REGISTER || choice->type == OBJECT_KV || choice->type == OBJECT_MULTI_REGISTER));
     if (!registers)
         snprintf(why, why_size, "%s begins with nothing inside; an initial value is for registers and single keys",
                  choice->checker == CHECK_KV_TRANSACTIONS ? "a kv with transactions" : choice->model);
@@ -218,9 +220,8 @@ static bool tells(const struct check_choice *choice, const struct record *record
                  first->line, record->process_names[first->process], choice->level);
         say_others(choice, why, size);
     } else if (record->unattributed && is_by_process(choice)) {
-        snprintf(why, size,
-                 "line %" PRIu32 ": no event has the member process, and %s is about what each process did", first->line,
-                 choice->level);
+        snprintf(why, size, "line %" PRIu32 ": no event has the member process, and %s is about what each process did",
+                 first->line, choice->level);
     } else {
         return true;
     }
