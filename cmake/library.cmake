@@ -1,70 +1,82 @@
-# The C library: liblockstep.so and liblockstep.a, both of which show lockstep_* and nothing else, what pkg-config and
-# CMake's find_package need to know of them, and the examples that are run as tests.
+# The C libraries: liblockstep (a node) and liblockstep-check (the checkers), each shared and as an archive, all of
+# which show lockstep_* and nothing else; what pkg-config and CMake's find_package need to know of them; and the
+# examples that are run as tests.
 
-set(library_modules base contract protocol service storage node front host_real)
-list(TRANSFORM library_modules PREPEND lockstep_ OUTPUT_VARIABLE library_targets)
+# Makes and installs lib<name>.so as the target <PREFIX>_shared or lockstep::<SHARED>, and lib<name>.a as
+# <PREFIX>_archive or lockstep::<STATIC>. Sets <PREFIX>_needs to what a program needs beside the archive.
+function(lockstep_library name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "PREFIX;SHARED;STATIC;SOURCE;HEADER;DESCRIPTION" "MODULES;NEEDS")
+  list(TRANSFORM arg_MODULES PREPEND lockstep_)
+  list(GET arg_MODULES -1 top)
+  set(shared ${arg_PREFIX}_shared)
+  set(map ${PROJECT_SOURCE_DIR}/packaging/lockstep.map)
+  add_library(${shared} SHARED ${PROJECT_SOURCE_DIR}/${arg_SOURCE})
+  target_link_libraries(${shared} PRIVATE ${top})
+  target_include_directories(${shared} PUBLIC
+    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+  target_link_options(${shared} PRIVATE -Wl,--version-script=${map})
+  set_target_properties(${shared} PROPERTIES
+    OUTPUT_NAME ${name} EXPORT_NAME ${arg_SHARED}
+    VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${map})
+  add_library(lockstep::${arg_SHARED} ALIAS ${shared})
+
+  # The archive is one object in which all other symbols are local: ours have no prefix and would collide with the
+  # program's.
+  set(archive ${PROJECT_BINARY_DIR}/lib${name}.a)
+  set(object ${PROJECT_BINARY_DIR}/lib${name}.o)
+  list(TRANSFORM arg_MODULES REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
+  add_custom_command(OUTPUT ${archive}
+    COMMAND ${CMAKE_LINKER} -r -o ${object} --whole-archive ${archives}
+    COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=lockstep_* ${object}
+    COMMAND ${CMAKE_COMMAND} -E rm -f ${archive}
+    COMMAND ${CMAKE_AR} qc ${archive} ${object}
+    COMMAND ${CMAKE_RANLIB} ${archive}
+    COMMAND ${CMAKE_COMMAND} -E rm -f ${object}
+    DEPENDS ${arg_MODULES} VERBATIM)
+  add_custom_target(${arg_PREFIX}_archive ALL DEPENDS ${archive})
+
+  list(TRANSFORM CMAKE_C_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE searched_anyway)
+  list(REMOVE_ITEM arg_NEEDS ${searched_anyway})
+  list(REMOVE_DUPLICATES arg_NEEDS)
+  set(${arg_PREFIX}_needs "${arg_NEEDS}" PARENT_SCOPE)
+  add_library(lockstep::${arg_STATIC} STATIC IMPORTED GLOBAL)
+  add_dependencies(lockstep::${arg_STATIC} ${arg_PREFIX}_archive)
+  set_target_properties(lockstep::${arg_STATIC} PROPERTIES
+    IMPORTED_LOCATION ${archive}
+    INTERFACE_INCLUDE_DIRECTORIES ${PROJECT_SOURCE_DIR}/include
+    INTERFACE_LINK_LIBRARIES "${arg_NEEDS}")
+
+  list(JOIN arg_NEEDS " " library_needs_text)
+  file(RELATIVE_PATH library_prefix_from_pc /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
+  string(REGEX REPLACE "/$" "" library_prefix_from_pc "${library_prefix_from_pc}")
+  configure_file(${PROJECT_SOURCE_DIR}/packaging/lockstep.pc.in ${PROJECT_BINARY_DIR}/${name}.pc @ONLY)
+  install(FILES ${PROJECT_SOURCE_DIR}/include/${arg_HEADER} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+  install(TARGETS ${shared} EXPORT lockstep LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
+  install(FILES ${archive} DESTINATION ${CMAKE_INSTALL_LIBDIR})
+  install(FILES ${PROJECT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endfunction()
 
 # Both the archive of the floor and the shared library are made from library.c, which says its version.
 set_source_files_properties(${PROJECT_SOURCE_DIR}/src/host/real/library.c
   PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_VERSION="${PROJECT_VERSION}")
 
-set(library_map ${PROJECT_SOURCE_DIR}/packaging/lockstep.map)
-add_library(lockstep_shared SHARED ${PROJECT_SOURCE_DIR}/src/host/real/library.c)
-target_link_libraries(lockstep_shared PRIVATE lockstep_host_real)
-target_include_directories(lockstep_shared PUBLIC
-  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_link_options(lockstep_shared PRIVATE -Wl,--version-script=${library_map})
-set_target_properties(lockstep_shared PROPERTIES
-  OUTPUT_NAME lockstep EXPORT_NAME lockstep
-  VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${library_map})
-add_library(lockstep::lockstep ALIAS lockstep_shared)
+lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
+  DESCRIPTION "replicated data and coordination inside a program"
+  HEADER lockstep.h SOURCE src/host/real/library.c MODULES base contract protocol service storage node front host_real
+  NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS} -lpthread)
+lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_static
+  DESCRIPTION "checkers of recorded histories inside a test program"
+  HEADER lockstep_check.h SOURCE src/check/check_library.c MODULES base check
+  NEEDS ${ISAL_STATIC_LDFLAGS})
 
-# The archive is one object in which all other symbols are local: ours have no prefix and would collide with the
-# program's.
-set(library_archive ${PROJECT_BINARY_DIR}/liblockstep.a)
-set(library_object ${PROJECT_BINARY_DIR}/liblockstep.o)
-set(library_archives)
-foreach(target IN LISTS library_targets)
-  list(APPEND library_archives $<TARGET_FILE:${target}>)
-endforeach()
-add_custom_command(OUTPUT ${library_archive}
-  COMMAND ${CMAKE_LINKER} -r -o ${library_object} --whole-archive ${library_archives}
-  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=lockstep_* ${library_object}
-  COMMAND ${CMAKE_COMMAND} -E rm -f ${library_archive}
-  COMMAND ${CMAKE_AR} qc ${library_archive} ${library_object}
-  COMMAND ${CMAKE_RANLIB} ${library_archive}
-  COMMAND ${CMAKE_COMMAND} -E rm -f ${library_object}
-  DEPENDS ${library_targets} VERBATIM)
-add_custom_target(lockstep_archive ALL DEPENDS ${library_archive})
-
-# What a program needs beside the archive.
-set(library_needs ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS} -lpthread)
-list(TRANSFORM CMAKE_C_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE library_needs_no)
-list(REMOVE_ITEM library_needs ${library_needs_no})
-list(REMOVE_DUPLICATES library_needs)
-add_library(lockstep::static STATIC IMPORTED GLOBAL)
-add_dependencies(lockstep::static lockstep_archive)
-set_target_properties(lockstep::static PROPERTIES
-  IMPORTED_LOCATION ${library_archive}
-  INTERFACE_INCLUDE_DIRECTORIES ${PROJECT_SOURCE_DIR}/include
-  INTERFACE_LINK_LIBRARIES "${library_needs}")
-
-# ---- what is installed ----
+# ---- the package for CMake ----
 
 include(CMakePackageConfigHelpers)
 set(library_package ${CMAKE_INSTALL_LIBDIR}/cmake/lockstep)
-list(JOIN library_needs " " library_needs_text)
-file(RELATIVE_PATH library_prefix_from_pc /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
-string(REGEX REPLACE "/$" "" library_prefix_from_pc "${library_prefix_from_pc}")
-configure_file(${PROJECT_SOURCE_DIR}/packaging/lockstep.pc.in ${PROJECT_BINARY_DIR}/lockstep.pc @ONLY)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/packaging/lockstepConfig.cmake.in
   ${PROJECT_BINARY_DIR}/lockstepConfig.cmake INSTALL_DESTINATION ${library_package})
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstepConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 
-install(FILES ${PROJECT_SOURCE_DIR}/include/lockstep.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(TARGETS lockstep_shared EXPORT lockstep LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(FILES ${library_archive} DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(FILES ${PROJECT_BINARY_DIR}/lockstep.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(EXPORT lockstep NAMESPACE lockstep:: FILE lockstepTargets.cmake DESTINATION ${library_package})
 install(FILES ${PROJECT_BINARY_DIR}/lockstepConfig.cmake ${PROJECT_BINARY_DIR}/lockstepConfigVersion.cmake
   DESTINATION ${library_package})

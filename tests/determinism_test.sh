@@ -52,7 +52,7 @@ for build in 'gcc -O0' 'gcc -O3' 'clang -O0' 'clang -O2'; do
         tr ' ' '\n' |
         xargs -P 2 -I '{}' sh -c \
             "$build"' -std=c17 -D_DEFAULT_SOURCE -DLOCKSTEP_VERSION=\"0\" '"$lua"' -ffp-contract=off -I"$1" \
-                -c "$2" -o "$3/$(echo "$2" | tr / _).o"' \
+                -I"$1/../include" -c "$2" -o "$3/$(echo "$2" | tr / _).o"' \
             sh "$src" '{}' "$work/$name.d"
     # shellcheck disable=SC2046
     ${build% *} "$work/$name.d"/*.o -o "$work/$name.bin" $(pkg-config --libs libisal jansson lua5.4) -lm -ldl

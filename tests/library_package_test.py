@@ -26,6 +26,10 @@ add_executable(shared {source}/examples/embed.c)
 target_link_libraries(shared PRIVATE lockstep::lockstep)
 add_executable(static {source}/examples/embed.c)
 target_link_libraries(static PRIVATE lockstep::static)
+add_executable(check_shared {source}/examples/check_history.c)
+target_link_libraries(check_shared PRIVATE lockstep::check)
+add_executable(check_static {source}/examples/check_history.c)
+target_link_libraries(check_static PRIVATE lockstep::check_static)
 """
 FETCH = """include(FetchContent)
 FetchContent_Declare(lockstep GIT_REPOSITORY file://{repository} GIT_TAG {commit})
@@ -67,6 +71,31 @@ def by_pkg_config(work, prefix):
     counts(f"{work}/pc-archive", False)
 
 
+def judges(program, is_shared):
+    """The program has the checkers, and nothing that only a node needs."""
+    libraries = run("ldd", program)
+    assert ("liblockstep-check.so" in libraries) == is_shared and "libuv" not in libraries, libraries
+    output = run(program)
+    assert "sequential: ok" in output and re.search(r"linearizable: illegal .*read", output), output
+
+
+def checkers(work, prefix):
+    for library, table in (("liblockstep-check.so", "--dynamic"), ("liblockstep-check.a", "--extern-only")):
+        symbols = re.findall(r"^\w+ \w (\S+)$", run("nm", table, "--defined-only", f"{prefix}/lib/{library}"), re.M)
+        assert symbols and all(symbol.startswith("lockstep_check_") for symbol in symbols), symbols
+    pkg_config = {"PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig"}
+    example = f"{SOURCE}/examples/check_history.c"
+    flags = run("pkg-config", "--cflags", "--libs", "lockstep-check", environment=pkg_config).split()
+    run(COMPILER, "-std=c99", "-Wall", "-Wextra", "-Werror", "-o", f"{work}/check-shared", example, *flags)
+    judges(f"{work}/check-shared", True)
+    flags = run("pkg-config", "--static", "--cflags", "--libs", "lockstep-check", environment=pkg_config).split()
+    run(COMPILER, "-o", f"{work}/check-static", example, "-Wl,--as-needed", "-l:liblockstep-check.a", *flags)
+    judges(f"{work}/check-static", False)
+    run("cmake", "--build", f"{work}/found/build", "--target", "check_shared", "check_static")
+    judges(f"{work}/found/build/check_shared", True)
+    judges(f"{work}/found/build/check_static", False)
+
+
 def by_cmake(folder, find, **environment):
     os.makedirs(folder, exist_ok=True)
     with open(f"{folder}/CMakeLists.txt", "w", encoding="utf-8") as file:
@@ -102,6 +131,7 @@ def main():
         run("cmake", "--install", BUILD, "--prefix", prefix)
         by_pkg_config(work, prefix)
         by_cmake(f"{work}/found", "find_package(lockstep 0.1 REQUIRED)", CMAKE_PREFIX_PATH=prefix)
+        checkers(work, prefix)
         repository = f"{BUILD}/fetched/repository"
         shutil.rmtree(repository, ignore_errors=True)
         commit = repository_of_this_tree(repository)

@@ -8,6 +8,11 @@
 #include "check/history/record.h"
 #include "check/history/verdict.h"
 
+/* Bounds where none are named. Steps of the search: a minute, and a gigabyte. Address space, not memory: pages are
+ * taken as they are used. */
+enum { CHECK_WORK_USUAL = 20000000 };
+#define CHECK_MEMORY_USUAL ((size_t)64 << 30)
+
 enum check_checker {
     CHECK_OBJECT,
     CHECK_CAUSAL,

@@ -19,13 +19,9 @@
 #include "cli/cli.h"
 
 enum {
-    WORK_MAX = 20000000, /* a minute, and a gigabyte */
     LIST_SIZE = 2048,
     WHY_SIZE = 512,
 };
-
-/* Address space, not memory: pages are taken as they are used. */
-#define RESERVE_SIZE ((size_t)64 << 30)
 
 struct check_options {
     const char *model, *level, *witness, *initial;
@@ -271,7 +267,7 @@ int cli_check(int argc, char **argv)
         return CLI_OK;
     }
     struct check_options options = {
-        .model = "kv", .bounds = {.work_max = WORK_MAX}, .memory_size = RESERVE_SIZE};
+        .model = "kv", .bounds = {.work_max = CHECK_WORK_USUAL}, .memory_size = CHECK_MEMORY_USUAL};
     if (!options_read(argc, argv, &options))
         return CLI_USAGE;
     if (options.promise != NULL)
