@@ -72,6 +72,17 @@ static bool within_a_block(const struct wal_item *item)
     return item->offset / WAL_BLOCK_SIZE == (item->end - 1) / WAL_BLOCK_SIZE;
 }
 
+/* Nothing but zeros before `end`, as far as the view goes. */
+static bool is_blank(const struct wal_view *view, uint64_t offset, uint64_t end)
+{
+    if (end > view->size)
+        end = view->size;
+    if (offset >= end)
+        return true;
+    const uint8_t *bytes = view->bytes + offset;
+    return bytes[0] == 0 && memcmp(bytes, bytes + 1, end - offset - 1) == 0;
+}
+
 bool wal_view_spoilt(const struct wal_view *view, uint64_t offset, const struct wal_next *next)
 {
     struct wal_item item;
@@ -79,9 +90,8 @@ bool wal_view_spoilt(const struct wal_view *view, uint64_t offset, const struct 
     if (offset < block && has_next(view, offset, next, &item))
         return within_a_block(&item);
     /* Of a header that reaches into the next block, just its beginning may be there. */
-    for (; block - offset >= HEADER_SIZE && offset < block && offset < view->size; offset++)
-        if (view->bytes[offset] != 0)
-            return true;
+    if (block - offset >= HEADER_SIZE && !is_blank(view, offset, block - HEADER_SIZE + 1))
+        return true;
     if (has_next(view, block, next, &item))
         return within_a_block(&item);
     return has_next(view, block + HEADER_SIZE, next, &item); /* behind a mark that is none */
