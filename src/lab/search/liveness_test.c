@@ -41,7 +41,10 @@ static struct world_options stalling_from(uint64_t seed)
 
 static struct world_options stalling_world(void)
 {
-    return stalling_from(1);
+    static struct world_options found; /* the search takes seconds */
+    if (found.protocol == NULL)
+        found = stalling_from(1);
+    return found;
 }
 
 static bool stalls_when_healed_at(struct world_options world, int64_t heal_at_ns)
@@ -151,15 +154,14 @@ static void sound_runs_need_far_fewer_steps(void **state)
 
 static void request(struct plan *plan, int64_t at_ms, uint32_t node)
 {
-    plan_add(plan, &(struct plan_item){.kind = PLAN_REQUEST,
-                                       .at_ns = at_ms * NS_PER_MS,
-                                       .node = node,
-                                       .text = span_string("OPEN anna 100")});
+    plan_add(plan,
+             &(struct plan_item){
+                 .kind = PLAN_REQUEST, .at_ns = at_ms * NS_PER_MS, .node = node, .text = span_string("OPEN anna 100")});
 }
 
-/* Two-phase commit: nobody hears node 3, so nodes 1 and 4 cannot end their transactions, and requests queue up there. Just
- * before everything heals node 2 begins one, and the vote of node 3 is lost. All are prepared until node 2 gives up waiting
- * for it, and what had queued up is refused meanwhile, in thousands of steps: no stall. */
+/* Two-phase commit: nobody hears node 3, so nodes 1 and 4 cannot end their transactions, and requests queue up there.
+ * Just before everything heals node 2 begins one, and the vote of node 3 is lost. All are prepared until node 2 gives
+ * up waiting for it, and what had queued up is refused meanwhile, in thousands of steps: no stall. */
 static void many_refusals_while_a_timer_runs_are_no_stall(void **state)
 {
     static uint8_t region[1 << 20] __attribute__((aligned(4096)));
@@ -170,8 +172,9 @@ static void many_refusals_while_a_timer_runs_are_no_stall(void **state)
     struct plan plan;
     campaign_defaults(protocol_find("two-phase-commit"), &world);
     plan_init(&plan, heap_init(region, sizeof region));
-    plan_add(&plan, &(struct plan_item){.kind = PLAN_CUT, .at_ns = 900 * NS_PER_MS, .duration_ns = PLAN_FOREVER,
-                                        .set = 1 << 2, .amount = 1});
+    plan_add(&plan,
+             &(struct plan_item){
+                 .kind = PLAN_CUT, .at_ns = 900 * NS_PER_MS, .duration_ns = PLAN_FOREVER, .set = 1 << 2, .amount = 1});
     for (uint32_t node = 1; node <= 4; node += 3)
         for (int i = 0; i < 60; i++)
             request(&plan, (i == 0 ? 1000 : 1500) + node, node);

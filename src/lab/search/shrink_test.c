@@ -41,9 +41,12 @@ static bool violates(const struct world_options *world, const char *property)
     return result.world.violated && strcmp(result.world.property, property) == 0;
 }
 
-/* The first seed that violates something. */
+/* The first seed that violates something. The search takes seconds, so the last one is remembered. */
 static uint64_t failing_seed(struct world_options world)
 {
+    static struct world_options last;
+    if (last.protocol == world.protocol && last.ablations == world.ablations)
+        return last.seed;
     struct campaign_runner *runner = campaign_runner_create(&world);
     struct campaign_result result = {0};
     assert_non_null(runner);
@@ -51,7 +54,9 @@ static uint64_t failing_seed(struct world_options world)
         campaign_runner_run(runner, &world, &result);
     campaign_runner_free(runner);
     assert_true(result.world.violated);
-    return world.seed - 1;
+    world.seed--;
+    last = world;
+    return world.seed;
 }
 
 /* ---- taking out one thing, written without the shrinker's own code ---- */
@@ -166,11 +171,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_vote_that_is_not_stored, begin, end),
+        cmocka_unit_test_setup_teardown(few_runs_give_a_result_that_says_so, begin, end),
         cmocka_unit_test_setup_teardown(logs_that_are_not_compared, begin, end),
         cmocka_unit_test_setup_teardown(a_participant_that_decides_alone, begin, end),
         cmocka_unit_test_setup_teardown(a_promise_that_is_not_stored, begin, end),
         cmocka_unit_test_setup_teardown(a_sound_run_is_refused, begin, end),
-        cmocka_unit_test_setup_teardown(few_runs_give_a_result_that_says_so, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

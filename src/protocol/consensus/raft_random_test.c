@@ -4,7 +4,9 @@
 
 int main(int argc, char **argv)
 {
-    struct random_plan all = {.subject = &raft_subject, .ablation_seeds = 20000};
+    struct random_plan all = {.subject = &raft_subject,
+                              .ablation_seeds = 20000,
+                              .known = {{RAFT_ABLATION_VOTE_NOT_STORED, 3542}, {RAFT_ABLATION_TRUNCATE_ALWAYS, 12188}}};
     for (uint32_t i = 0; raft_protocol.ablations[i] != NULL; i++)
         all.noticed |= (uint32_t)ABLATION_PROTOCOL_FIRST << i;
     /* Too rare by chance: raft_append_test.c plays figure 3.7 by hand. */

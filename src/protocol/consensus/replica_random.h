@@ -13,6 +13,10 @@ struct random_plan {
     const struct replica_subject *subject;
     uint32_t noticed;        /* bits of the ablations that chance must meet … */
     uint32_t ablation_seeds; /* … within as many seeds */
+    /* Where the search for a rare one begins; it goes round, so a seed that no longer serves only costs time. */
+    struct {
+        uint32_t ablation, seed;
+    } known[2];
 };
 
 static const struct random_plan *plan;
@@ -234,14 +238,17 @@ static inline void ablations_are_noticed(void **state)
     uint32_t left = plan->noticed;
     panic_hook_set(stop, NULL);
     for (uint32_t i = 0; names[i] != NULL; i++) {
-        uint64_t seed = 1;
+        uint64_t seed = 1, tried = 0;
         uint32_t ablation = (uint32_t)ABLATION_PROTOCOL_FIRST << i;
         if ((plan->noticed & ablation) == 0)
             continue;
-        while (seed <= plan->ablation_seeds && !noticed(seed, ablation))
-            seed++;
+        for (size_t k = 0; k < sizeof plan->known / sizeof plan->known[0]; k++)
+            if (plan->known[k].ablation == ablation)
+                seed = plan->known[k].seed;
+        for (; tried < plan->ablation_seeds && !noticed(seed, ablation); tried++)
+            seed = seed % plan->ablation_seeds + 1;
         print_message("%s: seed %llu\n", names[i], (unsigned long long)seed);
-        assert_true(seed <= plan->ablation_seeds);
+        assert_true(tried < plan->ablation_seeds && seed <= plan->ablation_seeds);
         left &= ~ablation;
     }
     assert_int_equal(left, 0); /* each that was to be noticed was tried */
