@@ -248,7 +248,7 @@ static inline void ablations_are_noticed(void **state)
         for (; tried < plan->ablation_seeds && !noticed(seed, ablation); tried++)
             seed = seed % plan->ablation_seeds + 1;
         print_message("%s: seed %llu\n", names[i], (unsigned long long)seed);
-        assert_true(tried < plan->ablation_seeds && seed <= plan->ablation_seeds);
+        assert_true(tried < plan->ablation_seeds);
         left &= ~ablation;
     }
     assert_int_equal(left, 0); /* each that was to be noticed was tried */

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/heap_system.h"
 #include "base/panic.h"
 #include "protocol/consensus/cells.h"
 #include "protocol/consensus/rounds.h"
@@ -69,9 +68,11 @@ static inline void table_timeout(struct table *table)
 static inline void table_init(struct table *table, const struct protocol *protocol, uint32_t count,
                               uint32_t last_round, uint32_t ablations)
 {
-    struct driver *driver = malloc(sizeof *driver);
-    struct heap *heap = heap_create_system((size_t)1 << 30);
-    invariant(driver != NULL && heap != NULL, "there is memory for a table");
+    static struct driver only;
+    static _Alignas(HEAP_ALIGNMENT) uint8_t region[8 << 20];
+    struct driver *driver = &only;
+    invariant(driver->context == NULL, "there is one table at a time");
+    struct heap *heap = heap_init(region, sizeof region);
     *table = (struct table){.driver = driver, .count = count, .last_round = last_round};
     driver_open(driver, (struct driver_memory){heap, malloc, free}, protocol, count,
                 ablations * (uint32_t)ABLATION_PROTOCOL_FIRST, 1);
@@ -90,8 +91,7 @@ static inline void table_init(struct table *table, const struct protocol *protoc
 static inline void table_free(struct table *table)
 {
     driver_close(table->driver);
-    heap_destroy_system(table->driver->heap);
-    free(table->driver);
+    table->driver->context = NULL;
 }
 
 /* One member is asked to propose the value. */
