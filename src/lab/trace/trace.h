@@ -7,7 +7,9 @@
  *
  * An arrow is found by what was sent, not by how: a reception belongs to a sending of the same bytes by that member to
  * this one, the n-th to the n-th; one more reception than sendings is a message that came twice. So one code serves the
- * simulator, the explorer and the recordings of real nodes.
+ * simulator, the explorer and the recordings of real nodes. Two things are inferred. Where equal sendings outnumber
+ * their receptions, those are the lost ones that would else have been slower than any message about which there is no
+ * doubt. And what comes from a node with a fault, though it never sent it, is its last lost one of that kind, altered.
  *
  * Strings are interned; each kind of text has its words separated by blanks, fields as name=value. All memory comes
  * from the heap and is given back by trace_free. Where the heap or TRACE_ITEMS_MAX is exhausted, later items are left
@@ -25,6 +27,11 @@
 #include "host/world/world.h"
 
 #define TRACE_NONE UINT32_MAX
+
+/* How the notes begin in which a scenario tells what it expected and saw, expected in vain, and printed. */
+#define TRACE_SEEN "\xe2\x9c\x93 "
+#define TRACE_MISSED "\xe2\x9c\x98 "
+#define TRACE_PRINTED "\xc2\xbb "
 
 enum {
     TRACE_ITEMS_MAX = 4000000, /* steps and marks */

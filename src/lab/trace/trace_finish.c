@@ -115,6 +115,7 @@ static void find_gateways(struct trace *trace)
 /* Arrows of one (key, from, to), in the order of sending. */
 struct queue {
     uint32_t waiting, last; /* arrows; `waiting` TRACE_NONE: all were received */
+    uint32_t spare;         /* so many are never received; known in the second pass */
 };
 
 struct matcher {
@@ -122,6 +123,7 @@ struct matcher {
     struct queue *queues;
     uint32_t *next; /* of each arrow: the one sent after it, or TRACE_NONE */
     struct map places; /* among the queues; has room for all */
+    int64_t slowest_ns; /* of messages whose queues have none to spare */
 };
 
 static struct queue *queue_of(struct matcher *matcher, uint64_t message, uint32_t from_line, uint32_t to_line)
@@ -155,6 +157,11 @@ static void send_arrow(struct matcher *matcher, uint32_t item, uint32_t deed, ui
     queue->last = arrow;
 }
 
+static int64_t flight_ns(const struct trace *trace, uint32_t arrow, uint32_t item)
+{
+    return trace->items[item].at_ns - trace->items[trace->arrows[arrow].send_item].at_ns;
+}
+
 /* The arrow that ends here, or TRACE_NONE. An arrow of a doubled message is made in passing, behind all others. */
 static uint32_t receive_arrow(struct matcher *matcher, uint32_t item, uint32_t *again_at)
 {
@@ -164,6 +171,11 @@ static uint32_t receive_arrow(struct matcher *matcher, uint32_t item, uint32_t *
         return TRACE_NONE;
     struct queue *queue = queue_of(matcher, trace->items[item].key, from_line, trace->items[item].line);
     uint32_t arrow = queue->waiting;
+    while (queue->spare > 0 && arrow != TRACE_NONE && matcher->next[arrow] != TRACE_NONE &&
+           flight_ns(trace, arrow, item) > matcher->slowest_ns && flight_ns(trace, matcher->next[arrow], item) > 0) {
+        arrow = matcher->next[arrow];
+        queue->spare--;
+    }
     if (arrow != TRACE_NONE) {
         queue->waiting = matcher->next[arrow];
         trace->arrows[arrow].fate = TRACE_RECEIVED;
@@ -195,6 +207,47 @@ static void match_items(struct matcher *matcher, uint32_t sent_count, uint32_t *
         }
     }
     invariant(trace->arrow_count == sent_count, "each target has one arrow");
+}
+
+/* Learns from a first pass how many of each queue are lost, and how long messages take. False: nothing tells. */
+static bool prepare_second_pass(struct matcher *matcher)
+{
+    struct trace *trace = matcher->trace;
+    for (uint32_t a = 0; a < trace->arrow_count; a++) {
+        const struct trace_arrow *arrow = &trace->arrows[a];
+        struct queue *queue = queue_of(matcher, trace->deeds[arrow->deed].key, arrow->from_line, arrow->to_line);
+        queue->spare += arrow->fate == TRACE_LOST;
+        if (queue->waiting == TRACE_NONE && flight_ns(trace, a, arrow->receive_item) > matcher->slowest_ns)
+            matcher->slowest_ns = flight_ns(trace, a, arrow->receive_item);
+    }
+    for (uint32_t i = 0; i < matcher->places.count; i++)
+        matcher->queues[i].waiting = matcher->queues[i].last = TRACE_NONE;
+    return matcher->slowest_ns > 0;
+}
+
+/* A traitor's member is honest: its words are changed behind its back, so they arrive as others than were sent. */
+static void match_altered(struct trace *trace)
+{
+    enum { ARROWS_LOOKED_AT = 1024 };
+    uint64_t faulty = 0; /* a bit a node */
+    for (uint32_t i = 0, sent = 0; i < trace->item_count; i++) {
+        struct trace_item *item = &trace->items[i];
+        if (item->kind == TRACE_MARK && item->mark == WORLD_MARK_FAULT && item->node > 0 && item->node < 64)
+            faulty |= (uint64_t)1 << item->node;
+        if (item->from >= 64 || (faulty >> item->from & 1) == 0)
+            continue;
+        while (sent < trace->arrow_count && trace->arrows[sent].send_item < i)
+            sent++;
+        for (uint32_t a = sent; item->arrow == TRACE_NONE && a-- > 0 && sent - a <= ARROWS_LOOKED_AT;) {
+            struct trace_arrow *arrow = &trace->arrows[a];
+            if (arrow->fate != TRACE_LOST || arrow->to_line != item->line ||
+                trace->items[arrow->send_item].node != item->from || trace->deeds[arrow->deed].name != item->name)
+                continue;
+            arrow->fate = TRACE_RECEIVED;
+            arrow->receive_item = i;
+            item->arrow = a;
+        }
+    }
 }
 
 /* What was sent near the end may be on its way. */
@@ -232,6 +285,12 @@ static bool make_arrows(struct trace *trace)
     if (room) {
         uint32_t again_at = sent;
         match_items(&matcher, sent, &again_at);
+        if (prepare_second_pass(&matcher)) {
+            trace->arrow_count = 0;
+            again_at = sent;
+            match_items(&matcher, sent, &again_at);
+        }
+        match_altered(trace);
         judge_late(trace);
         trace->arrow_count = again_at;
     }
