@@ -9,6 +9,7 @@ group { protocol = "chandy-lamport", nodes = 3, latency = "20ms" }
 
 wait "500ms"
 local snapshot = ask(1, "SNAPSHOT")
+print "DATA with kind=1 is a marker: a token that arrives between recording and marker is in the channel"
 wait { "1 notes state recorded", "2 notes state recorded", "3 notes state recorded" }
 wait { "1 notes snapshot complete here", "2 notes snapshot complete here", "3 notes snapshot complete here" }
 

@@ -8,6 +8,7 @@ scenario "delays without a bound: the rounds end before the messages that matter
 group { protocol = "flooding", nodes = 4 }
 wait "250ms"
 delay("P1 sends PROPOSAL", "1s")
+print "what P1 sends takes a second: it has not come when the run ends"
 for i = 1, 4 do
     ask(i, "PROPOSE " .. i)
 end

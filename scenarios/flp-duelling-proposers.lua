@@ -12,6 +12,11 @@ group { protocol = "paxos", nodes = 3, elections = { "200ms", "200ms", "200ms" }
 
 local undecided = never "any delivers with index>=1"
 local proposals = delay("any sends ACCEPT with records>0", "900ms")
+local refusal
+refusal = when("any sends NACK", function()
+    refusal:stop()
+    print "the first proposal arrives, and is refused"
+end)
 local silence
 for duel = 1, DUELS do
     local leader = wait("any leads").node

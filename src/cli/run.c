@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
@@ -118,15 +119,34 @@ static void read_arguments(struct arguments *arguments, int argc, char **argv)
 
 /* ---- running ---- */
 
+/* Which run is worth a picture is known only at the end, so the script is rehearsed in silence; but not one from a
+ * pipe, which can be read once. */
+static void choose_run(const struct arguments *arguments, struct scenario_options *options, char *title, size_t size)
+{
+    struct scenario_options rehearsal = *options;
+    struct scenario_report report = {0};
+    struct stat file;
+    char which[32] = "";
+    rehearsal.out = NULL;
+    if (stat(options->path, &file) == 0 && S_ISREG(file.st_mode))
+        scenario_run(&rehearsal, &report);
+    options->traced_run = arguments->run > 0 ? arguments->run - 1 : report.telling_run;
+    if (report.runs > 1)
+        snprintf(which, sizeof which, " --run %u", options->traced_run + 1);
+    snprintf(title, size, "lockstep run %s%s%s%s", options->path, which, report.title[0] != '\0' ? ": " : "",
+             report.title);
+}
+
 static int run_one(struct arguments *arguments, const char *path)
 {
-    char title[PATH_SIZE + 32];
-    struct scenario_options options = {.path = path, .breaks = arguments->breaks,
+    char title[PATH_SIZE + 256] = "";
+    struct scenario_options options = {.path = path,
+                                       .breaks = arguments->breaks,
                                        .seed = arguments->seed_given ? &arguments->seed : NULL,
-                                       .out = arguments->quiet ? NULL : stdout,
-                                       .traced_run = arguments->run > 0 ? arguments->run - 1 : 0};
+                                       .out = arguments->quiet ? NULL : stdout};
     struct scenario_report report;
-    snprintf(title, sizeof title, "lockstep run %s", path);
+    if (pictures_wanted(&arguments->pictures))
+        choose_run(arguments, &options, title, sizeof title);
     int status = pictures_begin("run", &arguments->pictures, title, "", &options.tracer);
     if (status != CLI_OK)
         return status;
@@ -175,7 +195,7 @@ static const struct option options[] = {
     {"seed", 0, OPTION_OWN, "S", 0, 0, .take = take_seed, .help = "of what is still drawn, in place of the script's"},
     {"quiet", 0, OPTION_ON, NULL, AT(quiet), .help = "one line a scenario"},
     {"run", 0, OPTION_NUMBER, "N", AT(run), 1, 1000,
-     .help = "which run pictures show, where a script sets up several groups (default: 1)"},
+     .help = "which run pictures show, where a script sets up several groups (default: the one that goes wrong)"},
     PICTURE_OPTIONS("run", struct arguments, pictures),
     {0}};
 

@@ -95,6 +95,8 @@ static void run_all(struct stage *stage)
         titled = true;
         stage_run(stage);
     }
+    if (stage->failed && stage->runs > 0)
+        stage->report->telling_run = stage->runs - 1;
 }
 
 static void print_verdict(const struct scenario_options *options, const struct scenario_report *report)

@@ -34,7 +34,7 @@ struct scenario_options {
     const char *const *breaks;   /* names of rules to switch off, besides the script's own; ends with NULL; or NULL */
     const uint64_t *seed;        /* in place of the script's; or NULL */
     FILE *out;                   /* a line for each expectation and what was seen; NULL: none */
-    struct world_tracer tracer;  /* hears a run too, for diagrams; may be empty */
+    struct world_tracer tracer;  /* hears a run too, for diagrams; the script's lines as notes; may be empty */
     uint32_t traced_run;         /* which of the script's runs, counted from 0 */
 };
 
@@ -46,6 +46,7 @@ struct scenario_report {
     struct world_result world; /* of the run, for its hash and number of steps; zero when there was none */
     bool ran;
     uint32_t runs;          /* how many groups the script set up */
+    uint32_t telling_run;   /* from 0: the one that disagreed, else the first that broke a property, else 0 */
 };
 
 /* Runs the script. Errors are in the report. One scenario at a time in a process: broken invariants leave the run by a

@@ -80,6 +80,7 @@ static int word_ask(lua_State *state)
     struct ask_handle *handle = lua_newuserdatauv(state, sizeof *handle, 0);
     *handle = (struct ask_handle){.run = stage->runs, .ask = stage->ask_count++};
     luaL_setmetatable(state, ask_name);
+    stage_tell_ask(stage, ask);
     world_do(stage->world, &(struct plan_item){.kind = PLAN_REQUEST, .client = ask->client, .node = node,
                                                .text = span_of(ask->text, size)});
     return 1;
@@ -127,7 +128,10 @@ static int judged(lua_State *state, bool so, const char *expected)
     struct stage *stage = stage_of(state);
     char saw[STAGE_SENTENCE_SIZE + 16];
     tell(ask_of(state), saw, sizeof saw);
-    stage_judge(stage, so, expected, saw);
+    if (ask_of(state)->answered)
+        stage_judge_shown(stage, so, expected, saw);
+    else
+        stage_judge(stage, so, expected, saw);
     lua_settop(state, 1);
     return stage->over ? lua_yield(state, 0) : 1;
 }

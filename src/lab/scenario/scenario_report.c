@@ -3,6 +3,8 @@
 
 #include "base/time.h"
 #include "lab/scenario/scenario_stage.h"
+#include "lab/search/mutants.h"
+#include "lab/trace/trace.h"
 
 enum { EXPECTED_COLUMN = 52 };
 
@@ -26,7 +28,51 @@ static void print_line(struct stage *stage, const char *mark, const char *expect
             (long long)(now_ns % NS_PER_S / NS_PER_US), mark, (int)EXPECTED_COLUMN, expected, saw);
 }
 
-void stage_judge(struct stage *stage, bool so, const char *expected, const char *saw)
+/* ---- what the script adds to the trace of its run ---- */
+
+static void tell(const struct stage *stage, uint32_t place, enum world_mark mark, const char *text)
+{
+    const struct world_tracer *tracer = &stage->options->tracer;
+    bool running = stage->world != NULL; /* else the run is counted already */
+    if (tracer->mark != NULL && stage->runs == stage->options->traced_run + !running)
+        tracer->mark(tracer->context, running ? world_now_ns(stage->world) : stage->ended_ns, place, mark, text);
+}
+
+void stage_narrate(const struct stage *stage, const char *beginning, const char *line)
+{
+    char text[TRACE_TEXT_MAX];
+    snprintf(text, sizeof text, "%s%s", beginning, line);
+    tell(stage, WORLD_NOWHERE, WORLD_MARK_NOTE, text);
+}
+
+void stage_tell_breaks(const struct stage *stage)
+{
+    const struct world_options *options = &stage->world_options;
+    struct mutant mutant;
+    for (uint32_t place = 0; mutant_at(options->protocol, place, &mutant); place++) {
+        struct world_options alone = {0};
+        mutant_apply(&mutant, &alone);
+        if (((options->ablations & alone.ablations) | (options->gateway_ablations & alone.gateway_ablations)) != 0)
+            stage_narrate(stage, TRACE_PRINTED "broken on purpose: ", mutant.rule);
+    }
+}
+
+void stage_tell_ask(const struct stage *stage, const struct stage_ask *ask)
+{
+    char text[STAGE_SENTENCE_SIZE + 32];
+    if (strcmp(stage->world_options.service->name, "kv") == 0)
+        return;
+    if (ask->lost)
+        snprintf(text, sizeof text, "client %u gives up", ask->client);
+    else
+        snprintf(text, sizeof text, "client %u %s %s", ask->client, ask->answered ? "hears" : "asks",
+                 ask->answered ? ask->answer : ask->text);
+    tell(stage, ask->node - 1, WORLD_MARK_CLIENT, text);
+}
+
+/* ---- expectations ---- */
+
+void stage_judge_shown(struct stage *stage, bool so, const char *expected, const char *saw)
 {
     char sentence[512];
     stage->report->expectations++;
@@ -34,7 +80,16 @@ void stage_judge(struct stage *stage, bool so, const char *expected, const char 
     if (so)
         return;
     snprintf(sentence, sizeof sentence, "expected: %.230s; saw: %.230s", expected, saw);
+    stage_narrate(stage, TRACE_MISSED, sentence);
     stage_disagree(stage, sentence);
+}
+
+void stage_judge(struct stage *stage, bool so, const char *expected, const char *saw)
+{
+    bool begun = stage->world == NULL || world_now_ns(stage->world) > 0; /* that members start is no news */
+    if (so && begun)
+        stage_narrate(stage, TRACE_SEEN, expected);
+    stage_judge_shown(stage, so, expected, saw);
 }
 
 void stage_say(void *context, const char *text, size_t size)
@@ -43,4 +98,5 @@ void stage_say(void *context, const char *text, size_t size)
     char line[400];
     snprintf(line, sizeof line, "%.*s", (int)(size < sizeof line ? size : sizeof line - 1), text);
     print_line(stage, "", line, "");
+    stage_narrate(stage, TRACE_PRINTED, line);
 }

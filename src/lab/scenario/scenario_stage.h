@@ -97,6 +97,7 @@ struct stage {
     bool over;            /* nothing more is done in this run */
     char violates[32];    /* the property that must break; empty: none */
     uint32_t runs;
+    bool violated;                        /* in one of them */
     const void *members[WORLD_NODES_MAX]; /* NULL: not up */
     const struct group_spec *specs[WORLD_NODES_MAX];
     uint64_t stepped; /* bit place: its state may have changed since the stories looked */
@@ -196,6 +197,13 @@ bool stage_kind_has(enum plan_kind kind, const char *field);
 
 /* One expectation: what was expected, whether it was so, and what was seen. Not so: the scenario disagrees. */
 void stage_judge(struct stage *stage, bool so, const char *expected, const char *saw);
+/* The same for what a trace shows anyway: it is told there only if it is not so. */
+void stage_judge_shown(struct stage *stage, bool so, const char *expected, const char *saw);
+/* For the trace, if this run has one: a note; the rules that are switched off; a request or its answer, unless it is of
+ * a Redis client, of which the world tells. */
+void stage_narrate(const struct stage *stage, const char *beginning, const char *line);
+void stage_tell_breaks(const struct stage *stage);
+void stage_tell_ask(const struct stage *stage, const struct stage_ask *ask);
 void stage_print_title(struct stage *stage);
 /* A line of the script's own. */
 void stage_say(void *stage, const char *text, size_t size);

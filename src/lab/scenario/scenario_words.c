@@ -5,6 +5,7 @@
 
 #include "base/time.h"
 #include "lab/scenario/scenario_stage.h"
+#include "lab/trace/trace.h"
 
 enum { WAIT_S = 10 };
 
@@ -329,7 +330,8 @@ static int rule_stop(lua_State *state)
     if (rule->kind == RULE_NEVER) {
         char expected[STAGE_SENTENCE_SIZE + 16];
         snprintf(expected, sizeof expected, "never %s", rule->sentence.text);
-        stage_judge(stage_of(state), true, expected, "it was not seen until here");
+        stage_narrate(stage_of(state), TRACE_SEEN "not until here: ", rule->sentence.text);
+        stage_judge_shown(stage_of(state), true, expected, "it was not seen until here");
     }
     return 0;
 }

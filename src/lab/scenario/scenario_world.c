@@ -293,6 +293,7 @@ static void on_answer(void *context, struct world *world, const struct world_ans
         ask->bytes_size = ask->bytes != NULL ? answer->bytes.size : 0;
         if (ask->bytes_size > 0)
             memcpy(ask->bytes, answer->bytes.data, ask->bytes_size);
+        stage_tell_ask(stage, ask);
     }
     stage_pump(stage);
 }
@@ -307,6 +308,7 @@ static void on_alarm(void *context, struct world *world, uint64_t number)
         return;
     }
     stage->world = world;
+    stage_tell_breaks(stage);
     stage->pumping = true;
     stage_resume(stage, &stage->stories[0], 0);
     stage->pumping = false;
@@ -335,7 +337,7 @@ static void judge_violation(struct stage *stage, const struct world_result *resu
     else
         snprintf(expected, sizeof expected, "no property breaks");
     snprintf(saw, sizeof saw, "%s: %s", result->property, result->sentence);
-    stage_judge(stage, wanted, expected, saw);
+    stage_judge_shown(stage, wanted, expected, saw);
 }
 
 static void judge_quiet_run(struct stage *stage, const struct campaign_result *result)
@@ -357,7 +359,7 @@ static void judge_quiet_run(struct stage *stage, const struct campaign_result *r
     judge_nevers(stage);
     snprintf(saw, sizeof saw, "%llu events%s", (unsigned long long)result->world.steps,
              result->undecided ? "; the history was too much work to judge" : "");
-    stage_judge(stage, true, "no property breaks", saw);
+    stage_judge_shown(stage, true, "no property breaks", saw);
 }
 
 static void set_doors(struct stage *stage)
@@ -388,6 +390,9 @@ void stage_run(struct stage *stage)
     stage->ended_ns = result.world.time_ns;
     stage->report->world = result.world;
     stage->report->ran = true;
+    if (result.world.violated && !stage->violated)
+        stage->report->telling_run = stage->runs;
+    stage->violated |= result.world.violated;
     stage->report->runs = ++stage->runs;
     if (stage->failed)
         return;
