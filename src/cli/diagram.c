@@ -5,7 +5,7 @@
 
 #include "base/heap_system.h"
 #include "cli/cli.h"
-#include "cli/pictures.h"
+#include "cli/picture_options.h"
 #include "cli/recordings.h"
 #include "cli/words.h"
 #include "lab/trace/trace_store.h"
@@ -19,56 +19,29 @@ struct arguments {
     struct pictures pictures;
 };
 
-static void print_help(void)
-{
-    puts("usage: lockstep diagram TRACE|RECORDING... [OPTION]...\n"
-         "\n"
-         "Draws a trace that `--trace FILE.jsonl` stored; `-` is the standard input. Without any of the files below,\n"
-         "the diagram goes to the standard output as SVG. Recordings are files that nodes started with --record DIR\n"
-         "have made, or such directories; several become one diagram, ordered by causality.\n"
-         "\n"
-         "  -o FILE          FILE.svg: a diagram; FILE.html: a page; FILE.shiviz: for ShiViz; FILE.jsonl: a copy");
-    pictures_help(stdout);
-}
-
-static int usage_error(const char *what, const char *value)
-{
-    fprintf(stderr, "lockstep diagram: %s '%s'; see `lockstep diagram --help`\n", what, value);
-    return CLI_USAGE;
-}
-
 /* -o: the ending says what is wanted. */
-static int take_out(struct arguments *arguments, const char *path)
+static const char *take_out(void *field, const struct option *option, const char *path)
 {
+    struct pictures *pictures = field;
+    (void)option;
     if (words_end_with(path, ".svg"))
-        arguments->pictures.diagram_path = path;
+        pictures->diagram_path = path;
     else if (words_end_with(path, ".html"))
-        arguments->pictures.html_path = path;
+        pictures->html_path = path;
     else if (words_end_with(path, ".shiviz") || words_end_with(path, ".log"))
-        arguments->pictures.shiviz_path = path;
+        pictures->shiviz_path = path;
     else if (words_end_with(path, ".jsonl"))
-        arguments->pictures.trace_path = path;
+        pictures->trace_path = path;
     else
-        return usage_error("-o takes a name that ends in .svg, .html, .shiviz or .jsonl, not", path);
-    return CLI_OK;
-}
-
-static int take(struct arguments *arguments, const char *name, const char *value)
-{
-    if (strcmp(name, "-o") != 0 && !pictures_takes(name))
-        return usage_error("there is no option", name);
-    if (value == NULL && (strcmp(name, "-o") == 0 || pictures_takes_value(name)))
-        return usage_error("a value is missing after", name);
-    if (strcmp(name, "-o") == 0)
-        return take_out(arguments, value);
-    return pictures_option("diagram", &arguments->pictures, name, value);
+        return "a name that ends in .svg, .html, .shiviz or .jsonl";
+    return NULL;
 }
 
 static int take_input(struct arguments *arguments, const char *path)
 {
     bool recorded = recordings_takes(path);
     if (arguments->trace_path != NULL || (arguments->recordings.count > 0 && !recorded))
-        return usage_error("one trace at a time, and this is another one:", path);
+        subcommand_refuse(&cli_diagram, "one trace at a time, and this is another one: '%s'", path);
     if (recorded)
         return recordings_add("diagram", &arguments->recordings, path);
     arguments->trace_path = path;
@@ -77,27 +50,12 @@ static int take_input(struct arguments *arguments, const char *path)
 
 static int parse(struct arguments *arguments, int argc, char **argv)
 {
-    for (int i = 1; i < argc; i++) {
-        if (argv[i][0] != '-' || argv[i][1] == '\0') {
-            int taken = take_input(arguments, argv[i]);
-            if (taken != CLI_OK)
-                return taken;
-            continue;
-        }
-        char name[32];
-        size_t length = strcspn(argv[i], "=");
-        snprintf(name, sizeof name, "%.*s", (int)(length < 31 ? length : 31), argv[i]);
-        const char *value = argv[i][length] == '=' ? argv[i] + length + 1 : NULL;
-        bool wants = strcmp(name, "-o") == 0 || (pictures_takes(name) && pictures_takes_value(name));
-        if (value == NULL && wants && i + 1 < argc)
-            value = argv[++i];
-        int status = take(arguments, name, value);
-        if (status != CLI_OK)
-            return status;
-    }
-    if (arguments->trace_path == NULL && arguments->recordings.count == 0)
-        return usage_error("a trace is missing after", "diagram");
-    return CLI_OK;
+    int count = subcommand_read(&cli_diagram, arguments, argc, argv), status = CLI_OK;
+    for (int i = 1; i <= count && status == CLI_OK; i++)
+        status = take_input(arguments, argv[i]);
+    if (status == CLI_OK && arguments->trace_path == NULL && arguments->recordings.count == 0)
+        subcommand_refuse(&cli_diagram, "a trace is missing");
+    return status;
 }
 
 /* Reads the trace; CLI_OK, or CLI_FAILED after a message. */
@@ -139,13 +97,9 @@ static int draw(struct arguments *arguments, struct trace *trace)
     return CLI_OK;
 }
 
-int cli_diagram(int argc, char **argv)
+static int run(int argc, char **argv)
 {
     static struct arguments arguments;
-    if (argc < 2 || words_ask_for_help(argc, argv)) {
-        print_help();
-        return argc < 2 ? CLI_USAGE : CLI_OK;
-    }
     int status = parse(&arguments, argc, argv);
     if (status != CLI_OK)
         return status;
@@ -165,3 +119,19 @@ int cli_diagram(int argc, char **argv)
     heap_destroy_system(heap);
     return status;
 }
+
+static const struct option options[] = {
+    {NULL, 'o', OPTION_OWN, "FILE", OPTION_AT(struct arguments, pictures), .take = take_out,
+     .help = "FILE.svg: a diagram; FILE.html: a page; FILE.shiviz: for ShiViz; FILE.jsonl: a copy"},
+    PICTURE_OPTIONS("diagram", struct arguments, pictures),
+    {0}};
+
+const struct subcommand cli_diagram = {
+    "diagram",
+    "draw a stored trace, or recordings of nodes",
+    run,
+    .argument = "FILE...",
+    .options = options,
+    .about = "Draws a trace that `--trace FILE.jsonl` stored; `-` is the standard input. Without any of the files\n"
+             "below, the diagram goes to the standard output as SVG. Or draws recordings: files that nodes started\n"
+             "with --record DIR have made, or such directories; several become one diagram, ordered by causality."};

@@ -21,7 +21,7 @@ static const struct subcommand *const commands[] = {
     &cli_mutants,
     PLAIN(check, "check recorded histories and traces"),
     &cli_plan,
-    PLAIN(diagram, "draw a stored trace, or recordings of nodes"),
+    &cli_diagram,
     &cli_replay,
     &cli_bench,
     &cli_version,

@@ -9,7 +9,7 @@ const char *picture_take(void *pictures, const struct option *option, const char
 {
     char name[16];
     snprintf(name, sizeof name, "--%s", option->name);
-    if (pictures_option(option->only, pictures, name, value) != CLI_OK)
+    if (pictures_window(option->only, pictures, name, value) != CLI_OK)
         exit(CLI_USAGE);
     return NULL;
 }

@@ -19,7 +19,7 @@
     {"to", 0, OPTION_OWN, "T", OPTION_AT(type, field), .only = who, .take = picture_take,                              \
      .help = "and ends there (default: with the violation)"},                                                          \
     {"rows", 0, OPTION_NUMBER, "N", OPTION_AT(type, field.diagram.rows), 1, DIAGRAM_ROWS_MAX,                          \
-     .help = "at most so many rows in the diagram (default: 60, with --from or --to 2000)"},                           \
+     .help = "at most so many rows in the diagram (default: 150, with --from or --to 2000)"},                          \
     {"hide", 0, OPTION_TEXT, "LIST", OPTION_AT(type, field.diagram.hide), 1,                                           \
      .help = "messages that the diagram leaves out: names such as HEARTBEAT, comma-separated"},                        \
     {"vectors", 0, OPTION_ON, NULL, OPTION_AT(type, field.diagram.vectors), .help = "vector timestamps in the diagram"}

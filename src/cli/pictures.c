@@ -16,36 +16,6 @@
 
 /* ---- options ---- */
 
-static const char *const names[] = {"--trace", "--diagram", "--html", "--shiviz", "--from", "--to", "--rows", "--hide",
-                                    "--vectors"};
-
-bool pictures_takes(const char *name)
-{
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    return false;
-}
-
-bool pictures_takes_value(const char *name)
-{
-    return strcmp(name, "--vectors") != 0;
-}
-
-void pictures_help(FILE *out)
-{
-    fputs("  --trace FILE     one line for each event and effect; FILE.jsonl: stored for `lockstep diagram`\n"
-          "  --diagram FILE   a space-time diagram, FILE.svg\n"
-          "  --html FILE      a page to explore the whole run in\n"
-          "  --shiviz FILE    the log format of ShiViz\n"
-          "  --from T, --to T what the diagram shows, in seconds of the run: 1.25 (default: up to the violation, or\n"
-          "                   from the beginning)\n"
-          "  --rows N         at most so many rows in the diagram (default 60, with --from or --to 2000)\n"
-          "  --hide LIST      messages that the diagram leaves out: names such as HEARTBEAT, comma-separated\n"
-          "  --vectors        vector timestamps in the diagram\n",
-          out);
-}
-
 /* Seconds with up to nine decimals, exactly. */
 static bool parse_seconds(const char *text, int64_t *out)
 {
@@ -66,7 +36,7 @@ static bool parse_seconds(const char *text, int64_t *out)
     return digits && *at == '\0';
 }
 
-static int option_window(const char *who, struct pictures *pictures, const char *name, const char *value)
+int pictures_window(const char *who, struct pictures *pictures, const char *name, const char *value)
 {
     int64_t ns;
     if (!parse_seconds(value, &ns)) {
@@ -81,41 +51,6 @@ static int option_window(const char *who, struct pictures *pictures, const char 
         fprintf(stderr, "lockstep %s: --from is later than --to, so the diagram would be empty\n", who);
         return CLI_USAGE;
     }
-    return CLI_OK;
-}
-
-static int option_rows(const char *who, struct pictures *pictures, const char *value)
-{
-    uint32_t rows = 0;
-    const char *at = value;
-    for (; *at >= '0' && *at <= '9' && rows <= DIAGRAM_ROWS_MAX; at++)
-        rows = 10 * rows + (uint32_t)(*at - '0');
-    if (*at != '\0' || rows == 0 || rows > DIAGRAM_ROWS_MAX) {
-        fprintf(stderr, "lockstep %s: --rows takes a number from 1 to %d, not '%s'\n", who, DIAGRAM_ROWS_MAX, value);
-        return CLI_USAGE;
-    }
-    pictures->diagram.rows = rows;
-    return CLI_OK;
-}
-
-int pictures_option(const char *who, struct pictures *pictures, const char *name, const char *value)
-{
-    if (strcmp(name, "--trace") == 0)
-        pictures->trace_path = value;
-    else if (strcmp(name, "--diagram") == 0)
-        pictures->diagram_path = value;
-    else if (strcmp(name, "--html") == 0)
-        pictures->html_path = value;
-    else if (strcmp(name, "--shiviz") == 0)
-        pictures->shiviz_path = value;
-    else if (strcmp(name, "--hide") == 0)
-        pictures->diagram.hide = value;
-    else if (strcmp(name, "--vectors") == 0)
-        pictures->diagram.vectors = true;
-    else if (strcmp(name, "--rows") == 0)
-        return option_rows(who, pictures, value);
-    else
-        return option_window(who, pictures, name, value);
     return CLI_OK;
 }
 

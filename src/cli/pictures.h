@@ -2,7 +2,7 @@
  * --shiviz, and those that say what a diagram shows.
  *
  *     struct pictures pictures = {0};
- *     while options are read:  if (pictures_takes(name)) status = pictures_option("sim", &pictures, name, value);
+ *     … the options are read (picture_options.h) …
  *     struct world_tracer tracer; it points to `pictures`, which must stay where it is
  *     pictures_begin("sim", &pictures, "lockstep sim raft --seed 7", "raft", &tracer);  before the run
  *     … the run, with the tracer …
@@ -28,15 +28,10 @@ struct pictures {
     struct world_tracer tracers[2]; /* what the tracer of the run tells on to */
 };
 
-/* Whether an option is one of these. All take a value, but for --vectors (pictures_takes_value). */
-bool pictures_takes(const char *name);
-bool pictures_takes_value(const char *name);
-/* CLI_OK, or CLI_USAGE after a message. `who` is the subcommand, for messages. */
-int pictures_option(const char *who, struct pictures *pictures, const char *name, const char *value);
+/* Reads --from or --to. CLI_OK, or CLI_USAGE after a message. `who` is the subcommand, for messages. */
+int pictures_window(const char *who, struct pictures *pictures, const char *name, const char *value);
 /* Whether anything is to be written: then there can be one run only. */
 bool pictures_wanted(const struct pictures *pictures);
-/* The lines of --help. */
-void pictures_help(FILE *out);
 
 /* Checks that the files can be written and gives the tracer for the run, an empty one when nothing is wanted. `title`
  * stands above the pictures: the command that makes the run again. CLI_OK, or CLI_FAILED after a message. */
