@@ -7,6 +7,8 @@ usage: diagram_cli_test.py
 """
 
 import collections
+import glob
+import itertools
 import json
 import os
 import re
@@ -17,6 +19,7 @@ import xml.etree.ElementTree as ElementTree
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 SVG = "{http://www.w3.org/2000/svg}"
+SOURCE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RUN = ["sim", "raft", "--nodes", "3", "--seed", "3", "--time", "2s"]
 
 
@@ -67,6 +70,7 @@ def check_svg(path, sent, again):
     heads = [text.text for text in root.iter(SVG + "text") if text.get("class") == "head"]
     check(heads == ["n1", "n2", "n3"], f"{path} has the members {heads}")
     check(not list(root.iter(SVG + "script")), f"{path} has scripts")
+    check_legible(path, root)
     legend = {text.text for text in root.iter(SVG + "text")}
     check({"APPEND", "VOTE", "LEADER"} <= legend, f"{path} has no legend")
 
@@ -129,6 +133,90 @@ def check_violation(folder):
     check(sum(group.get("class") == "violation" for group in groups) == 1, "the broken property is not marked")
 
 
+def groups_of(root, kind):
+    return [group for group in root.iter(SVG + "g") if group.get("class", "").startswith(kind)]
+
+
+def words_of(element):
+    return " ".join("".join(text.itertext()) for text in element.iter(SVG + "text"))
+
+
+def check_legible(name, root):
+    """No text lies on another, under an arrow or beyond the edge; no arrow runs through the end of its sister."""
+    boxes = []
+    for text in root.iter(SVG + "text"):
+        words, kind = "".join(text.itertext()), text.get("class", "").split(" ")[0]
+        width = len(words) * 0.603 * {"title": 12, "head": 14}.get(kind, 10.5)
+        left = float(text.get("x")) - width * {"time": 1, "head": 0.5}.get(kind, 0)
+        check(left >= 0 and left + width <= float(root.get("width")), f"{name}: '{words}' is beyond the edge")
+        boxes.append((float(text.get("y")), left, left + width, words))
+    for a, b in itertools.combinations(boxes, 2):
+        if abs(a[0] - b[0]) < 11 and a[1] < b[2] and b[1] < a[2]:
+            check(False, f"{name}: '{a[3]}' and '{b[3]}' cover each other")
+    order = "".join("a" if group.get("class", "").startswith("message") else "t" for group in root.iter(SVG + "g"))
+    check("ta" not in order, f"{name}: an arrow is drawn over words")
+    captions = {(float(group[1].get("cx")), float(group[1].get("cy"))): words_of(group)
+                for group in groups_of(root, "event")}
+    fans = collections.defaultdict(list)
+    for title, path, *_ in groups_of(root, "message"):
+        x, y, *rest = map(float, re.findall(r"-?[\d.]+", path.get("d")))
+        if (x, y) in captions and "Q" in path.get("d"):
+            check(title.text.split()[0] in captions[x, y], f"{name}: {title.text} has no label")
+            fans[x, y, title.text.rsplit(", n", 1)[0]].append(rest)
+    for (x, y, message), fan in fans.items():
+        for (_, bend, far_x, far_y), (_, _, near_x, near_y) in itertools.permutations(fan, 2):
+            t = (near_x - x) / (far_x - x)
+            if 0 < t < 1 and (near_x, near_y) in captions:
+                passes = (1 - t) ** 2 * y + 2 * t * (1 - t) * bend + t * t * far_y
+                check(abs(passes - near_y) > 4, f"{name}: {message} at {y} looks like a relay")
+
+
+def scenario(folder, *arguments, **more):
+    path = os.path.join(folder, "scenario.svg")
+    said, _ = lockstep("run", *arguments, "--diagram", path, **more)
+    return ElementTree.parse(path).getroot(), said.decode()
+
+
+def check_scenarios(folder):
+    """Every scenario's picture can be read, and reaches the violation or else the end."""
+    words = {}
+    for path in glob.glob(os.path.join(SOURCE, "scenarios", "*.lua")):
+        name = os.path.basename(path)[:-4]
+        root, said = scenario(folder, path)
+        words[name] = words_of(root)
+        check_legible(name, root)
+        if re.search(r" ok  \S+ breaks ", said):
+            check(groups_of(root, "violation"), f"{name}: the run that violates is not drawn")
+        else:
+            check(not re.search(r"and [1-9]\d* later rows", words[name]), f"{name}: the end is missing")
+    for name, points in {"raft-figure-8": ["--run 3", "commit-old-term", "S5 leads with term=2", "RAFT-4"],
+                         "byzantine-three-generals": ["VALUE altered by n3", "member 1 heard"],
+                         "cap-partition": ["suspects n4", "trusts n4", "CLUSTERDOWN"],
+                         "cap-partition-available": ["asks WITHDRAW anna 80", "hears 30"],
+                         "paxos-late-accept": ["heartbeats and repetitions", "NACK asked=1"],
+                         "pbft-water-marks": ["rows left out", "has not answered INCR n", "hears :33"]}.items():
+        for point in points:
+            check(point in words[name], f"{name} does not show '{point}'")
+    beats = words["paxos-late-accept"].count("BEAT_ACK")
+    every = words_of(scenario(folder, "paxos-late-accept", "--from", "0")[0]).count("BEAT_ACK")
+    check(4 * beats < every, f"{beats} of {every} heartbeats are drawn")
+    check("\u2713" not in words_of(scenario(folder, "raft-split-vote", "--hide", "script")[0]), "the script shows")
+
+
+def check_choice_of_run(folder):
+    root, said = scenario(folder, "raft-figure-8", "--run", "1")
+    check(not groups_of(root, "violation"), "--run does not choose")
+    check(said == lockstep("run", "raft-figure-8")[0].decode(), "a picture changes what a scenario says")
+    script = 'for n = 1, 3 do group { protocol = "raft", nodes = 3 } wait "1 leads" expect(n ~= 2, "odd") end'
+    path = os.path.join(folder, "second.lua")
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(script)
+    words = words_of(scenario(folder, path, status=1)[0])
+    check("--run 2" in words and "\u2718 expected: odd" in words, "the run that disagrees is not drawn")
+    root, _ = scenario(folder, "/dev/stdin", status=1, input_bytes=script.encode())
+    check("\u2713 odd" in words_of(root), "of a script from a pipe the first run is not drawn")
+
+
 def check_errors(folder):
     bad = os.path.join(folder, "bad.jsonl")
     with open(bad, "w", encoding="utf-8") as file:
@@ -150,6 +238,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         check_stored(folder)
         check_violation(folder)
+        check_scenarios(folder)
+        check_choice_of_run(folder)
         check_errors(folder)
     print("diagram_test: stored traces, pictures and logs agree")
 

@@ -53,10 +53,10 @@ node "$here/viewer_test.mjs" "$work/large.html" "$work/large.json" "$work/large.
 
 seed=1
 while "$program" sim raft --nodes 3 --seed $seed --break vote-not-stored --html "$work/broken.html" \
-    --trace "$work/broken.jsonl" >/dev/null; do
+    --diagram "$work/broken.svg" --trace "$work/broken.jsonl" >/dev/null; do
     seed=$((seed + 1))
     [ $seed -lt 60 ] || { echo "viewer_test: no seed of 1..59 finds the ablation"; exit 1; }
 done
 count "$work/broken.jsonl" slow >"$work/broken.json"
-node "$here/viewer_test.mjs" "$work/broken.html" "$work/broken.json" "$work/broken.png"
+node "$here/viewer_test.mjs" "$work/broken.html" "$work/broken.json" "$work/broken.png" "$work/broken.svg"
 rm -f "$work/large.jsonl" "$work/broken.jsonl"

@@ -1,6 +1,6 @@
 // The page of --html in a real browser: what it shows, what a click and a filter do, and how long frames take.
 //
-// usage: node viewer_test.mjs PAGE.html EXPECTED.json PICTURE.png [WIDE]
+// usage: node viewer_test.mjs PAGE.html EXPECTED.json PICTURE.png [SAME_TRACE.svg]
 // EXPECTED.json: {"items": n, "arrows": n, "lines": n, "violations": n} as counted from the stored trace, and with
 // "fast": true the times are checked too. LOCKSTEP_VIEWER_MODULES names the folder that has playwright-core.
 import { readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 
 const OPEN_MS_MAX = 3000,
   FRAME_MS_P95_MAX = 50;
-const [page, expectedPath, picture] = process.argv.slice(2);
+const [page, expectedPath, picture, diagram] = process.argv.slice(2);
 const expected = JSON.parse(readFileSync(expectedPath, "utf8"));
 const { chromium } = createRequire(process.env.LOCKSTEP_VIEWER_MODULES + "/")("playwright-core");
 
@@ -45,6 +45,33 @@ equal(
 );
 equal(await tab.locator("#members .choice").count(), expected.lines, "members in the list");
 equal(await tab.locator("#marks .violation").count(), expected.violations, "broken properties in the list");
+
+// ---- what the diagram's legend names has the same colour in the page, by day and by night ----
+if (diagram) {
+  const other = await browser.newPage();
+  await other.goto(pathToFileURL(diagram).href);
+  for (const colorScheme of ["light", "dark"]) {
+    await other.emulateMedia({ colorScheme });
+    const legend = await other.evaluate(() =>
+      [...document.querySelectorAll("svg > :is(path, rect) + text:not([class])")].map((text) => [
+        text.textContent,
+        getComputedStyle(text.previousElementSibling).fill,
+      ]),
+    );
+    const swatches = await tab.evaluate(() =>
+      [...document.querySelectorAll(".choice i")].map((i) => [i.nextSibling.textContent, getComputedStyle(i).backgroundColor]),
+    );
+    check(legend.length >= 3, `the legend has only ${legend}`);
+    for (const [name, colour] of legend) equal(new Map(swatches).get(name), colour, `${name} in the ${colorScheme} page`);
+    await tab.keyboard.press("d");
+  }
+  await other.close();
+}
+
+// ---- heartbeats are shown on request, and stay for all that follows ----
+const telling = await tab.evaluate(() => viewer.shownCount());
+await tab.locator("#routine").check();
+if (expected.fast) check((await tab.evaluate(() => viewer.shownCount())) > telling, "no heartbeat was left out");
 
 // ---- a filter, and back ----
 const all = await tab.evaluate(() => viewer.shownCount());

@@ -42,8 +42,11 @@ function drawAll() {
   drawSelectedBand();
   drawLines();
   if (far) drawDensity(first, end);
-  const left = drawArrows(low, high, close);
+  const { all, left } = arrowsWithin(low, high, ARROWS_MAX);
+  boxes = [];
+  drawArrows(all);
   if (!far) drawItems(first, end, close);
+  if (close) drawLabels(all); // last: they have the most places to choose from
   drawViolations();
   drawHead();
   drawTimes(first, end);
@@ -197,8 +200,33 @@ function arrowPixels(a) {
   return [x1, y1, x2, y2];
 }
 
-function drawArrows(low, high, close) {
-  const { all, left } = arrowsWithin(low, high, ARROWS_MAX);
+/* An arrow is a curve whose control point lies halfway across, at `bendY`; `t` goes from 0 to 1. */
+const curveY = (y1, bendY, y2, t) => (1 - t) * (1 - t) * y1 + 2 * t * (1 - t) * bendY + t * t * y2;
+
+/* It bends around the ends of the other arrows of its step, which would else seem to pass the message on. */
+const CLEARANCE = 9,
+  BENDS = [0.5, 0.35, 0.65, 0.2, 0.8, 0, 1];
+function bendOf(a) {
+  const [x1, y1, x2, y2] = arrowPixels(a),
+    [first, end] = deedsOf(trace.send[a]),
+    ends = [];
+  for (let d = first; d < end && y2 - y1 > CLEARANCE; d++)
+    for (let other = trace.deedArrow[d]; other < trace.deedArrow[d] + trace.deedTargets[d]; other++) {
+      const [, , x, y] = arrowPixels(other),
+        t = (x - x1) / (x2 - x1);
+      if (t > 0 && t < 1 && arrowShows(other)) ends.push([t, y]);
+    }
+  let best = y1,
+    most = -1;
+  for (let i = 0; i < BENDS.length && most < CLEARANCE; i++) {
+    const bendY = y1 + BENDS[i] * (y2 - y1);
+    const room = Math.min(...ends.map(([t, y]) => Math.abs(curveY(y1, bendY, y2, t) - y)));
+    if (room > most) [best, most] = [bendY, room];
+  }
+  return best;
+}
+
+function drawArrows(all) {
   const several = all.length > 500;
   for (let colour = 0; colour < 8; colour++)
     for (const dashed of [false, true]) {
@@ -214,7 +242,8 @@ function drawArrows(low, high, close) {
           paint.bezierCurveTo(x1 + 34, y1 + 4, x1 + 34, y2 - 4, x2 + 5, y2);
         } else {
           paint.moveTo(x1, y1);
-          paint.lineTo(x2, y2);
+          if (several) paint.lineTo(x2, y2);
+          else paint.quadraticCurveTo((x1 + x2) / 2, bendOf(a), x2, y2);
         }
         any = true;
       }
@@ -228,14 +257,13 @@ function drawArrows(low, high, close) {
   paint.setLineDash([]);
   paint.globalAlpha = 1;
   if (!several) drawTips(all);
-  if (close) drawLabels(all);
   if (view.selected >= 0) drawPicked(all);
-  return left;
 }
 
 function drawTips(all) {
   for (const a of all) {
-    const [x1, y1, x2, y2] = arrowPixels(a);
+    const [from, , x2, y2] = arrowPixels(a),
+      [x1, y1] = [(from + x2) / 2, bendOf(a)];
     const length = Math.hypot(x2 - x1, y2 - y1);
     if (trace.fate[a] === LOST) drawCross(x2, y2, view.scale > 8 ? 4 : 2.5);
     if (length < 1 || trace.fate[a] === LOST) continue;
@@ -261,7 +289,7 @@ function drawPicked(all) {
     const [x1, y1, x2, y2] = arrowPixels(a);
     paint.beginPath();
     paint.moveTo(x1, y1);
-    paint.lineTo(x2, y2);
+    paint.quadraticCurveTo((x1 + x2) / 2, bendOf(a), x2, y2);
     paint.stroke();
   }
 }
@@ -286,10 +314,12 @@ function wordsOf(i) {
       if (trace.deedKind[d] === NOTE && name !== "START")
         parts.push(name.replace("->", "→") + (text !== "0" && text.length < 10 ? " " + text : ""));
       else if (trace.deedKind[d] === REPLY) parts.push(name === "answer" ? "answers" : name);
+      else if (trace.deedKind[d] === SUSPECT)
+        parts.push(text.replace(/node=(\d+) level=(\d+)/, (_, n, level) => (level > 0 ? "suspects n" : "trusts n") + n));
     }
   }
   words = parts.join(" · ");
-  if (words.length > 64) words = words.slice(0, 63) + "…";
+  if (words.length > 64 && !isMark(i)) words = words.slice(0, 63) + "…";
   if (itemWords.size > 5000) itemWords.clear();
   itemWords.set(i, words);
   return words;
@@ -304,7 +334,6 @@ function dotColour(i) {
 }
 
 function drawItems(first, end, close) {
-  if (!close) boxes = [];
   for (let p = first; p < end; p++) {
     const i = view.shown[p],
       y = toPixel(view.y[i]),
@@ -329,6 +358,7 @@ function drawItems(first, end, close) {
       }
     }
     if (close && mark !== "client" && mark !== "violation") drawItemWords(i, x, y, mark);
+    if (close && mark !== "client") boxes.push([x - 4, y - 4, x + 4, y + 4]);
   }
 }
 
@@ -346,6 +376,7 @@ function drawItemWords(i, x, y, mark) {
     sides.map((left) => [left, y - 15 + down, left + width, y - 2 + down]),
   );
   const { box } = place(candidates.filter((candidate) => candidate[0] > GUTTER || candidate[0] === x + 9));
+  boxes.push(box);
   paint.fillStyle = colours.back;
   paint.globalAlpha = 0.88;
   paint.beginPath();
@@ -393,7 +424,10 @@ function drawClient(i, x, y, close) {
   paint.beginPath();
   paint.arc(from, y, i === view.selected ? 5 : 3, 0, 7);
   paint.fill();
-  if (close) drawWords(text.length > 22 ? text.slice(0, 21) + "…" : text, from + 7, y - 4, colours.dim, false);
+  if (!close) return;
+  const words = text.length > 64 ? text.slice(0, 63) + "…" : text;
+  boxes.push([from + 7, y - 13, from + 7 + words.length * CHARACTER, y - 1]);
+  drawWords(words, from + 7, y - 4, colours.dim, false);
 }
 
 /* ---- what stands above everything ---- */

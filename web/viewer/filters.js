@@ -46,6 +46,8 @@ function makeChoices() {
   const shown = document.getElementById("shown");
   choice(shown, "clients", null, null, view.clients, (on) => (view.clients = on));
   choice(shown, "faults and notes", null, null, view.faults, (on) => (view.faults = on));
+  const routine = trace.arrowDeed.reduce((sum, deed) => sum + trace.routine[deed], 0);
+  choice(shown, "heartbeats, repeats", null, routine, view.routine, (on) => (view.routine = on)).id = "routine";
   choice(shown, "quiet steps (q)", null, null, view.quiet, (on) => (view.quiet = on)).id = "quiet";
   for (const [state, colour] of states.colours) {
     const row = element("div", "choice");

@@ -33,7 +33,7 @@ function messageAt(x, y) {
     const [x1, y1, x2, y2] = arrowPixels(a),
       length = (x2 - x1) ** 2 + (y2 - y1) ** 2;
     const t = length === 0 ? 0 : Math.max(0, Math.min(1, ((x - x1) * (x2 - x1) + (y - y1) * (y2 - y1)) / length));
-    const distance = Math.hypot(x - x1 - t * (x2 - x1), y - y1 - t * (y2 - y1));
+    const distance = Math.hypot(x - x1 - t * (x2 - x1), y - curveY(y1, bendOf(a), y2, t));
     if (distance < least) [best, least] = [trace.receive[a] >= 0 ? trace.receive[a] : trace.send[a], distance];
   }
   return best;

@@ -21,6 +21,7 @@ const MESSAGE = EVENTS.indexOf("MESSAGE"),
   TIMEOUT = EVENTS.indexOf("TIMEOUT");
 const SEND = EFFECTS.indexOf("SEND"),
   NOTE = EFFECTS.indexOf("NOTE"),
+  SUSPECT = EFFECTS.indexOf("SUSPECT"),
   REPLY = EFFECTS.indexOf("REPLY");
 const SHOWN_EFFECTS = new Set(
   ["SEND", "NOTE", "REPLY", "SUSPECT", "CHECKPOINT", "ADOPT"].map((name) => EFFECTS.indexOf(name)),
@@ -45,6 +46,9 @@ function readTrace() {
     strings: data.strings,
     lines: data.lines,
     spans: data.spans,
+    messages: data.messages,
+    states: data.states,
+    routine: column(data.routine, Uint8Array),
     count: items.count,
     at: column(items.at, Float64Array),
     kind: column(items.kind, Uint8Array),
@@ -86,18 +90,26 @@ function stateOf(note) {
   return at < 0 ? null : note.slice(at + 3);
 }
 
-/* Kinds of messages by name, the most frequent first in the list, coloured in the order of appearance. */
+/* The program lists names in the order of their colours; those beyond its list have the last one. */
+const colourOf = (names, name) => (names.indexOf(name) + 8) % 8;
+
+/* Kinds of messages by name. */
 const messageKinds = (() => {
   const kinds = new Map();
   for (let a = 0; a < trace.arrowCount; a++) {
     const name = trace.deedName[trace.arrowDeed[a]];
-    if (!kinds.has(name)) kinds.set(name, { name, colour: kinds.size % 8, count: 0, on: true });
+    if (!kinds.has(name)) kinds.set(name, { name, colour: colourOf(trace.messages, string(name)), count: 0, on: true });
     kinds.get(name).count++;
   }
   for (let i = 0; i < trace.count; i++)
     // received, though nobody sent them
     if (trace.kind[i] === MESSAGE && !kinds.has(trace.name[i]))
-      kinds.set(trace.name[i], { name: trace.name[i], colour: kinds.size % 8, count: 1, on: true });
+      kinds.set(trace.name[i], {
+        name: trace.name[i],
+        colour: colourOf(trace.messages, string(trace.name[i])),
+        count: 1,
+        on: true,
+      });
   return kinds;
 })();
 
@@ -121,7 +133,7 @@ const states = (() => {
       if (trace.deedKind[d] !== NOTE) continue;
       const state = stateOf(string(trace.deedName[d]));
       if (state === null) continue;
-      if (!colours.has(state)) colours.set(state, colours.size % 8);
+      if (!colours.has(state)) colours.set(state, colourOf(trace.states, state));
       close(line, i);
       open[line] = { from: i, state, colour: colours.get(state) };
     }

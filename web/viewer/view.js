@@ -8,6 +8,7 @@ const GUTTER = 86,
 const view = {
   lineOn: trace.lines.map(() => true),
   quiet: false, // also steps in which nothing visible happens
+  routine: false, // also heartbeats and repetitions
   clients: true,
   faults: true,
   byTime: false,
@@ -24,10 +25,12 @@ const view = {
   hasClients: false,
 };
 
+const sendingShows = (deed) => (view.routine || !trace.routine[deed]) && messageKinds.get(trace.deedName[deed])?.on;
+
 function deedShows(deed) {
   if (!SHOWN_EFFECTS.has(trace.deedKind[deed])) return false;
   if (trace.deedKind[deed] === NOTE) return string(trace.deedName[deed]) !== "START";
-  return trace.deedKind[deed] !== SEND || messageKinds.get(trace.deedName[deed])?.on;
+  return trace.deedKind[deed] !== SEND || sendingShows(deed);
 }
 
 function itemShows(i) {
@@ -40,7 +43,9 @@ function itemShows(i) {
     return mark === "fault" || mark === "fault-end" || mark === "note" || mark === "lost" ? view.faults : true;
   }
   if (view.quiet || (trace.kind[i] === START && string(trace.name[i]) !== "first")) return true;
-  if (trace.kind[i] === MESSAGE && messageKinds.get(trace.name[i]).on) return true;
+  const arrow = trace.arrow[i];
+  if (arrow >= 0 && sendingShows(trace.arrowDeed[arrow])) return true;
+  if (arrow < 0 && trace.kind[i] === MESSAGE && messageKinds.get(trace.name[i]).on) return true;
   const [first, end] = deedsOf(i);
   for (let d = first; d < end; d++) if (deedShows(d)) return true;
   return false;
@@ -76,8 +81,7 @@ function applyFilters() {
   indexArrows();
 }
 
-const arrowShows = (a) =>
-  messageKinds.get(trace.deedName[trace.arrowDeed[a]]).on && view.lineOn[trace.from[a]] && view.lineOn[trace.to[a]];
+const arrowShows = (a) => sendingShows(trace.arrowDeed[a]) && view.lineOn[trace.from[a]] && view.lineOn[trace.to[a]];
 
 /* Arrows by blocks, each with the part of the axis that it touches, so that a frame looks at few. */
 const BLOCK = 256;

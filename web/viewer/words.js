@@ -16,7 +16,6 @@ function place(candidates) {
     if (sum < least) [least, best] = [sum, box];
     if (sum === 0) break;
   }
-  boxes.push(best);
   return { box: best, clash: least };
 }
 
@@ -25,7 +24,7 @@ const worth = (word) => {
   const value = word.slice(word.indexOf("=") + 1);
   return word.indexOf("=") < 0
     ? word.length < 24
-    : value !== "0" && value !== "[0]" && !/^\d{10}/.test(value) && value.length < 24;
+    : value !== "0" && value !== "[0]" && !word.startsWith("after=") && !/^\d{10}/.test(value) && value.length < 24;
 };
 const shortened = new Map();
 function shorten(text, most) {
@@ -46,38 +45,48 @@ function shorten(text, most) {
 function drawWords(text, x, y, colour, bold) {
   paint.font = (bold ? "600 " : "") + "10.5px " + FONT;
   paint.lineWidth = 3.5;
+  paint.lineJoin = "round";
   paint.strokeStyle = colours.back;
   paint.strokeText(text, x, y);
   paint.fillStyle = colour;
   paint.fillText(text, x, y);
 }
 
-function drawLabels(all) {
-  const said = new Set();
-  let count = 0;
-  boxes = [];
-  paint.lineJoin = "round";
-  for (const a of all) {
+/* A free place for so many characters along one of the arrows; null: there is none. */
+function placeAlong(arrows, characters) {
+  const half = (characters * CHARACTER) / 2 + 2;
+  for (const a of arrows) {
     const [x1, y1, x2, y2] = arrowPixels(a),
-      deed = trace.arrowDeed[a];
-    if (Math.max(y1, y2) < HEAD || Math.min(y1, y2) > size.height || ++count > LABELS_MAX) continue;
-    const name = string(trace.deedName[deed]);
-    const room = Math.min(50, (columns.spacing / CHARACTER) * 0.95) - name.length;
-    const fields = said.has(deed) ? "" : shorten(string(trace.deedText[deed]), room);
-    said.add(deed);
-    const width = (name.length + fields.length) * CHARACTER + 4,
+      bendY = bendOf(a),
       candidates = [];
-    for (const t of [0.5, 0.38, 0.62, 0.27, 0.73])
+    for (const t of [0.5, 0.38, 0.62, 0.27, 0.73, 0.15, 0.85])
       for (const up of [4, 11, -9]) {
         const x = x1 + t * (x2 - x1),
-          y = y1 + t * (y2 - y1) - up;
-        candidates.push([x - width / 2, y - 9, x + width / 2, y + 3]);
+          y = curveY(y1, bendY, y2, t) - up;
+        if (y > HEAD + 9 && y < size.height) candidates.push([x - half, y - 9, x + half, y + 3]);
       }
     const { box, clash } = place(candidates);
-    if (clash > width * 5) continue;
-    const colour = colours.message[messageKinds.get(trace.deedName[deed]).colour];
-    drawWords(name, box[0] + 2, box[3] - 3, colour, true);
-    if (fields !== "") drawWords(fields, box[0] + 2 + name.length * CHARACTER, box[3] - 3, colour, false);
+    if (clash === 0) return box;
   }
+  return null;
 }
 
+/* One label a sending, never on other words: without its fields where there is no room for them. */
+function drawLabels(all) {
+  const sendings = new Map();
+  for (const a of all.slice(0, LABELS_MAX))
+    sendings.set(trace.arrowDeed[a], [...(sendings.get(trace.arrowDeed[a]) ?? []), a]);
+  for (const [deed, arrows] of sendings) {
+    const name = string(trace.deedName[deed]);
+    const room = Math.min(50, (columns.spacing / CHARACTER) * 0.95) - name.length;
+    for (const fields of [shorten(string(trace.deedText[deed]), room), ""]) {
+      const box = placeAlong(arrows, name.length + fields.length);
+      if (box === null) continue;
+      boxes.push(box);
+      const colour = colours.message[messageKinds.get(trace.deedName[deed]).colour];
+      drawWords(name, box[0] + 2, box[3] - 3, colour, true);
+      drawWords(fields, box[0] + 2 + name.length * CHARACTER, box[3] - 3, colour, false);
+      break;
+    }
+  }
+}

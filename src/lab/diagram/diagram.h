@@ -6,7 +6,8 @@
  * longer pauses leave more room. Down, paused and cut show as lanes, a broken property as a bar across all lines.
  *
  * Steps that neither receive, send, answer nor note anything are left out, and so are first starts. What different
- * members do at the same instant stands side by side, unless one caused the other. */
+ * members do at the same instant stands side by side, unless one caused the other. Heartbeats are left out
+ * (diagram_routine.c) unless rows or a window are given and all fits; a long scenario is folded (diagram_fold.c). */
 #ifndef LOCKSTEP_LAB_DIAGRAM_H
 #define LOCKSTEP_LAB_DIAGRAM_H
 
@@ -17,7 +18,7 @@
 #include "lab/trace/trace.h"
 
 enum {
-    DIAGRAM_ROWS_DEFAULT = 60,
+    DIAGRAM_ROWS_DEFAULT = 150,
     DIAGRAM_ROWS_MAX = 2000, /* of one SVG */
     DIAGRAM_LINES_MAX = 24,
 };

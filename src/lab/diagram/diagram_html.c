@@ -2,7 +2,7 @@
  * list of strings. Nothing is loaded from anywhere, and the page forbids itself to try. */
 #include <string.h>
 
-#include "lab/diagram/diagram.h"
+#include "lab/diagram/diagram_internal.h"
 #include "lab/diagram/diagram_page.h"
 #include "lab/trace/trace_store.h"
 
@@ -164,7 +164,33 @@ static void write_lists(const struct trace *trace, FILE *out)
     putc(']', out);
 }
 
-static void write_data(const struct trace *trace, FILE *out)
+static void write_names(FILE *out, const char *member, const struct diagram_names *names)
+{
+    fprintf(out, ",\n\"%s\":[", member);
+    for (uint32_t i = 0; i < names->count; i++) {
+        fputs(i > 0 ? "," : "", out);
+        trace_write_json(out, names->names[i]);
+    }
+    putc(']', out);
+}
+
+/* What the page has in common with the SVG: names in the order of their colours, and which deeds are routine. */
+static void write_common(const struct trace *trace, const bool *routine, FILE *out)
+{
+    struct diagram_names messages = {0}, states = {0};
+    diagram_find_names(trace, &messages, &states);
+    write_names(out, "messages", &messages);
+    write_names(out, "states", &states);
+    struct encoder encoder = {.out = out};
+    fputs(",\n\"routine\":\"", out);
+    for (uint32_t d = 0; d < trace->deed_count; d++)
+        encode(&encoder, routine[d], 1);
+    if (encoder.count > 0)
+        encode_group(&encoder);
+    putc('"', out);
+}
+
+static void write_data(const struct trace *trace, const bool *routine, FILE *out)
 {
     fputs("<script id=\"data\" type=\"application/json\">\n{\"title\":", out);
     trace_write_json(out, trace_text(trace, trace->title));
@@ -172,6 +198,7 @@ static void write_data(const struct trace *trace, FILE *out)
     trace_write_json(out, trace_text(trace, trace->protocol));
     fprintf(out, ",\"cut\":%s", trace->cut ? "true" : "false");
     write_lists(trace, out);
+    write_common(trace, routine, out);
     write_items(trace, out);
     write_deeds(trace, out);
     fputs("}\n</script>\n", out);
@@ -179,15 +206,24 @@ static void write_data(const struct trace *trace, FILE *out)
 
 enum diagram_result diagram_write_html(const struct trace *trace, FILE *out)
 {
+    bool *routine = diagram_routine(trace);
+    if (routine == NULL)
+        return DIAGRAM_NO_MEMORY;
     fputs("<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n"
           "<meta name=\"viewport\" content=\"width=device-width\">\n"
           "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'; "
           "script-src 'unsafe-inline'\">\n<title>trace</title>\n<style>\n",
           out);
+    for (int dark = 0; dark < 2; dark++) {
+        fputs(dark ? ":root.dark{" : ":root{", out);
+        diagram_write_variables(out, dark);
+        fputs("}\n", out);
+    }
     fwrite(diagram_page_style, 1, diagram_page_style_size, out);
     fputs("</style>\n<body>\n", out);
     fwrite(diagram_page_body, 1, diagram_page_body_size, out);
-    write_data(trace, out);
+    write_data(trace, routine, out);
+    heap_free(trace->heap, routine);
     fputs("<script>\n\"use strict\";\n{\n", out);
     fwrite(diagram_page_script, 1, diagram_page_script_size, out);
     fputs("}\n</script>\n</body>\n</html>\n", out);

@@ -1,60 +1,29 @@
 /* Where everything stands in a diagram. Distances in pixels. */
-#include <string.h>
+#include <math.h>
 
 #include "base/time.h"
 #include "lab/diagram/diagram_internal.h"
 
-enum { GUTTER = 92, CLIENT_ROOM = 150, ROW_HEIGHT = 27, VECTOR_HEIGHT = 12, HEAD_HEIGHT = 112, RIGHT_ROOM = 200 };
-enum { INSTANT_NS = 10000 };
-enum { BOXES_LOOKED_AT = 2000 }; /* texts come roughly from top to bottom, so older ones are far away */
+enum { MARGIN_WIDTH = 250, COLUMNS_WIDTH = 1000, SPACING_MIN = 200, SPACING_MAX = 280, WIDTH_MIN = 640 };
+enum { LEVEL_HEIGHT = 12, FLIGHT_HEIGHT = 30, FLIGHT_HEIGHT_A_COLUMN = 6, FOLD_HEIGHT = 26, BAR_ROOM = 14 };
 
-/* A longer pause leaves more room, a little. */
-static double pause_height(int64_t pause_ns)
+/* ---- across ---- */
+
+bool diagram_in_margin(const struct diagram *diagram, const struct diagram_row *row)
 {
-    return pause_ns >= NS_PER_S ? 20 : pause_ns >= 100 * NS_PER_MS ? 14 : pause_ns >= 10 * NS_PER_MS ? 8
-           : pause_ns >= NS_PER_MS ? 3 : 0;
+    const struct trace_item *item = &diagram->trace->items[row->item];
+    return item->kind == TRACE_MARK && item->mark != WORLD_MARK_VIOLATION &&
+           (item->mark == WORLD_MARK_CLIENT || !diagram_has_column(diagram, row->line));
 }
 
-/* Whether a row may stand beside those from `first` on, which share one height: it is of the same instant, of a member
- * that none of them is of, and none of them is what caused it. A multicast then is a fan rather than a bundle. */
-static bool stands_beside(const struct diagram *diagram, uint32_t first, uint32_t row)
+void diagram_layout_columns(struct diagram *diagram)
 {
-    const struct trace *trace = diagram->trace;
-    const struct trace_item *item = &trace->items[diagram->rows[row].item];
-    if (item->kind != TRACE_STEP || trace->items[diagram->rows[first].item].kind != TRACE_STEP ||
-        item->at_ns - trace->items[diagram->rows[first].item].at_ns > INSTANT_NS)
-        return false;
-    uint32_t cause = item->arrow == TRACE_NONE ? TRACE_NONE : diagram->row_of[trace->arrows[item->arrow].send_item];
-    if (cause != TRACE_NONE && cause >= first)
-        return false;
-    for (uint32_t i = first; i < row; i++)
-        if (diagram->rows[i].line == diagram->rows[row].line)
-            return false;
-    return true;
-}
-
-void diagram_layout(struct diagram *diagram)
-{
-    const struct trace *trace = diagram->trace;
-    double spacing = 980.0 / (diagram->column_count > 0 ? diagram->column_count : 1);
-    diagram->spacing = spacing > 300 ? 300 : spacing < 130 ? 130 : spacing;
-    diagram->left = GUTTER + (diagram->clients ? CLIENT_ROOM + 30 : 24);
-    diagram->width = diagram->left + diagram->spacing * (diagram->column_count > 0 ? diagram->column_count - 1 : 0) +
-                     RIGHT_ROOM;
-    diagram->width = diagram->width < 640 ? 640 : diagram->width;
-    diagram->top = HEAD_HEIGHT;
-    double y = HEAD_HEIGHT + 22;
-    uint32_t first = 0; /* of those that share this height */
-    for (uint32_t i = 0; i < diagram->row_count; i++) {
-        if (i > 0 && !stands_beside(diagram, first, i)) {
-            int64_t at_ns = trace->items[diagram->rows[i].item].at_ns;
-            y += ROW_HEIGHT + pause_height(at_ns - trace->items[diagram->rows[i - 1].item].at_ns);
-            y += diagram->options->vectors ? VECTOR_HEIGHT : 0;
-            first = i;
-        }
-        diagram->rows[i].y = y;
-    }
-    diagram->bottom = y + 34;
+    bool margin = false;
+    for (uint32_t i = 0; i < diagram->row_count; i++)
+        margin |= diagram_in_margin(diagram, &diagram->rows[i]);
+    diagram->spacing = fmin(SPACING_MAX, fmax(SPACING_MIN, COLUMNS_WIDTH / fmax(1, diagram->column_count)));
+    diagram->left = DIAGRAM_MARGIN_X + (margin ? MARGIN_WIDTH : 20);
+    diagram->width = fmax(WIDTH_MIN, diagram->left + diagram->spacing * diagram->column_count);
 }
 
 double diagram_x(const struct diagram *diagram, uint32_t line)
@@ -62,125 +31,146 @@ double diagram_x(const struct diagram *diagram, uint32_t line)
     return diagram->left + diagram->spacing * diagram->column_of[line];
 }
 
-double diagram_client_x(const struct diagram *diagram)
+/* ---- down ---- */
+
+/* A longer pause leaves more room, a little. */
+static double pause_height(int64_t pause_ns)
 {
-    return diagram->left - CLIENT_ROOM;
+    return pause_ns >= NS_PER_S          ? 20
+           : pause_ns >= 100 * NS_PER_MS ? 14
+           : pause_ns >= 10 * NS_PER_MS  ? 8
+           : pause_ns >= NS_PER_MS       ? 3
+                                         : 0;
 }
 
-/* ---- texts keep off one another ---- */
-
-static double shared(const struct diagram_box *a, const struct diagram_box *b)
+/* The row that sent what an item of this row receives; NULL: none. */
+static const struct diagram_row *cause_of(const struct diagram *diagram, uint32_t row, uint32_t item)
 {
-    double width = (a->right < b->right ? a->right : b->right) - (a->left > b->left ? a->left : b->left);
-    double height = (a->bottom < b->bottom ? a->bottom : b->bottom) - (a->top > b->top ? a->top : b->top);
-    return width > 0 && height > 0 ? width * height : 0;
+    uint32_t arrow = diagram->row_of[item] == row ? diagram->trace->items[item].arrow : TRACE_NONE;
+    uint32_t cause = arrow == TRACE_NONE ? TRACE_NONE : diagram->row_of[diagram->trace->arrows[arrow].send_item];
+    return cause < row ? &diagram->rows[cause] : NULL;
 }
 
-static double overlap(const struct diagram *diagram, const struct diagram_box *box)
+static uint32_t larger(uint32_t a, uint32_t b)
 {
-    double sum = 0;
-    if (box->right > diagram->width - 4)
-        sum += 40 * (box->right - diagram->width + 4);
-    if (box->left < GUTTER - 8)
-        sum += 40 * (GUTTER - 8 - box->left);
-    uint32_t oldest = diagram->box_count > BOXES_LOOKED_AT ? diagram->box_count - BOXES_LOOKED_AT : 0;
-    for (uint32_t i = diagram->box_count; i-- > oldest;)
-        sum += shared(box, &diagram->boxes[i]);
-    return sum;
+    return a > b ? a : b;
 }
 
-uint32_t diagram_place(struct diagram *diagram, const struct diagram_box *places, uint32_t count)
+/* Within an instant a step stands as high as its own line and its causes allow, so the receptions of a multicast stand
+ * side by side. A note in the margin stands beside what came last; any other mark has a level to itself. Returns the
+ * number of levels. */
+static uint32_t find_levels(struct diagram *diagram)
 {
-    uint32_t best = 0;
-    double least = -1;
-    for (uint32_t i = 0; i < count && least != 0; i++) {
-        double sum = overlap(diagram, &places[i]);
-        if (least < 0 || sum < least) {
-            least = sum;
-            best = i;
+    uint32_t next[DIAGRAM_LINES_MAX + 1] = {0}; /* the first free level of each column, and of the margin */
+    uint32_t least = 0, count = 0;
+    int64_t began_ns = 0;
+    for (uint32_t r = 0; r < diagram->row_count; r++) {
+        struct diagram_row *row = &diagram->rows[r];
+        const struct trace_item *item = &diagram->trace->items[row->item];
+        uint32_t column = diagram_has_column(diagram, row->line) ? diagram->column_of[row->line] : DIAGRAM_LINES_MAX;
+        bool aside = diagram_is_mark(item, WORLD_MARK_NOTE), alone = item->kind == TRACE_MARK && !aside;
+        if (alone || row->folded > 0 || item->at_ns - began_ns > DIAGRAM_INSTANT_NS) {
+            least = count;
+            began_ns = item->at_ns;
         }
+        row->level = larger(larger(least, next[column]), aside && count > 0 ? count - 1 : 0);
+        for (uint32_t i = row->item; i <= row->item_last; i++) {
+            const struct diagram_row *cause = cause_of(diagram, r, i);
+            row->level = larger(row->level, cause != NULL ? cause->level + 1 : 0);
+        }
+        next[column] = row->level + 1;
+        count = larger(count, row->level + 1);
+        least = alone ? count : least;
     }
-    if (diagram->box_count < diagram->box_capacity)
-        diagram->boxes[diagram->box_count++] = places[best];
-    return best;
-}
-
-/* ---- words ---- */
-
-size_t diagram_characters(struct span text)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < text.size; i++)
-        count += (text.data[i] & 0xc0) != 0x80;
     return count;
 }
 
-/* "term=3" is worth its room, "pre=0" and "nonce=111411200000438454" are not. */
-static bool worth_it(struct span word)
+double diagram_lost_drop(const struct diagram *diagram, uint32_t arrow)
 {
-    const uint8_t *value = memchr(word.data, '=', word.size);
-    if (value == NULL)
-        return word.size < 24;
-    size_t size = word.size - (size_t)(value + 1 - word.data), digits = 0;
-    while (digits < size && value[1 + digits] >= '0' && value[1 + digits] <= '9')
-        digits++;
-    bool zero = (size == 1 && value[1] == '0') || (size == 3 && memcmp(value + 1, "[0]", 3) == 0);
-    return !zero && digits < 10 && size < 24;
+    const struct trace_arrow *arrows = diagram->trace->arrows;
+    uint32_t row = diagram->row_of[arrows[arrow].send_item];
+    double drop = DIAGRAM_LOST_DROP;
+    for (uint32_t a = arrow; a-- > 0 && arrows[a].send_item >= diagram->rows[row].item;)
+        if (diagram->row_of[arrows[a].send_item] == row && arrows[a].to_line == arrows[arrow].to_line &&
+            arrows[a].receive_item == TRACE_NONE && diagram_shows_sending(diagram, arrows[a].deed))
+            drop += DIAGRAM_LOST_STEP;
+    return drop;
 }
 
-size_t diagram_shorten(struct span fields, char *out, size_t most)
+/* What the crosses of a row's lost messages take. */
+static double room_below(const struct diagram *diagram, uint32_t row)
 {
-    size_t length = 0;
-    out[0] = '\0';
-    for (size_t at = 0; at < fields.size;) {
-        size_t end = at;
-        while (end < fields.size && fields.data[end] != ' ')
-            end++;
-        struct span word = span_of(fields.data + at, end - at);
-        at = end + 1;
-        if (word.size == 0 || !worth_it(word))
-            continue;
-        if (length + word.size + 1 > most) {
-            if (length + 4 <= most) {
-                memcpy(out + length, " \xe2\x80\xa6", 5);
-                length += 4;
-            }
-            break;
-        }
-        if (length > 0)
-            out[length++] = ' ';
-        memcpy(out + length, word.data, word.size);
-        length += word.size;
-        out[length] = '\0';
+    const struct trace *trace = diagram->trace;
+    double room = 0;
+    for (uint32_t i = diagram->rows[row].item; i <= diagram->rows[row].item_last; i++) {
+        const struct trace_item *item = &trace->items[i];
+        for (uint32_t d = item->deed_first; diagram->row_of[i] == row && d < item->deed_first + item->deed_count; d++)
+            for (uint32_t t = 0; diagram_shows_sending(diagram, d) && t < trace->deeds[d].target_count; t++)
+                if (trace->arrows[trace->deeds[d].arrow_first + t].receive_item == TRACE_NONE)
+                    room = fmax(room, diagram_lost_drop(diagram, trace->deeds[d].arrow_first + t));
     }
-    return length;
+    return room;
 }
 
-struct span diagram_state_of(struct span note)
+/* The highest place below `y` at which a row has room for its caption, and its arrows have a slope. */
+static double place_row(struct diagram *diagram, uint32_t r, double y)
 {
-    for (size_t i = 0; i + 3 < note.size; i++)
-        if (note.data[i] == '-' && note.data[i + 1] == '>' && note.data[i + 2] == ' ')
-            return span_of(note.data + i + 3, note.size - i - 3);
-    return (struct span){0};
+    const struct diagram_row *row = &diagram->rows[r];
+    const struct trace_item *item = &diagram->trace->items[row->item];
+    if (r > 0)
+        y += pause_height(item->at_ns - diagram->trace->items[row[-1].item].at_ns);
+    y += fmax(LEVEL_HEIGHT, diagram_caption(diagram, r, 0, NULL) + 7);
+    y += diagram_is_mark(item, WORLD_MARK_VIOLATION) ? BAR_ROOM : 0;
+    for (uint32_t i = row->item; i <= row->item_last; i++) {
+        const struct diagram_row *cause = cause_of(diagram, r, i);
+        if (cause == NULL || !diagram_has_column(diagram, cause->line) || !diagram_has_column(diagram, row->line))
+            continue;
+        double columns = fabs(diagram_x(diagram, cause->line) - diagram_x(diagram, row->line)) / diagram->spacing;
+        y = fmax(y, cause->y + FLIGHT_HEIGHT + FLIGHT_HEIGHT_A_COLUMN * columns);
+    }
+    return y;
 }
 
-/* ---- colours ---- */
-
-uint32_t diagram_message_number(struct diagram *diagram, uint32_t name)
+void diagram_layout_rows(struct diagram *diagram)
 {
-    for (uint32_t i = 0; i < diagram->message_name_count; i++)
-        if (diagram->message_names[i] == name)
-            return i;
-    if (diagram->message_name_count == DIAGRAM_NAMES_MAX)
-        return DIAGRAM_NAMES_MAX - 1;
-    diagram->message_names[diagram->message_name_count] = name;
-    return diagram->message_name_count++;
+    double taken = diagram->top + 8; /* down to here */
+    for (uint32_t level = 0, count = find_levels(diagram); level < count; level++) {
+        double y = taken, below = 0;
+        for (uint32_t r = 0; r < diagram->row_count; r++) {
+            if (diagram->rows[r].level != level)
+                continue;
+            if (diagram->rows[r].folded > 0) {
+                diagram->rows[r].fold_y = taken + FOLD_HEIGHT;
+                taken += 2 * FOLD_HEIGHT - LEVEL_HEIGHT;
+            }
+            y = fmax(y, place_row(diagram, r, taken));
+            below = fmax(below, room_below(diagram, r));
+        }
+        for (uint32_t r = 0; r < diagram->row_count; r++)
+            if (diagram->rows[r].level == level)
+                diagram->rows[r].y = y;
+        taken = y + below;
+    }
+    diagram->bottom = taken + 30;
 }
 
-uint32_t diagram_state_number(struct diagram *diagram, struct span name)
+double diagram_y(const struct diagram *diagram, uint32_t item)
 {
-    for (uint32_t i = 0; i < diagram->state_name_count; i++)
-        if (span_equal(diagram_state_of(trace_text(diagram->trace, diagram->state_names[i])), name))
-            return i;
-    return DIAGRAM_NAMES_MAX;
+    if (item == TRACE_NONE || diagram->row_count == 0)
+        return diagram->bottom;
+    if (diagram->row_of[item] != TRACE_NONE)
+        return diagram->rows[diagram->row_of[item]].y;
+    uint32_t low = 0, high = diagram->row_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (diagram->rows[middle].item < item)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low == 0)
+        return diagram->top;
+    if (low < diagram->row_count && diagram->rows[low].folded > 0)
+        return diagram->rows[low].fold_y;
+    return low == diagram->row_count ? diagram->bottom : (diagram->rows[low - 1].y + diagram->rows[low].y) / 2;
 }

@@ -3,10 +3,9 @@
 
 #include "lab/diagram/diagram_internal.h"
 
-bool diagram_hides(const struct diagram *diagram, uint32_t name)
+static bool hides(const struct diagram *diagram, struct span wanted)
 {
     const char *list = diagram->options->hide;
-    struct span wanted = trace_text(diagram->trace, name);
     while (list != NULL && *list != '\0') {
         size_t length = strcspn(list, ",");
         if (span_equal(span_of(list, length), wanted))
@@ -16,14 +15,27 @@ bool diagram_hides(const struct diagram *diagram, uint32_t name)
     return false;
 }
 
-static bool hides_word(const struct diagram *diagram, const char *word)
+bool diagram_shows_sending(const struct diagram *diagram, uint32_t deed)
 {
-    const char *list = diagram->options->hide;
-    while (list != NULL && *list != '\0') {
-        size_t length = strcspn(list, ",");
-        if (length == strlen(word) && strncmp(list, word, length) == 0)
+    const struct trace_deed *at = &diagram->trace->deeds[deed];
+    return at->kind == EFFECT_SEND && (diagram->routine == NULL || !diagram->routine[deed]) &&
+           !hides(diagram, trace_text(diagram->trace, at->name));
+}
+
+bool diagram_shows_reception(const struct diagram *diagram, const struct trace_item *item)
+{
+    if (item->arrow != TRACE_NONE)
+        return diagram_shows_sending(diagram, diagram->trace->arrows[item->arrow].deed);
+    return item->event == EVENT_MESSAGE && !hides(diagram, trace_text(diagram->trace, item->name));
+}
+
+bool diagram_is_narration(const struct trace *trace, const struct trace_item *item)
+{
+    static const char *const beginnings[] = {TRACE_SEEN, TRACE_MISSED, TRACE_PRINTED};
+    for (size_t i = 0; diagram_is_mark(item, WORLD_MARK_NOTE) && i < sizeof beginnings / sizeof beginnings[0]; i++) {
+        struct span text = trace_text(trace, item->text);
+        if (text.size >= strlen(beginnings[i]) && memcmp(text.data, beginnings[i], strlen(beginnings[i])) == 0)
             return true;
-        list += length + (list[length] == ',');
     }
     return false;
 }
@@ -50,7 +62,7 @@ static bool deed_shows(const struct diagram *diagram, const struct trace_deed *d
 {
     switch (deed->kind) {
     case EFFECT_SEND:
-        return !diagram_hides(diagram, deed->name);
+        return diagram_shows_sending(diagram, (uint32_t)(deed - diagram->trace->deeds));
     case EFFECT_NOTE:
         return !span_equal(trace_text(diagram->trace, deed->name), span_string("START"));
     case EFFECT_REPLY:
@@ -72,14 +84,14 @@ static bool mark_shows(const struct diagram *diagram, const struct trace_item *i
 {
     switch (item->mark) {
     case WORLD_MARK_CLIENT:
-        return !hides_word(diagram, "clients");
+        return !hides(diagram, span_string("clients"));
     case WORLD_MARK_LOST: /* the arrow has a cross, */
     case WORLD_MARK_UP:   /* and START says more */
         return false;
     case WORLD_MARK_FAULT:
     case WORLD_MARK_FAULT_END:
     case WORLD_MARK_NOTE:
-        return !hides_word(diagram, "faults");
+        return !hides(diagram, span_string(diagram_is_narration(diagram->trace, item) ? "script" : "faults"));
     case WORLD_MARK_DOWN:
     case WORLD_MARK_PAUSED:
     case WORLD_MARK_RUNS:
@@ -91,86 +103,149 @@ static bool mark_shows(const struct diagram *diagram, const struct trace_item *i
     return true;
 }
 
-static bool item_shows(const struct diagram *diagram, const struct trace_item *item)
+static bool step_acts(const struct diagram *diagram, const struct trace_item *item)
 {
     const struct trace *trace = diagram->trace;
-    if (item->kind == TRACE_MARK)
-        return mark_shows(diagram, item);
-    bool again = item->event == EVENT_START && !span_equal(trace_text(trace, item->name), span_string("first"));
-    if (again || (item->event == EVENT_MESSAGE && !diagram_hides(diagram, item->name)))
-        return true;
     for (uint32_t i = 0; i < item->deed_count; i++)
         if (deed_shows(diagram, &trace->deeds[item->deed_first + i]))
             return true;
-    return false;
+    return item->event == EVENT_START && !span_equal(trace_text(trace, item->name), span_string("first"));
 }
 
-/* What a member does at one instant without a further reception stands at one height. */
-static bool joins(const struct trace_item *item, const struct trace_item *last)
+static bool item_shows(const struct diagram *diagram, const struct trace_item *item)
 {
-    return item->kind == TRACE_STEP && last->kind == TRACE_STEP && item->event != EVENT_MESSAGE &&
-           item->at_ns == last->at_ns;
+    if (item->kind == TRACE_MARK)
+        return mark_shows(diagram, item);
+    return diagram_shows_reception(diagram, item) || step_acts(diagram, item);
+}
+
+/* The last row of a line. */
+struct point {
+    const struct trace_item *first; /* NULL: there is none */
+    uint32_t row;
+    uint64_t senders; /* a bit for each, modulo 64 */
+    bool acted;
+};
+
+/* What a member does at one instant is one point. A reception begins another where it would seem to have caused what
+ * was done before it, or would lie on another arrow. */
+static bool joins(const struct diagram *diagram, const struct trace_item *item, const struct point *point)
+{
+    if (point->first == NULL || item->kind != TRACE_STEP || point->first->kind != TRACE_STEP ||
+        item->at_ns != point->first->at_ns)
+        return false;
+    if (item->event != EVENT_MESSAGE && item->arrow == TRACE_NONE)
+        return true;
+    return !diagram->options->vectors && !point->acted && (point->senders >> item->from % 64 & 1) == 0 &&
+           (item->arrow == TRACE_NONE || diagram->row_of[diagram->trace->arrows[item->arrow].send_item] < point->row);
 }
 
 /* Gives each visible item a row's number, counted over the whole trace. Returns how many there are. */
-static uint32_t number_rows(struct diagram *diagram, uint32_t *last_of_line)
+static uint32_t number_rows(struct diagram *diagram, struct point *points)
 {
     const struct trace *trace = diagram->trace;
     uint32_t count = 0;
-    for (uint32_t i = 0; i < trace->line_count; i++)
-        last_of_line[i] = TRACE_NONE;
+    memset(points, 0, (trace->line_count + 1) * sizeof *points);
     for (uint32_t i = 0; i < trace->item_count; i++) {
         const struct trace_item *item = &trace->items[i];
         diagram->row_of[i] = TRACE_NONE;
         if (!item_shows(diagram, item))
             continue;
-        uint32_t last = item->line == TRACE_NONE ? TRACE_NONE : last_of_line[item->line];
-        if (last != TRACE_NONE && joins(item, &trace->items[last]))
-            diagram->row_of[i] = diagram->row_of[last];
-        else
-            diagram->row_of[i] = count++;
-        if (item->line != TRACE_NONE)
-            last_of_line[item->line] = i;
+        struct point *point = &points[item->line == TRACE_NONE ? trace->line_count : item->line];
+        if (!joins(diagram, item, point))
+            *point = (struct point){.first = item, .row = count++};
+        point->senders |= (uint64_t)1 << item->from % 64;
+        point->acted |= step_acts(diagram, item);
+        diagram->row_of[i] = point->row;
     }
     return count;
 }
 
-/* The rows [first, end) that the picture shows. */
-static void choose_window(const struct diagram *diagram, uint32_t total, uint32_t *first, uint32_t *end)
+/* The rows [first, end) of `total`. */
+struct window {
+    uint32_t first, end, total;
+    bool violated; /* the last one is the point */
+};
+
+/* The rows that are asked for, however many. */
+static struct window find_window(struct diagram *diagram, struct point *points)
 {
     const struct trace *trace = diagram->trace;
     const struct diagram_options *options = diagram->options;
-    uint32_t most = options->rows != 0 ? options->rows : options->window ? DIAGRAM_ROWS_MAX : DIAGRAM_ROWS_DEFAULT;
-    most = most < DIAGRAM_ROWS_MAX ? most : DIAGRAM_ROWS_MAX;
-    uint32_t violation = trace_first_violation(trace);
-    *first = 0;
-    *end = total;
-    if (options->window) {
-        uint32_t begun = total, ended = 0;
-        for (uint32_t i = 0; i < trace->item_count; i++) {
-            int64_t at_ns = trace->items[i].at_ns;
-            uint32_t row = diagram->row_of[i];
-            if (row == TRACE_NONE || at_ns < options->from_ns || at_ns > options->to_ns)
-                continue;
-            begun = row < begun ? row : begun;
-            ended = row + 1 > ended ? row + 1 : ended;
-        }
-        *first = begun;
-        *end = ended > begun ? ended : begun;
-    } else if (violation != TRACE_NONE) {
-        *end = diagram->row_of[violation] + 1;
-        *first = *end > most ? *end - most : 0;
+    uint32_t total = number_rows(diagram, points), violation = trace_first_violation(trace);
+    if (!options->window) {
+        bool violated = violation != TRACE_NONE;
+        return (struct window){0, violated ? diagram->row_of[violation] + 1 : total, total, violated};
     }
-    *end = *end - *first > most ? *first + most : *end;
+    uint32_t begun = total, ended = 0;
+    for (uint32_t i = 0; i < trace->item_count; i++) {
+        int64_t at_ns = trace->items[i].at_ns;
+        uint32_t row = diagram->row_of[i];
+        if (row == TRACE_NONE || at_ns < options->from_ns || at_ns > options->to_ns)
+            continue;
+        begun = row < begun ? row : begun;
+        ended = row + 1 > ended ? row + 1 : ended;
+    }
+    return (struct window){begun, ended > begun ? ended : begun, total, false};
 }
 
-static void make_row(struct diagram *diagram, uint32_t row, uint32_t item)
+/* Makes the rows that are kept, at most `most`: those up to a violation, else the first. `places` is room for one
+ * number a row. */
+static void make_rows(struct diagram *diagram, struct window window, const bool *kept, uint32_t most, uint32_t *places)
 {
-    const struct trace_item *at = &diagram->trace->items[item];
-    if (row == diagram->row_count)
-        diagram->rows[diagram->row_count++] = (struct diagram_row){.item = item, .line = at->line};
-    diagram->rows[row].item_last = item;
-    diagram->clients |= at->kind == TRACE_MARK && at->mark == WORLD_MARK_CLIENT;
+    if (window.violated) {
+        window.first = window.end;
+        for (uint32_t count = 0; window.first > 0 && count < most;)
+            count += kept[--window.first];
+    }
+    while (window.first < window.end && !kept[window.first])
+        window.first++;
+    uint32_t end = window.first;
+    for (uint32_t row = 0; row < window.total; row++) {
+        places[row] = TRACE_NONE;
+        if (row < window.first || row >= window.end || !kept[row] || diagram->row_count == most)
+            continue;
+        places[row] = diagram->row_count++;
+        diagram->rows[places[row]] = (struct diagram_row){.item = TRACE_NONE, .folded = row - end};
+        end = row + 1;
+    }
+    diagram->rows_before = window.first;
+    diagram->rows_after = window.total - end;
+    for (uint32_t i = 0; i < diagram->trace->item_count; i++) {
+        diagram->row_of[i] = diagram->row_of[i] == TRACE_NONE ? TRACE_NONE : places[diagram->row_of[i]];
+        if (diagram->row_of[i] == TRACE_NONE)
+            continue;
+        struct diagram_row *row = &diagram->rows[diagram->row_of[i]];
+        row->item = row->item == TRACE_NONE ? i : row->item;
+        row->item_last = i;
+        row->line = diagram->trace->items[i].line;
+        diagram->clients |= diagram_is_mark(&diagram->trace->items[i], WORLD_MARK_CLIENT);
+    }
+}
+
+/* Who names rows or times gets all that happened, if it fits. Else routine goes first, then what is far from the
+ * point. */
+static bool choose_rows(struct diagram *diagram, struct point *points)
+{
+    const struct diagram_options *options = diagram->options;
+    struct heap *heap = diagram->trace->heap;
+    uint32_t most = options->rows != 0 ? options->rows : options->window ? DIAGRAM_ROWS_MAX : DIAGRAM_ROWS_DEFAULT;
+    most = most < DIAGRAM_ROWS_MAX ? most : DIAGRAM_ROWS_MAX;
+    struct window window = find_window(diagram, points);
+    if ((options->rows == 0 && !options->window) || window.end - window.first > most) {
+        diagram->routine = diagram_routine(diagram->trace);
+        if (diagram->routine == NULL)
+            return false;
+        window = find_window(diagram, points);
+    }
+    bool *kept = diagram_fold(diagram, window.end, options->window ? window.end : most);
+    uint32_t *places = heap_alloc(heap, (window.total + 1) * sizeof *places);
+    bool room = kept != NULL && places != NULL;
+    if (room)
+        make_rows(diagram, window, kept, most, places);
+    heap_free(heap, kept);
+    heap_free(heap, places);
+    return room;
 }
 
 /* Every line of a group that has a row in the picture gets a column, as far as there is room: a silent member is worth
@@ -196,27 +271,15 @@ static void choose_columns(struct diagram *diagram)
 bool diagram_select(struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
-    uint32_t *last_of_line = heap_alloc(trace->heap, (trace->line_count + 1) * sizeof *last_of_line);
+    struct point *points = heap_alloc(trace->heap, (trace->line_count + 1) * sizeof *points);
     diagram->row_of = heap_alloc(trace->heap, (trace->item_count + 1) * sizeof *diagram->row_of);
     diagram->column_of = heap_alloc(trace->heap, (trace->line_count + 1) * sizeof *diagram->column_of);
     diagram->columns = heap_alloc(trace->heap, DIAGRAM_LINES_MAX * sizeof *diagram->columns);
     diagram->rows = heap_alloc(trace->heap, DIAGRAM_ROWS_MAX * sizeof *diagram->rows);
-    bool room = last_of_line != NULL && diagram->row_of != NULL && diagram->column_of != NULL &&
-                diagram->columns != NULL && diagram->rows != NULL;
-    if (room) {
-        uint32_t first, end, total = number_rows(diagram, last_of_line);
-        choose_window(diagram, total, &first, &end);
-        for (uint32_t i = 0; i < trace->item_count; i++) {
-            uint32_t row = diagram->row_of[i];
-            bool inside = row != TRACE_NONE && row >= first && row < end;
-            diagram->row_of[i] = inside ? row - first : TRACE_NONE;
-            if (inside)
-                make_row(diagram, row - first, i);
-        }
-        diagram->rows_before = first;
-        diagram->rows_after = total - end;
+    bool room = points != NULL && diagram->row_of != NULL && diagram->column_of != NULL && diagram->columns != NULL &&
+                diagram->rows != NULL && choose_rows(diagram, points);
+    if (room)
         choose_columns(diagram);
-    }
-    heap_free(trace->heap, last_of_line);
+    heap_free(trace->heap, points);
     return room;
 }

@@ -1,12 +1,10 @@
-/* A diagram as SVG: what frames it, and its colours. Those of messages and states are of Okabe and Ito's palette,
- * which people with any kind of colour vision can tell apart ("Color Universal Design", 2008), darker on white and
- * lighter on black. */
+/* A diagram as SVG: what frames it, and its style. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "lab/diagram/diagram_internal.h"
 
-enum { LEGEND_HEIGHT = 20, BOXES_A_ROW = 12 };
+enum { LEGEND_HEIGHT = 20 };
 
 void diagram_text(FILE *out, struct span text)
 {
@@ -30,47 +28,38 @@ void diagram_text(FILE *out, struct span text)
     }
 }
 
-static const char *const on_white[DIAGRAM_COLOURS] = {"#0072b2", "#b35900", "#00795c", "#a8477f",
-                                                      "#2f7fb5", "#7a6a00", "#6b5bb5", "#5f6b76"};
-static const char *const on_black[DIAGRAM_COLOURS] = {"#58b0ec", "#e69f00", "#2bc79a", "#e08fbf",
-                                                      "#9fd3f5", "#d8cc4a", "#b5a8f0", "#a9b4bf"};
-
-static void write_colours(FILE *out, const char *const *colours)
+static void write_colours(FILE *out, bool dark)
 {
-    for (int i = 0; i < DIAGRAM_COLOURS; i++)
-        fprintf(out, ".m%d{stroke:%s}.f%d,.t%d,.s%d{fill:%s}", i, colours[i], i, i, i, colours[i]);
+    static const char rules[] =
+        "text,.dot{fill:$ink}.sub,.dim,.time,.vector,.plain,.dot.clients,.asktip{fill:$dim}.back,.fold{fill:$back}\n"
+        ".line{stroke:$line}.line.clients,.ask,.hatch,.fold{stroke:$dim}.bad{stroke:$bad}\n"
+        ".erase,.veil{stroke:$back}\n"
+        ".grave,.broken{fill:$bad}.fault,.markdot{fill:$warn}.cut{fill:$cut}.faulty,.cutlane{fill:$lane}\n";
+    diagram_write_rules(out, rules, dark);
+    for (int i = 0; i < DIAGRAM_COLOURS; i++) {
+        char rule[128];
+        snprintf(rule, sizeof rule, ".m%d{stroke:$m%d}.f%d,.t%d,.s%d{fill:$m%d}", i, i, i, i, i, i);
+        diagram_write_rules(out, rule, dark);
+    }
     putc('\n', out);
 }
 
 static void write_style(FILE *out)
 {
     fputs("<style>\n"
-          "text{font:10.5px ui-monospace,SFMono-Regular,Menlo,Consolas,'DejaVu Sans Mono',monospace;fill:#1f2328}\n"
-          ".title{font-size:14px;font-weight:600}.head{font-size:14px;font-weight:600;text-anchor:middle}\n"
-          ".sub,.dim,.time,.vector{fill:#656d76}.time{text-anchor:end;font-size:10px}.vector{font-size:9.5px}\n"
-          ".back{fill:#fff}.line{stroke:#57606a;stroke-width:1.5;fill:none}.line.clients,.ask{stroke:#8b949e}\n"
-          ".line.clients{stroke-dasharray:2 4}.erase{stroke:#fff;stroke-width:12}.dot{fill:#1f2328}\n"
-          ".dot.clients,.asktip{fill:#8b949e}.ask{stroke-dasharray:1 3}.state{opacity:.38}\n"
-          ".arrow{stroke-width:1.4;fill:none}.again .arrow{stroke-dasharray:2 3}.lost .arrow{stroke-dasharray:5 3}\n"
-          ".late{opacity:.55}.bad{stroke:#c4320a;stroke-width:2;fill:none}.crash{stroke-width:3}\n"
-          ".label,.said,.vector{paint-order:stroke;stroke:#fff;stroke-width:3px;stroke-linejoin:round}\n"
-          ".label{text-anchor:middle}.name{font-weight:600}.said{fill:#656d76}\n"
-          ".pill{fill:#fff;opacity:.88}.pill.note{stroke:#afb8c1;stroke-width:.8}.pill.cutword{fill:#fff1d6}\n"
-          ".words.crashword{fill:#c4320a;font-weight:600}.words.cutword{fill:#8a5300}.words.plain{fill:#656d76}\n"
-          ".down{fill:url(#hatch);opacity:.55}.paused{fill:url(#hatch)}.faulty{fill:#e69f00}.markdot{fill:#8a5300}\n"
-          ".cut{fill:#fff8e8}.cutlane{fill:#e69f00}.broken{fill:#c4320a;opacity:.14}.sentence{font-size:11.5px;"
-          "font-weight:600;fill:#c4320a}\n"
-          ".brokendot{fill:none;stroke:#c4320a;stroke-width:2.5}.hatch{stroke:#8b949e;stroke-width:1.6}\n",
+          "text{font-size:10.5px;font-family:ui-monospace,SFMono-Regular,Menlo,Consolas,'DejaVu Sans Mono',monospace}\n"
+          ".title,.head,.name,.said,.grave,.fault{font-weight:600}.title{font-size:12px}\n"
+          ".head{font-size:14px;text-anchor:middle}.time{text-anchor:end;font-size:10px}\n"
+          ".line{stroke-width:1.5;fill:none}.line.clients,.fold{stroke-dasharray:2 4}.erase{stroke-width:12}\n"
+          ".ask{stroke-dasharray:1 3}.state{opacity:.38}.broken{opacity:.14}.hatch{stroke-width:1.6}\n"
+          ".arrow{stroke-width:1.1;fill:none}.again .arrow{stroke-dasharray:2 3}.lost .arrow{stroke-dasharray:5 3}\n"
+          ".late{opacity:.55}.bad{stroke-width:2;fill:none}.crash{stroke-width:3}\n"
+          ".veil{stroke-width:12;stroke-opacity:.78}\n"
+          ".down{fill:url(#hatch);opacity:.55}.paused{fill:url(#hatch)}\n",
           out);
-    write_colours(out, on_white);
-    fputs("@media (prefers-color-scheme:dark){text,.dot{fill:#e6edf3}.sub,.dim,.time,.vector,.said,.words.plain{"
-          "fill:#9198a1}\n"
-          ".back,.pill{fill:#0d1117}.erase,.label,.said,.vector{stroke:#0d1117}.line{stroke:#9198a1}\n"
-          ".cut{fill:#241c0c}.pill.cutword{fill:#3a2a08}.words.cutword,.markdot{fill:#f0b94a}\n"
-          ".pill.note{stroke:#444c56}\n"
-          ".bad,.brokendot{stroke:#ff7b54}.words.crashword,.sentence{fill:#ff7b54}.broken{fill:#ff7b54}\n",
-          out);
-    write_colours(out, on_black);
+    write_colours(out, false);
+    fputs("@media (prefers-color-scheme:dark){", out);
+    write_colours(out, true);
     fputs("}\n</style>\n"
           "<defs><pattern id=\"hatch\" width=\"5\" height=\"5\" patternTransform=\"rotate(45)\" "
           "patternUnits=\"userSpaceOnUse\"><path class=\"hatch\" d=\"M0 0V5\"/></pattern></defs>\n",
@@ -79,27 +68,50 @@ static void write_style(FILE *out)
 
 /* ---- the head and the legend ---- */
 
-static void write_head(const struct diagram *diagram)
+static uint32_t count_routine(const struct diagram *diagram)
+{
+    uint32_t count = 0;
+    for (uint32_t a = 0; diagram->routine != NULL && a < diagram->trace->arrow_count; a++)
+        count += diagram->routine[diagram->trace->arrows[a].deed];
+    return count;
+}
+
+static void write_left_out(const struct diagram *diagram, struct diagram_pen *pen)
+{
+    char line[160];
+    uint32_t routine = count_routine(diagram);
+    if (routine > 0) {
+        snprintf(line, sizeof line, "left out: %u heartbeats and repetitions (--from and --to show them)", routine);
+        diagram_write(pen, "sub", span_string(line), 0);
+    }
+    if (diagram->rows_before + diagram->rows_after > 0) {
+        snprintf(line, sizeof line, "left out: %u earlier and %u later rows (--from, --to and --rows choose)",
+                 diagram->rows_before, diagram->rows_after);
+        diagram_write(pen, "sub", span_string(line), 0);
+    }
+    if (diagram->lines_left_out > 0) {
+        snprintf(line, sizeof line, "left out: %u members (at most %d are drawn)", diagram->lines_left_out,
+                 DIAGRAM_LINES_MAX);
+        diagram_write(pen, "sub", span_string(line), 0);
+    }
+}
+
+/* Returns where it ends. */
+static double write_head(const struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
-    FILE *out = diagram->out;
-    fputs("<text class=\"title\" x=\"14\" y=\"26\">", out);
-    diagram_text(out, trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace"));
-    fputs("</text>\n<text class=\"sub\" x=\"14\" y=\"46\">", out);
-    diagram_text(out, trace_text(trace, trace->protocol));
-    fputs("; time runs down and is not to scale", out);
-    if (trace->cut)
-        fputs("; the trace was too long to keep whole", out);
-    fputs("</text>\n", out);
-    if (diagram->rows_before + diagram->rows_after + diagram->lines_left_out == 0)
-        return;
-    fputs("<text class=\"sub cutnote\" x=\"14\" y=\"62\">left out:", out);
-    if (diagram->rows_before + diagram->rows_after > 0)
-        fprintf(out, " %u earlier and %u later rows (--from, --to and --rows choose)", diagram->rows_before,
-                diagram->rows_after);
-    if (diagram->lines_left_out > 0)
-        fprintf(out, " %u members (at most %d are drawn)", diagram->lines_left_out, DIAGRAM_LINES_MAX);
-    fputs("</text>\n", out);
+    struct diagram_pen pen = {diagram->out, 14, 26, (size_t)((diagram->width - 28) / 7.3)};
+    struct span protocol = trace_text(trace, trace->protocol);
+    char line[TRACE_TEXT_MAX + 100];
+    diagram_write(&pen, "title", trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace"),
+                  0);
+    pen.y += 6;
+    snprintf(line, sizeof line, "%.*s; time runs down and is not to scale%s", (int)protocol.size,
+             protocol.size > 0 ? (const char *)protocol.data : "",
+             trace->cut ? "; the trace was too long to keep whole" : "");
+    diagram_write(&pen, "sub", span_string(line), 0);
+    write_left_out(diagram, &pen);
+    return pen.y;
 }
 
 struct legend {
@@ -125,18 +137,21 @@ static void write_legend_words(const struct diagram *diagram, struct legend *at,
 
 static double write_legend(const struct diagram *diagram, double top)
 {
-    const struct trace *trace = diagram->trace;
     struct legend at = {.x = 14, .y = top};
-    for (uint32_t i = 0; i < diagram->message_name_count; i++) {
-        struct span name = trace_text(trace, diagram->message_names[i]);
+    for (uint32_t i = 0; i < diagram->messages.count; i++) {
+        struct span name = diagram->messages.names[i];
+        if (!diagram->messages.drawn[i])
+            continue;
         legend_step(diagram, &at, name.size);
         uint32_t colour = i % DIAGRAM_COLOURS;
         fprintf(diagram->out, "<path class=\"arrow m%u\" d=\"M%.1f %.1fh12\"/>", colour, at.x, at.y);
         fprintf(diagram->out, "<path class=\"f%u\" d=\"M%.1f %.1fl-7 -3.5v7Z\"/>", colour, at.x + 17, at.y);
         write_legend_words(diagram, &at, name);
     }
-    for (uint32_t i = 0; i < diagram->state_name_count; i++) {
-        struct span name = diagram_state_of(trace_text(trace, diagram->state_names[i]));
+    for (uint32_t i = 0; i < diagram->states.count; i++) {
+        struct span name = diagram->states.names[i];
+        if (!diagram->states.drawn[i])
+            continue;
         legend_step(diagram, &at, name.size);
         fprintf(diagram->out, "<rect class=\"state s%u\" x=\"%.1f\" y=\"%.1f\" width=\"10\" height=\"12\"/>",
                 i % DIAGRAM_COLOURS, at.x + 5, at.y - 6);
@@ -162,7 +177,9 @@ static bool draw_body(struct diagram *diagram, char **body, size_t *size, double
     FILE *out = diagram->out;
     diagram->out = open_memstream(body, size);
     if (diagram->out != NULL) {
-        write_head(diagram);
+        diagram_layout_columns(diagram);
+        diagram->top = write_head(diagram) + 30;
+        diagram_layout_rows(diagram);
         diagram_draw_spans(diagram);
         diagram_draw_lines(diagram);
         diagram_draw_arrows(diagram);
@@ -198,15 +215,12 @@ done:
 enum diagram_result diagram_write_svg(const struct trace *trace, const struct diagram_options *options, FILE *out)
 {
     struct diagram diagram = {.trace = trace, .options = options, .out = out};
-    diagram.box_capacity = DIAGRAM_ROWS_MAX * BOXES_A_ROW;
-    diagram.boxes = heap_alloc(trace->heap, diagram.box_capacity * sizeof *diagram.boxes);
-    bool room = diagram.boxes != NULL && (!options->vectors || trace_vectors_make(&diagram.vectors, trace)) &&
-                diagram_select(&diagram);
+    bool room = (!options->vectors || trace_vectors_make(&diagram.vectors, trace)) && diagram_select(&diagram);
     if (room) {
-        diagram_layout(&diagram);
+        diagram_find_names(trace, &diagram.messages, &diagram.states);
         room = write_picture(&diagram);
     }
-    heap_free(trace->heap, diagram.boxes);
+    heap_free(trace->heap, diagram.routine);
     heap_free(trace->heap, diagram.rows);
     heap_free(trace->heap, diagram.row_of);
     heap_free(trace->heap, diagram.column_of);
