@@ -278,12 +278,14 @@ static void members_are_told_how_late_things_are(void **state)
     struct puppet *puppet = machine_puppet(machine);
     puppet->script = notes_what_is_late;
     machine_settle(machine);
-    assert_int_equal(puppet->word, 0);
-    machine->bench->now_ns += NS_PER_S + 100 * NS_PER_MS;
-    machine_settle(machine);
-    assert_int_equal(puppet->word, 100);
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(puppet->word, 0);
+        machine->bench->now_ns += NS_PER_S + 100 * NS_PER_MS;
+        machine_settle(machine);
+    }
+    assert_int_equal(puppet->word, 83); /* what is left of the first, 3.3 of 20 seconds later */
     bench_advance(machine->bench, 10 * NS_PER_S);
-    assert_in_range(puppet->word, 45, 55);
+    assert_in_range(puppet->word, 28, 38);
     bench_advance(machine->bench, 11 * NS_PER_S);
     assert_int_equal(puppet->word, 0);
     machine->bench->now_ns += 60 * NS_PER_S;
