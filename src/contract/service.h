@@ -16,6 +16,7 @@
 #include "contract/command.h"
 #include "contract/protocol.h"
 #include "contract/spec.h"
+#include "contract/speech.h"
 
 struct delivery {
     bool read;       /* look, do not change */
@@ -37,18 +38,19 @@ struct service_call {
 };
 
 struct service_out {
-    struct buffer *reply; /* append exactly one RESP3 value */
+    struct buffer *reply; /* append exactly one RESP3 value, unless the request is held; NULL with news */
     int64_t tick_at_ns;   /* set to the agreed time at which a TICK is wanted, or SERVICE_NO_TICK; kept from delivery
                              to delivery, so write it only to change it */
     struct service_call *calls;
     uint32_t call_count, call_capacity;
+    const struct voice *voice; /* for a service that hears; NULL in reads, and where the group cannot speak */
 };
 #define SERVICE_NO_TICK INT64_MAX
 
 /* The command that the node whose member orders proposes when a tick is due; it has no arguments. Its answer goes
  * nowhere. Op numbers below 16 belong to the contract. LEVEL (u32) raises the group's level; node/ executes it, and no
- * service hears of it. */
-enum { OP_TICK = 1, OP_LEVEL = 2 };
+ * service hears of it, nor of those behind it (node/node_speech.h). */
+enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP_SERVICE_FIRST = 16 };
 
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
@@ -68,6 +70,8 @@ struct service {
     /* Called once on each member that starts for the first time, so that it may make the first calls; may be NULL. */
     void (*start)(void *self, uint32_t self_node, struct service_out *out);
     void (*deliver)(void *self, const struct delivery *delivery, struct service_out *out);
+    /* Of a service that speaks (contract/speech.h); else NULL. */
+    void (*hear)(void *self, const struct news *news, struct service_out *out);
 
     /* A checkpoint of the state as of checkpoint_begin, written piece by piece while deliveries go on: node/ calls
      * checkpoint_next until it returns false, each call appends some bytes (about `bytes` of them) to `out`; a piece

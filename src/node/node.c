@@ -149,7 +149,11 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
     return 0;
 }
 
-void node_set_door(struct node *node, const struct node_door *door) { node->door = *door; }
+void node_set_door(struct node *node, const struct node_door *door)
+{
+    invariant(door->number < NODE_DOORS_MAX, "a node has at most 32 fronts");
+    node->doors[door->number] = *door;
+}
 
 void node_set_observer(struct node *node, const struct node_observer *observer) { node->observer = *observer; }
 

@@ -53,13 +53,39 @@ struct answer {
     int64_t taken_ns, now_ns; /* the turns in which the request was taken and is answered; 0 for a count */
 };
 
-/* Called during node_turn; must not call back into node_request_*. A cookie is never 0 nor UINT64_MAX. */
+/* What becomes of a connection that is tied to a service (node_request_tied). */
+enum tie_news {
+    TIE_NEWS_HELD, /* its request waits, for as long as it takes */
+    TIE_NEWS_PUSH, /* bytes: a RESP3 value */
+    TIE_NEWS_CUT,  /* it may have missed something: close it, and ask nothing more under its number */
+};
+
+/* Each front has a door of its own, whose number stands in the highest bits of its cookies and connections' numbers. */
+enum { NODE_DOORS_MAX = 32, NODE_DOOR_SHIFT = 58 };
+
+/* Called during node_turn; must not call back into node_request_*. A cookie is never 0. */
 struct node_door {
     void *context;
+    uint32_t number;
     void (*answer)(void *context, uint64_t cookie, const struct answer *answer);
     /* The read with that cookie has become an update: to keep an order, what is asked behind it must be one too. May be
      * NULL. */
     void (*ordered)(void *context, uint64_t cookie);
+    /* May be NULL where no request is tied. */
+    void (*tied)(void *context, uint64_t connection, enum tie_news news, struct span bytes);
+};
+
+/* A service's call to something outside. It comes again, also at other nodes, until node_connector_answer has reached
+ * the group. What stands behind a connector acts once on a group's number, when `witnesses` nodes have brought the same
+ * bytes, and gives the same answer to the group's last number whenever it is asked. */
+struct connector_call {
+    uint32_t connector, group;
+    uint64_t number;
+    uint32_t witnesses;
+};
+struct connector_door {
+    void *context;
+    void (*call)(void *context, const struct connector_call *call, struct span bytes);
 };
 
 /* Sees every event, effect and step: traces, checkers and the event hash of the simulator. All may be NULL. */
@@ -154,6 +180,7 @@ struct node_options {
     void (*region_free)(struct heap *heap);
     bool allow_ablations;       /* the laboratory */
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */
+    struct connector_door connectors;     /* NULL: this node has none */
     const struct node_observer *observer; /* NULL: none; hears of the restoring too. Copied. */
     int64_t now_ns, wall_ns;    /* at the start */
 };
@@ -273,6 +300,16 @@ bool node_request_room(const struct node *node, uint32_t group, bool read);
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read);
 void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t cookie);
 void node_request_abandon(struct node *node, uint32_t group, bool read);
+/* Does the group's service speak (contract/speech.h), at this node and at the group's level? */
+bool node_speaks(const struct node *node, uint32_t group);
+/* An update for such a group that names its connection, by a number that is not 0 and never used for another: the
+ * service may answer later, and push. One at a time for a connection. False: no room, or such commands take
+ * SPEECH_KEPT_MAX bytes. */
+bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie);
+/* That connection has ended; its request is still answered. A door may call this. */
+void node_untie(struct node *node, uint64_t connection);
+/* What a connector says to a call: one RESP3 value. */
+void node_connector_answer(struct node *node, const struct connector_call *call, struct span value);
 /* While the door is told an answer, not a count: the command that it answers, valid until the door returns. */
 bool node_answered_command(struct node *node, struct command *out);
 /* How many members have stored what was delivered at `index`? One ANSWER_COUNT, or REFUSED/INDETERMINATE. */

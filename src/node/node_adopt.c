@@ -337,7 +337,8 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     }
     if (state->loaded < head->size) return 0;
     struct span table = {state->front.data + head->part_size, head->table_size};
-    if (!session_table_read(&member->sessions, table)) return ERROR_CORRUPT;
+    if (!ledger_read(&member->speech.ledger, &table) || !session_table_read(&member->sessions, table))
+        return ERROR_CORRUPT;
     if (!member->service->restore_end(member->service_self)) return ERROR_CORRUPT;
     member->state_index = head->index;
     member->checkpoint_index = head->index;
@@ -369,6 +370,7 @@ static void load(struct member *member)
     member_queue_state(member, &event, (struct span){state->front.data, (size_t)state->head.part_size});
     buffer_free(&state->front);
     member_answers_from_sessions(member);
+    member_ties_settle(member, true);
     member->lanes[0].hand_in = member->lanes[1].hand_in = true;
 }
 

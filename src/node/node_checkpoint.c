@@ -1,6 +1,6 @@
 /* Writing a checkpoint while serving.
  *
- * Its content is the protocol's own part, the session table, and the service's pieces; the first two are taken at the
+ * Its content is the protocol's own part, ledger and sessions, and the service's pieces; all but these are taken at the
  * CHECKPOINT effect, the service's state is frozen then (checkpoint_begin) and written one piece a turn, at most one a
  * millisecond, so that no command waits for more than one piece. When the file is durable and verified the member
  * learns it as STATE, and the log before the position that it named may go.
@@ -191,6 +191,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .part_size = effect->part.size}};
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
+    good = good && ledger_write(&member->speech.ledger, &state->piece);
     if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT) {
         uint8_t *none = buffer_grow(&state->piece, 4);
         if (none != NULL) store_u32(none, 0);

@@ -74,14 +74,14 @@ static void stop_starved(struct member *member)
     (void)reply_error(&member->reply, out_of_memory);
 }
 
-/* One command to the service; its answer is in member->reply. */
-static void execute(struct member *member, const struct delivery *delivery)
+void member_execute(struct member *member, const struct delivery *delivery)
 {
     struct service_call calls[DELIVER_CALLS_MAX];
     struct service_out out = {.reply = &member->reply,
                               .tick_at_ns = member->tick_at_ns,
                               .calls = calls,
-                              .call_capacity = DELIVER_CALLS_MAX};
+                              .call_capacity = DELIVER_CALLS_MAX,
+                              .voice = member->speech.delivery != NULL ? &member->speech.voice : NULL};
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
     buffer_clear(&member->reply);
@@ -143,7 +143,10 @@ static void execute_update(struct member *member, const struct effect_deliver *d
                                 .admitted = member->admits && bundle->level >= LEVEL_LIVES,
                                 .asked_here = own(member, bundle),
                                 .command = *command};
-    execute(member, &delivery);
+    if (member->service->hear == NULL && command->op >= OP_SERVICE_FIRST)
+        member_execute(member, &delivery);
+    else
+        member_speech_execute(member, &delivery, bundle->incarnation);
     struct node *node = member->node;
     node->counters.updates++;
     if (node->observer.applied != NULL)
@@ -317,5 +320,6 @@ bool node_read_local(struct node *node, uint32_t group, struct span command, str
 uint64_t node_digest(struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    return hash_mix(session_table_digest(&member->sessions), member->service->digest(member->service_self));
+    uint64_t tables = ledger_digest(&member->speech.ledger, session_table_digest(&member->sessions));
+    return hash_mix(tables, member->service->digest(member->service_self));
 }

@@ -215,7 +215,7 @@ static void answer_counts(struct member *member)
     struct node *node = member->node;
     for (uint32_t i = 0; i < member->count_requests; i++) {
         struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(dropped_refused)};
-        if (node->door.answer != NULL) node->door.answer(node->door.context, member->counts[i].cookie, &answer);
+        node_answer(node, member->counts[i].cookie, &answer);
     }
     member->count_requests = 0;
 }
@@ -253,6 +253,7 @@ static void drop_member(struct node *node, uint32_t place)
     answer_all(member, &member->lanes[0]);
     answer_all(member, &member->lanes[1]);
     answer_counts(member);
+    member_ties_drop(member);
     if (disk_holds(member)) node->leaving[node->leaving_count++] = member;
     else member_end(member);
 }

@@ -17,6 +17,7 @@
  *     node_late.c        by how much things are late
  *     node_clock.c       what time it is for a group
  *     node_level.c       what members may say to each other while a cluster is upgraded
+ *     node_speech.h      services that answer later, push and call: a map of its own
  *     node_checkpoint.c  writing checkpoints
  *     node_adopt.c       fetching one from another member, and serving them
  *     session.c          the replicated session table */
@@ -27,6 +28,7 @@
 #include "base/random.h"
 #include "contract/client.h"
 #include "contract/header.h"
+#include "node/ledger.h"
 #include "node/node.h"
 #include "node/session.h"
 #include "service/directory/kv_groups.h"
@@ -63,6 +65,7 @@ struct pending {
     int64_t deadline_ns;
     int64_t taken_ns; /* the turn that it came in with */
     bool waiting;
+    bool tied; /* the cookie is the number of a connection (node_tie.c) */
 };
 
 /* A bundle that was laid out and has unanswered numbers. */
@@ -211,6 +214,17 @@ struct clients {
     int64_t again_at_ns; /* hand them in again; INT64_MAX: there are none */
 };
 
+/* Of a service that speaks, or is called (node_speech.h). */
+struct speech {
+    struct ledger ledger; /* replicated, like the sessions */
+    struct ledger ties;   /* this node's own */
+    bool ties_due;        /* something is to be said of them */
+    struct voice voice;
+    const struct delivery *delivery; /* that is being executed, */
+    uint64_t connection;             /* and whose it is; 0: nobody's that could wait */
+    int64_t next_ns, enter_again_ns;
+};
+
 struct member {
     struct node *node;
     void *home; /* of the directory (node_groups.c): its block, with its specification; NULL: given by the options */
@@ -280,6 +294,8 @@ struct member {
     struct checkpoint_reader *serving; /* cached for peers that fetch */
     uint64_t serving_index;
     struct checkpoint_head serving_head;
+
+    struct speech speech;
 };
 
 /* A message too large for one frame: one copy for all its receivers. */
@@ -365,7 +381,7 @@ struct node {
     struct heap *heap;
     struct disk *disk;
     struct wal *wal;
-    struct node_door door;
+    struct node_door doors[NODE_DOORS_MAX];
     struct answering {
         struct lane *lane; /* NULL: the door is told nothing now */
         uint64_t number;
@@ -437,10 +453,26 @@ void member_send_client(struct member *member, uint32_t to, uint64_t incarnation
 
 /* node_deliver.c */
 void member_deliver(struct member *member, const struct effect_deliver *deliver);
+/* One command to the service; its answer is in member->reply. */
+void member_execute(struct member *member, const struct delivery *delivery);
 void member_start_service(struct member *member);
 /* Executes a read of that node's, now; false when the bytes are no command. */
 bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
                  struct buffer *reply);
+
+/* node_speech.c, node_tie.c, node_call.c */
+void member_speech_init(struct member *member);
+/* In the place of member_execute, for a service that speaks and for the contract's own commands. */
+void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation);
+void member_speech_turn(struct member *member);
+int64_t member_speech_next_ns(const struct member *member);
+/* The lane's answer to a tied request. */
+void member_tie_answered(struct member *member, uint64_t connection, const struct answer *answer);
+/* Connections learn what became of them; `skipped`: the state has gone past commands that were not executed here. */
+void member_ties_settle(struct member *member, bool skipped);
+void member_ties_drop(struct member *member);
+struct node_word;
+void node_word_carried(struct node *node, const struct node_word *body);
 
 /* node_client.c */
 void member_clients_init(struct member *member);
@@ -670,6 +702,17 @@ void node_leaving_complete(struct node *node, uint64_t token, int status);
 void node_enrol_clients(struct node *node);
 
 /* node.c */
+/* Whose cookie, or connection, that is. */
+static inline const struct node_door *node_door_of(const struct node *node, uint64_t cookie)
+{
+    return &node->doors[(cookie >> NODE_DOOR_SHIFT) % NODE_DOORS_MAX];
+}
+static inline void node_answer(struct node *node, uint64_t cookie, const struct answer *answer)
+{
+    const struct node_door *door = node_door_of(node, cookie);
+    if (door->answer != NULL)
+        door->answer(door->context, cookie, answer);
+}
 void node_fail(struct node *node, const char *format, const char *what, int error);
 
 #endif

@@ -44,6 +44,7 @@ static const struct field known_fields[] = {MESSAGE_FIELDS(talk_known, KNOWN_FIE
 static const struct field birth_fields[] = {MESSAGE_FIELDS(node_birth, NODE_BIRTH_FIELDS)};
 static const struct field clock_ask_fields[] = {MESSAGE_FIELDS(node_clock_ask, NODE_CLOCK_ASK_FIELDS)};
 static const struct field clock_fields[] = {MESSAGE_FIELDS(node_clock, NODE_CLOCK_FIELDS)};
+static const struct field word_fields[] = {MESSAGE_FIELDS(node_word, NODE_WORD_FIELDS)};
 
 /* By type number less NODE_TALK_FIRST. */
 static const struct message_type talk_messages[] = {
@@ -53,6 +54,7 @@ static const struct message_type talk_messages[] = {
     MESSAGE_TYPE("BIRTH", node_birth, birth_fields),
     MESSAGE_TYPE("CLOCK-ASK", node_clock_ask, clock_ask_fields),
     MESSAGE_TYPE("CLOCK", node_clock, clock_fields),
+    MESSAGE_TYPE("WORD", node_word, word_fields),
 };
 enum { TALK_MESSAGES = sizeof talk_messages / sizeof talk_messages[0] };
 
@@ -533,6 +535,9 @@ void node_talk(struct node *node, struct peer *from, const struct header *header
         return;
     case NODE_CLOCK:
         node_clock_told(node, from, (const struct node_clock *)decoded);
+        return;
+    case NODE_WORD:
+        node_word_carried(node, (const struct node_word *)decoded);
         return;
     }
 }

@@ -37,6 +37,7 @@ static void make_buffers(struct member *member)
 {
     struct heap *heap = member->node->heap;
     session_table_init(&member->sessions, heap);
+    member_speech_init(member);
     buffer_init(&member->reply, heap);
     buffer_init(&member->held, heap);
     buffer_init(&member->results, heap);
@@ -117,6 +118,8 @@ static void free_buffers(struct member *member)
 {
     member_clients_free(member);
     session_table_clear(&member->sessions);
+    ledger_clear(&member->speech.ledger);
+    ledger_clear(&member->speech.ties);
     buffer_free(&member->reply);
     buffer_free(&member->held);
     buffer_free(&member->results);

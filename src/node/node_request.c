@@ -307,7 +307,9 @@ static void order_read(struct member *member, struct lane *lane, uint64_t number
     }
     pending->waiting = false; /* its cookie has moved */
     if (number == lane->first_incomplete) advance(member, lane);
-    if (node->door.ordered != NULL && cookie != NODE_COOKIE_OWN) node->door.ordered(node->door.context, cookie);
+    const struct node_door *door = node_door_of(node, cookie);
+    if (door->ordered != NULL && cookie != NODE_COOKIE_OWN)
+        door->ordered(door->context, cookie);
 }
 
 static bool some_waiting(const struct lane *lane, uint64_t first, uint32_t count)
@@ -342,7 +344,7 @@ static void tell(struct member *member, uint64_t cookie, const struct answer *an
         node_learn_answer(node, answer);
     } else {
         node_learn_hint(node, answer);
-        if (node->door.answer != NULL) node->door.answer(node->door.context, cookie, answer);
+        node_answer(node, cookie, answer);
     }
 }
 
@@ -359,9 +361,12 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     struct answer timed = *answer;
     timed.taken_ns = pending->taken_ns;
     timed.now_ns = node->now_ns;
-    node->answering.lane = lane;
+    node->answering.lane = pending->tied ? NULL : lane;
     node->answering.number = number;
-    tell(member, pending->cookie, &timed);
+    if (pending->tied)
+        member_tie_answered(member, pending->cookie, &timed);
+    else
+        tell(member, pending->cookie, &timed);
     node->answering.lane = NULL;
     if (number == lane->first_incomplete)
         advance(member, lane); /* last, since it frees the command */
@@ -476,7 +481,7 @@ void member_requests_expire(struct member *member)
         struct count_request *count = &member->counts[i];
         if (count->deadline_ns <= member->node->now_ns) {
             struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(no_leader_read)};
-            member->node->door.answer(member->node->door.context, count->cookie, &answer);
+            node_answer(member->node, count->cookie, &answer);
         } else {
             member->counts[kept++] = *count;
         }
@@ -509,7 +514,7 @@ void node_request_count(struct node *node, uint32_t group, uint64_t index, uint6
         const char *text = member == NULL ? "ERR the group of the last write is no longer on this node"
                                           : "BUSY 1024 WAITs are under way on this node";
         struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(text)};
-        node->door.answer(node->door.context, cookie, &answer);
+        node_answer(node, cookie, &answer);
         return;
     }
     member->counts[member->count_requests++] =
@@ -545,7 +550,7 @@ void member_count_answer(struct member *member, const struct effect_reply *reply
         struct answer answer = {.kind = ANSWER_COUNT, .count = reply->count_stored};
         uint64_t cookie = count->cookie;
         member->counts[i] = member->counts[--member->count_requests];
-        member->node->door.answer(member->node->door.context, cookie, &answer);
+        node_answer(member->node, cookie, &answer);
         return;
     }
 }

@@ -1,0 +1,241 @@
+/* Words (node_speech.h): saying one, believing it, executing it.
+ *
+ * What a node says of its own connections is believed. What it says of others (a node is gone, a group calls or
+ * answers) is believed where only crashes are masked; where lies are, it counts when k+1 members have said the same,
+ * each in its own session. */
+#include "node/node_speech.h"
+
+#include "base/panic.h"
+#include "contract/reply.h"
+
+enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128 };
+
+bool speech_suits(const struct protocol *protocol)
+{
+    return protocol->order == ORDER_TOTAL &&
+           (protocol->members_for_k == MEMBERS_2K_PLUS_1 || protocol->members_for_k == MEMBERS_3K_PLUS_1);
+}
+
+bool member_takes_words(const struct member *member)
+{
+    return member->spec->served_by == NULL && speech_suits(member->protocol) && member_level(member) >= LEVEL_SPEECH;
+}
+
+static bool speaks(const struct member *member)
+{
+    return member->service->hear != NULL && member_takes_words(member);
+}
+
+bool node_speaks(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    return member != NULL && speaks(member);
+}
+
+void member_speech_init(struct member *member)
+{
+    struct heap *heap = member->node->heap;
+    member->speech = (struct speech){
+        .ledger = {.heap = heap},
+        .ties = {.heap = heap},
+        .voice = {member, member_hold, member_reply_later, member_listen, member_push, member_call},
+    };
+}
+
+/* ---- saying ---- */
+
+static void encode_head(const struct word *word, uint8_t head[WORD_HEAD_SIZE])
+{
+    store_u32(head, word->who);
+    store_u64(head + 4, word->number);
+}
+
+bool member_say(struct member *member, const struct word *word, uint64_t cookie)
+{
+    struct node *node = member->node;
+    uint32_t group = member->spec->group;
+    uint8_t head[WORD_HEAD_SIZE];
+    if (!member_takes_words(member) || !node_request_room(node, group, false))
+        return false;
+    encode_head(word, head);
+    struct buffer *out = node_request_begin(node, group, false);
+    size_t at = command_begin(out, word->op, 0, 2);
+    if (at == SIZE_MAX || !command_argument(out, span_of(head, sizeof head)) || !command_argument(out, word->bytes)) {
+        node_request_abandon(node, group, false);
+        return false;
+    }
+    command_end(out, at);
+    node_request_commit(node, group, false, cookie);
+    struct lane *lane = &member->lanes[0];
+    lane->ring[(lane->next_number - 1) & lane->mask].tied = word->op == OP_FROM;
+    return true;
+}
+
+bool member_is_speaker(const struct member *member)
+{
+    return spec_proven(member->spec) || member->orderer == member->spec->self;
+}
+
+bool member_repeats(const struct member *member, int64_t *again_ns)
+{
+    if (*again_ns > member->node->now_ns)
+        return false;
+    *again_ns = member->node->now_ns + 2 * member->spec->tuning.election_timeout_ns;
+    return true;
+}
+
+int64_t member_speech_next_ns(const struct member *member)
+{
+    return speaks(member) && member->started ? member->speech.next_ns : INT64_MAX;
+}
+
+void member_speech_turn(struct member *member)
+{
+    if (member_speech_next_ns(member) > member->node->now_ns)
+        return;
+    member->speech.next_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
+    if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
+        return;
+    member_view_turn(member);
+    member_ties_turn(member);
+    member_calls_turn(member);
+}
+
+/* ---- believing ---- */
+
+static struct span digest_of(const struct word *word, uint8_t out[SHA256_SIZE])
+{
+    struct sha256 sha;
+    uint8_t head[2 + WORD_HEAD_SIZE];
+    store_u16(head, word->op);
+    encode_head(word, head + 2);
+    sha256_begin(&sha);
+    sha256_add(&sha, head, sizeof head);
+    sha256_add(&sha, word->bytes.data, word->bytes.size);
+    sha256_end(&sha, out);
+    return span_of(out, SHA256_SIZE);
+}
+
+static struct row *hearsay(const struct member *member, uint32_t node, struct span digest)
+{
+    uint32_t count;
+    struct row *rows = ledger_whose(&member->speech.ledger, ROW_HEARSAY, node, &count);
+    for (uint32_t i = 0; i < count; i++)
+        if (span_equal(row_bytes(&rows[i]), digest))
+            return &rows[i];
+    return NULL;
+}
+
+bool member_has_said(const struct member *member, const struct word *word)
+{
+    uint8_t digest[SHA256_SIZE];
+    return spec_proven(member->spec) && hearsay(member, member->spec->self, digest_of(word, digest)) != NULL;
+}
+
+/* A liar displaces only what it said itself. */
+static void note_hearsay(struct member *member, struct span digest)
+{
+    struct ledger *ledger = &member->speech.ledger;
+    const struct delivery *delivery = member->speech.delivery;
+    uint32_t count;
+    if (hearsay(member, delivery->origin, digest) != NULL)
+        return;
+    struct row *oldest = ledger_whose(ledger, ROW_HEARSAY, delivery->origin, &count);
+    if (count >= HEARSAY_OF_NODE_MAX)
+        ledger_remove(ledger, oldest, 1);
+    ledger_keep(ledger, ledger_open(ledger, ROW_HEARSAY, delivery->origin, delivery->index), digest);
+}
+
+bool member_believes(struct member *member, const struct word *word)
+{
+    const struct group_spec *spec = member->spec;
+    if (!spec_proven(spec) || member_lacks(member, ABLATION_ONE_WORD_BELIEVED))
+        return true;
+    uint8_t bytes[SHA256_SIZE];
+    struct span digest = digest_of(word, bytes);
+    note_hearsay(member, digest);
+    uint32_t witnesses = 0;
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        witnesses += hearsay(member, spec->members[i], digest) != NULL;
+    for (uint32_t i = 0; i < spec->member_count && witnesses > spec->k; i++) {
+        struct row *row = hearsay(member, spec->members[i], digest);
+        if (row != NULL)
+            ledger_remove(&member->speech.ledger, row, 1);
+    }
+    return witnesses > spec->k;
+}
+
+/* ---- executing ---- */
+
+void member_hear(struct member *member, struct news news)
+{
+    struct service_out out = {.tick_at_ns = member->tick_at_ns, .voice = &member->speech.voice};
+    news.index = member->speech.delivery->index;
+    news.time_ns = member->speech.delivery->time_ns;
+    member->service->hear(member->service_self, &news, &out);
+    member->tick_at_ns = out.tick_at_ns;
+}
+
+static bool read_word(const struct command *command, struct word *out)
+{
+    struct span rest = command->arguments, head, bytes;
+    if (command->op < OP_FROM || command->op > OP_ANSWER || !argument_next(&rest, &head) ||
+        head.size != WORD_HEAD_SIZE || !argument_next(&rest, &bytes))
+        return false;
+    *out = (struct word){command->op, load_u32(head.data), load_u64(head.data + 4), bytes};
+    return true;
+}
+
+static void answer_with(struct member *member, const char *text)
+{
+    buffer_clear(&member->reply);
+    invariant(buffer_append(&member->reply, text, strlen(text)), "an answer has room in the node's heap");
+}
+
+void member_execute_within(struct member *member, struct span command)
+{
+    struct delivery inner = *member->speech.delivery;
+    if (command_open(command, &inner.command) && inner.command.op >= OP_SERVICE_FIRST)
+        member_execute(member, &inner);
+    else
+        answer_with(member, "-ERR malformed command\r\n");
+}
+
+static void execute_word(struct member *member, const struct word *word)
+{
+    if (word->op == OP_FROM) {
+        member->speech.connection = word->number;
+        member_execute_within(member, word->bytes);
+        member->speech.connection = 0;
+        if (member->reply.size == 0)
+            answer_with(member, SPEECH_HELD);
+        return;
+    }
+    if (word->op == OP_ENDED)
+        member_askers_ended(member, word);
+    else if (word->op == OP_GONE)
+        member_view_gone(member, word);
+    else if (word->op == OP_CALL)
+        member_called(member, word);
+    else
+        member_call_answered(member, word);
+    answer_with(member, "+OK\r\n");
+}
+
+void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation)
+{
+    if (delivery->read || !member_takes_words(member)) {
+        member_execute(member, delivery);
+        return;
+    }
+    struct word word;
+    bool of_member = spec_member_place(member->spec, delivery->origin) >= 0;
+    member->speech.delivery = delivery;
+    if (of_member && speaks(member))
+        member_view_enter(member, delivery->origin, incarnation);
+    if (of_member && read_word(&delivery->command, &word))
+        execute_word(member, &word);
+    else
+        member_execute(member, delivery);
+    member->speech.delivery = NULL;
+}

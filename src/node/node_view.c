@@ -1,0 +1,88 @@
+/* The view that a service hears of: which of its members' nodes are there, and in which start.
+ *
+ * A protocol's VIEW says who orders, and comes to each member at another moment; this one has a place in the order. A
+ * node enters by any command of its own, and leaves when the speaker gives it up. That ends what its connections wait
+ * for, never its session: if it lives, it sees that it is missing and enters again. */
+#include "base/panic.h"
+#include "base/time.h"
+#include "node/node_speech.h"
+
+enum { SILENCE_S = 3 }; /* of a node that no detector suspects: each is asked for the time once a second */
+
+static struct row *row_of(const struct member *member, uint32_t node)
+{
+    return ledger_find(&member->speech.ledger, ROW_MEMBER, node, 0);
+}
+
+static void tell_view(struct member *member)
+{
+    uint32_t known, count = 0;
+    const struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &known);
+    struct view_member *members = heap_alloc(member->node->heap, known * sizeof *members);
+    invariant(members != NULL, "a view has room in the node's heap");
+    for (uint32_t i = 0; i < known; i++)
+        if (rows[i].index != 0)
+            members[count++] = (struct view_member){rows[i].who, rows[i].value};
+    member_hear(member, (struct news){.kind = NEWS_VIEW, .view = {members, count}});
+    heap_free(member->node->heap, members);
+}
+
+void member_view_enter(struct member *member, uint32_t node, uint64_t incarnation)
+{
+    struct row *row = ledger_open(&member->speech.ledger, ROW_MEMBER, node, 0);
+    if (row->index != 0 && row->value == incarnation)
+        return;
+    if (row->value != incarnation && !member_lacks(member, ABLATION_FORMER_START_STAYS))
+        member_askers_leave(member, node, true);
+    row = row_of(member, node);
+    row->value = incarnation;
+    row->index = member->speech.delivery->index;
+    tell_view(member);
+}
+
+void member_view_gone(struct member *member, const struct word *word)
+{
+    const struct row *row = row_of(member, word->who);
+    if (row == NULL || row->index == 0 || row->index != word->number || !member_believes(member, word))
+        return;
+    row_of(member, word->who)->index = 0;
+    member_askers_leave(member, word->who, false);
+    tell_view(member);
+    if (member_view_is_here(member, word->who))
+        member_ties_settle(member, false);
+}
+
+bool member_view_is_here(const struct member *member, uint32_t node)
+{
+    const struct row *row = node == member->spec->self ? row_of(member, node) : NULL;
+    return row != NULL && row->value == member->node->incarnation;
+}
+
+static bool seems_gone(const struct member *member, uint32_t node)
+{
+    const struct peer *peer = node_peer_of(member->node, node);
+    if (peer == NULL)
+        return false;
+    int64_t patience_ns = member->spec->tuning.election_timeout_ns + node_late_ns(member->node);
+    if (peer->connected && peer->suspicion == 0)
+        patience_ns += SILENCE_S * NS_PER_S;
+    return member->node->now_ns - (peer->connected ? peer->last_heard_ns : peer->lost_ns) > patience_ns;
+}
+
+void member_view_turn(struct member *member)
+{
+    uint32_t self = member->spec->self, count;
+    bool missing = !member_view_is_here(member, self) || row_of(member, self)->index == 0;
+    /* A node that cannot store would never see itself enter, and enter for ever. */
+    if (missing && node_log_room(member->node) > 0 && member_repeats(member, &member->speech.enter_again_ns))
+        (void)member_say(member, &(struct word){.op = OP_ENDED}, NODE_COOKIE_OWN);
+    if (!member_is_speaker(member) || member_lacks(member, ABLATION_NOBODY_GIVEN_UP))
+        return;
+    struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct word word = {.op = OP_GONE, .who = rows[i].who, .number = rows[i].index};
+        if (rows[i].index != 0 && seems_gone(member, word.who) && member_repeats(member, &rows[i].again_ns) &&
+            !member_has_said(member, &word))
+            (void)member_say(member, &word, NODE_COOKIE_OWN);
+    }
+}
