@@ -104,9 +104,9 @@ uint32_t connection_slot_add(struct connection *connection, enum slot_kind kind,
 
 uint64_t connection_cookie(const struct connection *connection, uint32_t sequence)
 {
-    return ((uint64_t)connection->generation << (COOKIE_SEQUENCE_BITS + COOKIE_PLACE_BITS)) |
-           ((uint64_t)connection->place << COOKIE_SEQUENCE_BITS) |
-           (sequence & ((1U << COOKIE_SEQUENCE_BITS) - 1));
+    return front_door_bits(connection->front) |
+           ((uint64_t)connection->generation << (COOKIE_SEQUENCE_BITS + COOKIE_PLACE_BITS)) |
+           ((uint64_t)connection->place << COOKIE_SEQUENCE_BITS) | (sequence & ((1U << COOKIE_SEQUENCE_BITS) - 1));
 }
 
 /* ---- output ---- */
@@ -184,12 +184,22 @@ static void write_raw(struct connection *connection, struct span bytes)
         write_instead(connection);
 }
 
+void connection_push(struct connection *connection, struct span value)
+{
+    if (has_room(connection, value.size) && write_value(&connection->output, value, connection->resp3, false)) {
+        output_changed(connection);
+    } else {
+        connection->front->counters.closed_slow++;
+        connection_break(connection);
+    }
+}
+
 /* ---- answers ---- */
 
 /* Everything that was asked is answered: what waited for that may go on. */
 static void all_answered(struct connection *connection)
 {
-    connection->barrier = false;
+    connection->barrier = connection->held = false;
     if (connection->ending)
         connection_list_add(connection, LIST_READY);
 }
@@ -303,6 +313,7 @@ void connection_break(struct connection *connection)
         return;
     connection->broken = true;
     connection->ending = true;
+    front_untie(connection);
     buffer_free(&connection->output);
     connection->output_sent = 0;
     early_free(connection);
@@ -317,6 +328,8 @@ void connection_break(struct connection *connection)
 void connection_end(struct connection *connection)
 {
     connection->ending = true;
+    if (connection->held)
+        front_untie(connection);
     if (connection_unanswered(connection) == 0)
         connection_list_add(connection, LIST_READY);
 }
@@ -374,6 +387,9 @@ void *connection_host_data(const struct connection *connection)
 
 bool connection_wants_read(const struct connection *connection)
 {
+    /* Who waits at a service is read on, so that its leaving is noticed. */
+    if (connection->held && connection->parser.rest.size < connection->limits->query_bytes_max)
+        return !connection->ending;
     /* Who sends all its commands before it reads must be able to: else both sides wait. */
     return !connection->ending && (connection->stall == STALL_NONE || connection->stall == STALL_OUTPUT);
 }

@@ -133,6 +133,9 @@ struct connection {
     bool gone;      /* the host has let go of it */
     bool told_full; /* the host was told not to read */
 
+    uint64_t tie; /* its number for services (front_tie.c); 0: none knows it */
+    bool held;    /* its request waits at a service */
+
     struct transaction *transaction;
     struct wait *wait;
     uint64_t last_write_index;
@@ -168,6 +171,9 @@ void connection_answer(struct connection *connection, uint32_t sequence, struct 
 
 /* Answers a request that has no slot yet with a RESP3 value. */
 void connection_answer_new(struct connection *connection, struct span value);
+
+/* A RESP3 value that answers no request. Where it finds no room the connection breaks. */
+void connection_push(struct connection *connection, struct span value);
 
 /* Closes it at once; what is not sent is dropped. */
 void connection_break(struct connection *connection);

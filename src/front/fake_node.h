@@ -465,6 +465,24 @@ uint64_t node_incarnation(const struct node *node)
     return 3;
 }
 
+/* Its service does not speak: ties are tested with whole nodes. */
+bool node_speaks(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return false;
+}
+
+bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie)
+{
+    (void)connection, (void)command, (void)cookie;
+    return node_speaks(node, group);
+}
+
+void node_untie(struct node *node, uint64_t connection)
+{
+    (void)node, (void)connection;
+}
+
 void node_set_door(struct node *node, const struct node_door *door)
 {
     node->door = *door;

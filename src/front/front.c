@@ -18,6 +18,7 @@ enum {
     SWEEP_PLACES = 16,          /* connections looked at in a turn */
     SCRATCH_KEPT_MAX = 1 << 20, /* bytes of a shared buffer that are kept for the next use */
     SLOWLOG_LEN = 128,
+    CLIENT_ID_BITS = 48, /* above them stands the number of the front */
 };
 static const int64_t SLOWLOG_SLOWER_NS = 10 * NS_PER_MS;
 static const int64_t IDLE_NS = 2 * NS_PER_S;            /* then memory is given back */
@@ -76,7 +77,8 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     buffer_init(&front->value, heap);
     buffer_init(&front->text, heap);
     buffer_init(&front->other, heap);
-    node_set_door(node, &(struct node_door){.context = front, .answer = front_answer, .ordered = front_ordered});
+    front->next_client_id = (uint64_t)options->number << CLIENT_ID_BITS;
+    node_set_door(node, &(struct node_door){front, options->number, front_answer, front_ordered, front_tied});
     return front;
 }
 
@@ -86,6 +88,7 @@ void front_destroy(struct front *front)
         struct connection *connection = front->places[place].connection;
         if (connection != NULL) {
             connection->pending = 0; /* the node goes too, and answers nobody any more */
+            connection->tie = 0;
             connection_free(connection);
         }
     }
@@ -140,7 +143,8 @@ static struct connection *connection_create(struct front *front)
     }
     struct connection_place *entry = &front->places[place];
     entry->connection = connection;
-    entry->generation = entry->generation >= (1U << 20) - 1 ? 1 : entry->generation + 1; /* never 0: nor is a cookie */
+    entry->generation = entry->generation >= FRONT_GENERATION_MAX ? 1 : entry->generation + 1; /* never 0: nor is a
+                                                                                                  cookie */
     connection->front = front;
     connection->place = place;
     connection->generation = entry->generation;
@@ -247,7 +251,8 @@ void front_receive(struct front *front, struct connection *connection, const uin
 void connection_input_over(struct connection *connection)
 {
     connection->over = true;
-    if (connection->stall == STALL_NONE) /* else commands of it wait */
+    /* Commands of it that wait are still executed; but nobody can tell whether who waits at a service is gone. */
+    if (connection->stall == STALL_NONE || connection->held)
         connection_end(connection);
 }
 
@@ -328,7 +333,7 @@ static void sweep(struct front *front)
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
         if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns &&
-            connection_unanswered(connection) == 0)
+            connection_unanswered(connection) == 0 && connection->tie == 0)
             connection_end(connection);
     }
 }

@@ -59,6 +59,7 @@ struct front_host {
 };
 
 struct front_options {
+    uint32_t number;               /* among the fronts of its node, which share nothing; below NODE_DOORS_MAX */
     uint32_t clients_max;          /* 10000 */
     uint64_t value_bytes_max;      /* of one argument; 64 MiB */
     uint64_t query_bytes_max;      /* of one command; value_bytes_max + 1 MiB */

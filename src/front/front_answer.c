@@ -10,7 +10,7 @@ enum { SEQUENCE_MASK = (1 << 24) - 1, PLACE_MASK = (1 << 20) - 1 };
 static struct connection *find(struct front *front, uint64_t cookie)
 {
     uint32_t place = (uint32_t)(cookie >> 24) & PLACE_MASK;
-    uint32_t generation = (uint32_t)(cookie >> 44);
+    uint32_t generation = (uint32_t)(cookie >> 44) & FRONT_GENERATION_MAX;
     if (place >= front->place_count || front->places[place].generation != generation)
         return NULL;
     return front->places[place].connection;

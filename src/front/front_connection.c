@@ -117,6 +117,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
 {
     struct connection *connection = call->connection;
     front_multi_reset(connection);
+    front_untie(connection);
     connection->resp3 = false;
     connection->readonly = false;
     connection->lacks = 0;

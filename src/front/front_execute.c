@@ -100,6 +100,8 @@ static front_control *control_of(uint16_t op)
         return front_group_expel;
     case OP_GROUP_CLIENTS:
         return front_group_clients;
+    case OP_GROUP_ASK:
+        return front_group_ask;
     case OP_GROUP_DIRECTORY:
         return front_group_directory;
     default: /* all other ops: uint16_t, no enum */

@@ -98,6 +98,7 @@ struct front {
     uint32_t place_count, place_capacity, free_place; /* free_place: UINT32_MAX is none */
     uint32_t sweep_place;
     uint64_t next_client_id;
+    uint64_t ties; /* that were made so far */
     struct connection_queue queues[LIST_COUNT];
 
     bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
@@ -226,6 +227,18 @@ struct span front_group_answer(struct connection *connection, struct span value,
 void front_answer(void *context, uint64_t cookie, const struct answer *answer);
 /* A read that has become an update: those behind it on its connection go the same way. */
 void front_ordered(void *context, uint64_t cookie);
+/* In a cookie, between the place and these bits. */
+enum { FRONT_GENERATION_MAX = (1 << 14) - 1 };
+static inline uint64_t front_door_bits(const struct front *front)
+{
+    return (uint64_t)front->options.number << NODE_DOOR_SHIFT;
+}
+
+/* front_tie.c */
+front_control front_group_ask;
+void front_tied(void *context, uint64_t tie, enum tie_news news, struct span bytes);
+/* Services are to forget the connection. */
+void front_untie(struct connection *connection);
 
 /* front_multi.c */
 front_control front_multi, front_exec, front_discard, front_watch;

@@ -10,6 +10,7 @@
     X(account_service)                                                                                                 \
     X(till_service)                                                                                                    \
     X(proposal_service)                                                                                                \
+    X(desk_service)                                                                                                    \
     X(kv_groups_service)                                                                                               \
     X(none_service)
 
