@@ -10,6 +10,9 @@ jobs=$(nproc)
 "$program" sim paxos --nodes 3 --seeds 1..200 --faults all --jobs "$jobs"
 "$program" sim raft --nodes 1 --seeds 1..50 --faults crash,power,disk,pause,clock --jobs "$jobs"
 "$program" sim raft --nodes 5 --seeds 1..50 --faults none --jobs "$jobs"
+"$program" sim raft --service desk --seeds 1..150 --jobs "$jobs"
+"$program" sim paxos --nodes 3 --service desk --seeds 1..100 --jobs "$jobs"
+"$program" sim pbft --nodes 4 --service desk --seeds 1..20 --jobs "$jobs"
 # The bound on faults is tight: with as many dead as the card says the others go on, with one more they stand still; and
 # a class of faults that it does not claim to mask breaks it.
 for protocol in raft paxos; do

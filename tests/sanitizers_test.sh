@@ -12,3 +12,4 @@ cmake --build "$build" >"$build/build.log" 2>&1 || {
 }
 ctest --test-dir "$build" --output-on-failure -LE scripts
 "$build/lockstep" sim raft --nodes 5 --seeds 1..20 --time 20s
+"$build/lockstep" sim raft --service desk --seeds 1..10 --time 20s

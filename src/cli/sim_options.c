@@ -11,6 +11,7 @@
 #include "cli/words.h"
 #include "lab/search/mutants.h"
 #include "protocol/registry.h"
+#include "service/desk/desk.h"
 
 enum { JOBS_MAX = 256, NODES_MAX = 64, CLIENTS_MAX = 64, SIM_REASON_SIZE = 160 };
 
@@ -70,6 +71,15 @@ static const char *take_faults(void *field, const struct option *option, const c
     return NULL;
 }
 
+static const char *take_service(void *field, const struct option *option, const char *value)
+{
+    struct world_options *world = field;
+    (void)option;
+    if (strcmp(value, desk_service.name) == 0 && strcmp(world->service->name, "kv") == 0)
+        world->service = &desk_service;
+    return strcmp(value, world->service->name) == 0 ? NULL : "the protocol's own, or desk in the place of kv";
+}
+
 static void print_rules(FILE *out, const struct protocol *protocol, const char *separator)
 {
     struct mutant mutant;
@@ -103,7 +113,9 @@ static const char *take_breaks(void *field, const struct option *option, const c
 
 #define AT(field) OPTION_AT(struct sim_options, field)
 
-enum { REPLAYED = 9 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
+enum {
+    REPLAYED = 10
+}; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(campaign.world.node_count), 1, NODES_MAX, .help = "nodes"},
@@ -113,6 +125,8 @@ static const struct option sim_table[] = {
     {"vote", 0, OPTION_OWN, "3", AT(campaign.world.vote), .take = take_vote,
      .help = "gateways of a protocol that masks crashes compare so many answers (default: they believe the first); then "
              "wrong answers are the faults that `value` draws"},
+    {"service", 0, OPTION_OWN, "NAME", AT(campaign.world), .take = take_service,
+     .help = "desk, in the place of kv: clients wait and listen, and the service calls another group and a connector"},
     {"clients", 0, OPTION_NUMBER, "N", AT(campaign.world.client_count), 1, CLIENTS_MAX, .help = "simulated clients"},
     {"time", 0, OPTION_SECONDS, "TIME", AT(campaign.world.time_ns), 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
      .help = "virtual time of a run: 500ms, 60s, 5m"},

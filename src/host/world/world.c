@@ -11,8 +11,9 @@
  *     world_trace     what tracers are told        world_disk_faults, world_network_faults  ill disks and links
  *     world_adversary, world_twin, world_member_faults, world_mutate  members that are wrong
  *     world_attack    the door of attacks that know the protocol
+ *     world_desk      runs of a service that answers later, pushes and calls
  *
- * Limits: at most 64 nodes and 64 clients; one group. */
+ * Limits: at most 64 nodes and 64 clients. */
 #include "host/world/world.h"
 
 #include <stdarg.h>
@@ -22,6 +23,7 @@
 #include "base/time.h"
 #include "host/world/world_adversary.h"
 #include "host/world/world_attack.h"
+#include "host/world/world_desk.h"
 #include "host/world/world_state.h"
 
 enum {
@@ -214,13 +216,15 @@ static void draw_disks(struct world *world)
     /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger ones.
      */
     bool small = !world->options.calm && world->options.protocol->order == ORDER_TOTAL && random_chance(&random, 1, 4);
+    /* Where members agree on checkpoints, a group that stands still keeps the log of the other. */
+    small &= !desk_is_shown(&world->options) || world->options.protocol->masks != MASKS_ARBITRARY;
     for (uint32_t i = 0; i < world->node_count && small; i++)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES;
 }
 
 static bool serves_resp(const struct world_options *options)
 {
-    return strcmp(options->service->name, "kv") == 0;
+    return strcmp(options->service->name, "kv") == 0 || desk_is_shown(options);
 }
 
 static struct world *make(void *region, size_t region_size, const struct world_options *options,
@@ -249,6 +253,8 @@ static struct world *make(void *region, size_t region_size, const struct world_o
     for (uint32_t i = 0; i < world->node_count; i++)
         process_init(&world->processes[i], world, i);
     draw_disks(world);
+    if (desk_is_shown(options))
+        desk_begin(world);
     draw_clients(world);
     acts_init(world);
     faults_init(world);
@@ -326,6 +332,9 @@ static void happen(struct world *world, const struct schedule_entry *entry)
         break;
     case WORLD_ATTACK:
         attack_act(process);
+        break;
+    case WORLD_OUTSIDE:
+        desk_answer_arrives(process, (uint64_t)(uintptr_t)entry->object);
         break;
     case WORLD_ALARM:
         world->options.alarm.rings(world->options.alarm.context, world, (uint64_t)(uintptr_t)entry->object);

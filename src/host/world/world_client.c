@@ -8,6 +8,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/world_desk.h"
 #include "host/world/world_state.h"
 
 enum { RECONNECT_MS_MAX = 100, LEAVE_ONE_IN = 40, BACK_OFF_DOUBLINGS_MAX = 5, BACK_OFF_S_MAX = 2 };
@@ -44,6 +45,7 @@ void client_init(struct client *client, struct world *world, uint32_t number)
     client->random = world_dice(world->options.seed, KEY_CLIENT, number, 0);
     client->readonly = number > 0 && random_chance(&client->random, 1, 8) && !world->options.calm;
     client->resp3 = random_chance(&client->random, 1, 2) && !world->options.calm;
+    client->resp3 |= world->desk != NULL; /* so that pushes are told from answers */
     buffer_init(&client->in, world->heap);
     buffer_init(&client->out, world->heap);
     if (by_itself(world))
@@ -197,7 +199,12 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
     uint32_t place = draw_place(world, client);
     if (client->wire != NULL)
         place = client->wire->place;
-    workload_ask(world, client, place + 1);
+    if (world->desk == NULL) {
+        workload_ask(world, client, place + 1);
+    } else if (!desk_ask(world, client, place + 1)) {
+        act_later(world, client, world->think_ns);
+        return;
+    }
     client->epoch++;
     schedule_client(world, client, WORLD_CLIENT_LATE, world->client_timeout_ns);
 }
@@ -206,6 +213,10 @@ void client_late(struct world *world, struct client *client, uint64_t epoch)
 {
     if (epoch != client->epoch)
         return;
+    if (world->desk != NULL && desk_is_patient(world, client)) {
+        schedule_client(world, client, WORLD_CLIENT_LATE, world->client_timeout_ns);
+        return;
+    }
     trace_client(world, client, "gives up", (struct span){0});
     leave(world, client);
     client->failures++;

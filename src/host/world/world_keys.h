@@ -29,6 +29,7 @@ enum world_purpose {
     KEY_FAULTS,        /* seed of the generator of faults */
     KEY_DEAD,          /* who dies for ever */
     KEY_BIRTH,         /* whether the cluster begins by itself */
+    KEY_OUTSIDE,       /* fate of a connector's answer (place, number) */
 };
 
 static inline uint64_t world_key(uint64_t seed, enum world_purpose purpose, uint64_t owner, uint64_t ordinal)

@@ -172,9 +172,10 @@ static void tell_sent(struct process *process, uint32_t to, struct span bytes, u
     for (size_t at = 0; at < bytes.size && count_max > 0; count_max--) {
         size_t size = HEADER_SIZE + (size_t)load_u32(bytes.data + at + 4);
         struct span message = span_of(bytes.data + at, size);
-        if (watch->sent != NULL && process_is_believed(process))
+        bool shown = load_u32(message.data + 16) == WORLD_GROUP || process->options.group_count == 1;
+        if (shown && watch->sent != NULL && process_is_believed(process))
             watch->sent(watch->context, process->place, to, message);
-        if (tracer->sent != NULL)
+        if (shown && tracer->sent != NULL)
             tracer->sent(tracer->context, process->world->now_ns, process->place, to, message);
         at += size;
     }

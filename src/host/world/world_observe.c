@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "contract/effect_hash.h"
 #include "host/world/world_attack.h"
+#include "host/world/world_desk.h"
 #include "host/world/world_state.h"
 
 /* ---- hashing ---- */
@@ -92,23 +93,24 @@ static void on_event(void *context, uint32_t group, const struct event *event)
 {
     struct process *process = context;
     struct world *world = process->world;
-    (void)group;
-    if (event->kind == EVENT_START) {
+    if (event->kind == EVENT_START && group == WORLD_GROUP) {
         process->begun = true;
         birth_started(process);
     }
     world->event = event;
     uint64_t head = (uint64_t)event->kind << 32 | process->place;
     world->hash = hash_mix(world->hash, fold_event(fold((uint64_t)event->now_ns, head), process, event));
-    trace_event(world, process, event);
+    if (group == WORLD_GROUP)
+        trace_event(world, process, event);
 }
 
 static void on_effect(void *context, uint32_t group, const struct effect *effect)
 {
     struct process *process = context;
     struct world *world = process->world;
-    (void)group;
     world->hash = fold_effect(fold(world->hash, (uint64_t)effect->kind), effect);
+    if (group != WORLD_GROUP)
+        return;
     if (effect->kind == EFFECT_STORE && world->faults.hunted != 0)
         faults_stored(process);
     if (effect->kind == EFFECT_VIEW && effect->view.orderer == process->id && !process_is_gateway(process) &&
@@ -123,14 +125,14 @@ static void on_stepped(void *context, uint32_t group)
 {
     struct process *process = context;
     struct world *world = process->world;
-    (void)group;
     world->steps++;
-    trace_stepped(world, process);
+    if (group == WORLD_GROUP)
+        trace_stepped(world, process);
     if (process->turned)
         return;
-    whole_stepped(process);
-    const char *broken = process->spec.protocol->check(node_member(process->node, WORLD_GROUP));
-    if (broken == NULL && world->options.watch.stepped != NULL && process_is_believed(process))
+    whole_stepped(process, group);
+    const char *broken = process->spec.protocol->check(node_member(process->node, group));
+    if (broken == NULL && group == WORLD_GROUP && world->options.watch.stepped != NULL && process_is_believed(process))
         broken = world->options.watch.stepped(world->options.watch.context, process->place, world->event);
     if (broken != NULL)
         world_fail_tagged(world, process, broken);
@@ -154,12 +156,15 @@ static void on_applied(void *context, uint32_t group, const struct delivery *del
 {
     struct process *process = context;
     struct world *world = process->world;
-    (void)group;
+    if (group != WORLD_GROUP)
+        return;
     if (process->attack != NULL)
         attack_applied(process, delivery);
     if (!process_is_believed(process))
         return;
     time_applied(process, delivery);
+    if (world->desk != NULL)
+        desk_applied(process);
     if (!delivery->read && delivery->index % DIGEST_EVERY == 0 && !world->raw)
         check_digest(process, delivery->index);
     if (world->options.watch.applied == NULL)
@@ -193,7 +198,7 @@ void observe_install(struct process *process)
 static void check_members_equal(struct world *world)
 {
     struct node_group_status first = {0};
-    const struct process *compared = NULL;
+    struct process *compared = NULL;
     uint64_t digest = 0;
     for (uint32_t i = 0; i < world->member_count && !world->stopped; i++) {
         struct process *process = &world->processes[i];
@@ -222,6 +227,8 @@ static void check_members_equal(struct world *world)
                        process->id, (unsigned long long)first.state_index);
         }
     }
+    if (world->desk != NULL && compared != NULL)
+        desk_end(compared);
 }
 
 void observe_end(struct world *world)
@@ -229,7 +236,7 @@ void observe_end(struct world *world)
     if (world->options.protocol->order != ORDER_TOTAL || world->raw)
         return;
     for (uint32_t i = 0; i < world->client_count && !world->stopped; i++)
-        if (!world->clients[i].wrote_after_heal)
+        if (!world->clients[i].wrote_after_heal && (world->desk == NULL || desk_asks_progress(&world->clients[i])))
             world_fail(world, "PROGRESS", "no write of client %u succeeded after everything healed", i);
     check_members_equal(world);
 }

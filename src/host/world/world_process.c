@@ -11,9 +11,11 @@
 #include "base/error.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/world_desk.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
 #include "protocol/replica/voter.h"
+#include "service/kv/kv.h"
 #include "service/none/none.h"
 
 enum {
@@ -150,6 +152,17 @@ static void make_gateway(struct process *process)
     process->spec.ablations = options->gateway_ablations;
 }
 
+/* What a desk calls. */
+static void add_callees(struct process *process)
+{
+    struct group_spec *spec = &process->specs[process->options.group_count++];
+    *spec = process->spec;
+    spec->group = WORLD_GROUP + 1;
+    spec->name = "called";
+    spec->service = &kv_service;
+    process->options.connectors = (struct connector_door){process, desk_call_outside};
+}
+
 static void options_fill(struct process *process)
 {
     struct world *world = process->world;
@@ -180,7 +193,7 @@ static void options_fill(struct process *process)
     process->options.peer_count = others;
     process->options.clients = process->peers + others;
     process->options.client_count = process->peer_count - others;
-    process->options.groups = &process->spec;
+    process->options.groups = process->specs;
     process->options.group_count = 1;
     process->options.disk = &process->disk.door;
     process->options.wal_segment_bytes = 64 << 10;
@@ -191,6 +204,8 @@ static void options_fill(struct process *process)
     process->options.request_timeout_ns = 2 * NS_PER_S;
     process->options.allow_ablations = true;
     world_proof_door(process, &process->options.proofs);
+    if (desk_is_shown(&world->options))
+        add_callees(process);
 }
 
 static size_t region_size(const struct node_options *options)
@@ -350,8 +365,11 @@ static void front_boot(struct process *process)
     options.host = (struct front_host){.context = process, .look = front_look};
     options.now_ns = process->options.now_ns;
     options.wall_ns = process->options.wall_ns;
-    process->front = front_create(process->heap, process->node, &options);
-    invariant(process->front != NULL, "the node's region has room for its front");
+    process->front_count = world->desk != NULL ? WORLD_FRONTS_MAX : 1;
+    for (; options.number < process->front_count; options.number++) {
+        process->fronts[options.number] = front_create(process->heap, process->node, &options);
+        invariant(process->fronts[options.number] != NULL, "the node's region has room for its fronts");
+    }
 }
 
 void process_boot(struct process *process)
@@ -423,7 +441,7 @@ void process_crash(struct process *process, int64_t restart_delay_ns, uint64_t d
     process->died_at_ns = world->now_ns;
     acts_died(process);
     process->node = NULL;
-    process->front = NULL;
+    process->front_count = 0;
     process->heap = NULL;
     schedule_boot(process, restart_delay_ns);
 }
@@ -454,8 +472,7 @@ static void die_in_turn(struct process *process)
     random_seed(&cut.random, hash_mix(draw, 1));
     bool wrote = random_chance(&cut.random, 2, 3) && !cut.nothing;
     link_send(process, turn_time(process), &cut);
-    if (process->front != NULL)
-        wire_collect(process, &cut);
+    wire_collect(process, &cut);
     if (wrote) {
         bool inline_writes = process->disk.manner.inline_writes;
         process->disk.manner.inline_writes = false;
@@ -478,10 +495,9 @@ static bool turn(struct process *process)
     }
     link_send(process, at_ns, NULL);
     bool again = false;
-    if (process->front != NULL) {
-        again = front_turn(process->front, mono_ns, wall_ns);
-        wire_collect(process, NULL);
-    }
+    for (uint32_t i = 0; i < process->front_count; i++)
+        again |= front_turn(process->fronts[i], mono_ns, wall_ns);
+    wire_collect(process, NULL);
     int written = node_write(process->node);
     if (node_failure(process->node) != NULL) {
         fail_process(process);
@@ -490,14 +506,19 @@ static bool turn(struct process *process)
     return again || written > 0 || node_wants_turn(process->node);
 }
 
-static void set_timer(struct process *process)
+static int64_t next_timer_ns(const struct process *process)
 {
     int64_t mono_ns = node_next_timer_ns(process->node);
-    if (process->front != NULL) {
-        int64_t front_ns = front_next_timer_ns(process->front);
+    for (uint32_t i = 0; i < process->front_count; i++) {
+        int64_t front_ns = front_next_timer_ns(process->fronts[i]);
         mono_ns = front_ns < mono_ns ? front_ns : mono_ns;
     }
-    int64_t at_ns = world_time_of(process, mono_ns);
+    return mono_ns;
+}
+
+static void set_timer(struct process *process)
+{
+    int64_t at_ns = world_time_of(process, next_timer_ns(process));
     if (at_ns >= process->timer_at_ns || at_ns >= process->world->end_ns)
         return;
     if (at_ns < process->world->now_ns)
@@ -530,7 +551,7 @@ void process_run(struct process *process)
     link_feed(process);
     bool more = true, unread = false;
     for (int count = 0; more && process->up && count < TURNS_A_RUN_MAX && !world->stopped; count++) {
-        if (process->front != NULL)
+        if (process->front_count > 0)
             unread = wire_feed(process);
         process->turn = (uint32_t)count + 1;
         more = turn(process) || unread;
@@ -552,12 +573,7 @@ void process_timer(struct process *process)
     if (!process->up || process->timer_at_ns != process->world->now_ns)
         return;
     process->timer_at_ns = INT64_MAX;
-    int64_t due_ns = node_next_timer_ns(process->node);
-    if (process->front != NULL) {
-        int64_t front_ns = front_next_timer_ns(process->front);
-        due_ns = front_ns < due_ns ? front_ns : due_ns;
-    }
-    if (due_ns <= process_mono_ns(process, process->world->now_ns))
+    if (next_timer_ns(process) <= process_mono_ns(process, process->world->now_ns))
         process_wake(process, process->world->now_ns);
     else
         set_timer(process);
@@ -568,5 +584,10 @@ bool process_status(const struct process *process, struct member_status *out)
     if (!process->up)
         return false;
     process->spec.protocol->status(node_member(process->node, WORLD_GROUP), out);
+    for (uint32_t group = WORLD_GROUP + 1; group < process->options.group_count; group++) {
+        struct member_status other;
+        process->spec.protocol->status(node_member(process->node, group), &other);
+        out->voter &= other.voter;
+    }
     return true;
 }

@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "base/panic.h"
+#include "host/world/world_desk.h"
 #include "host/world/world_state.h"
 
 /* ---- RESP ---- */
@@ -146,6 +147,8 @@ static bool answered(struct world *world, struct client *client, const struct ex
                      const struct answer_value *value)
 {
     client->failures = value->kind == '-' ? client->failures + 1 : 0;
+    if (world->desk != NULL && value->kind != '-')
+        desk_answered(world, client, expected->note, (uint64_t)value->integer);
     if (expected->operation == SIZE_MAX)
         return true; /* a script's own: it judges the answer */
     struct world_operation *operation = &world->history.list[expected->operation];
@@ -235,10 +238,21 @@ static void unexpected(struct world *world, const struct client *client, struct 
     world_fail(world, "REPLY", "client %u got an answer that no server may give: %s", client->number, text);
 }
 
+static bool take_push(struct world *world, struct client *client, struct span whole)
+{
+    static const char ring[] = ">2\r\n$4\r\nring\r\n";
+    struct answer_value value;
+    if (begins(whole, ring) && read_value(span_of(whole.data + strlen(ring), whole.size - strlen(ring)), &value) > 0)
+        desk_rang(world, client, (uint64_t)value.integer);
+    return true;
+}
+
 /* One whole value. False: it makes no sense. */
 static bool take_value(struct world *world, struct client *client, struct span whole)
 {
     struct expectations *waiting = &client->waiting;
+    if (world->desk != NULL && whole.data[0] == '>')
+        return take_push(world, client, whole);
     if (waiting->first == waiting->count)
         return false;
     struct expected expected = waiting->list[waiting->first++];

@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/number.h"
 #include "base/panic.h"
+#include "host/world/world_desk.h"
 #include "host/world/world_state.h"
 
 /* ---- words ---- */
@@ -169,4 +170,6 @@ void request_write(struct world *world, struct client *client, struct span text,
     client->requests++;
     put_command(&client->out, words);
     request_expect(world, client, kind, operation, text);
+    if (world->desk != NULL)
+        client->waiting.list[client->waiting.count - 1].note = desk_note(words);
 }

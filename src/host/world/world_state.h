@@ -22,7 +22,9 @@
 #include "node/node.h"
 
 enum {
-    WORLD_GROUP = 0, /* the one group of every node, which the front serves */
+    WORLD_GROUP = 0,      /* the group that clients ask, and that is watched and traced */
+    WORLD_GROUPS_MAX = 2, /* the other is one that it calls (world_desk.h) */
+    WORLD_FRONTS_MAX = 2,
     WORLD_CLIENTS_MAX = 64,
 };
 
@@ -47,6 +49,7 @@ enum world_kind {
     WORLD_ALARM,        /* object: number, for world_options.alarm */
     WORLD_ADVERSARY,    /* target: place; object: number of the deed */
     WORLD_ATTACK,       /* target: place; what its attack could not do inside a turn */
+    WORLD_OUTSIDE,      /* target: place; object: number of the call that a connector answers */
 };
 
 /* What gets out of a turn in which its process dies. */
@@ -70,6 +73,8 @@ struct wire {
     struct connection *connection; /* NULL before it is accepted and after it is gone */
     bool refused, server_gone, client_gone;
     int64_t last_to_server_ns, last_to_client_ns; /* letters stay in order */
+    bool listens;                                 /* at a desk, as its client knows, */
+    uint64_t rung;                                /* who has heard of so many rings */
 };
 
 enum letter_kind { LETTER_OPEN, LETTER_BYTES, LETTER_CLOSE };
@@ -117,7 +122,10 @@ struct past {
 struct process {
     struct world *world;
     uint32_t place, id;
-    struct group_spec spec;
+    union {
+        struct group_spec spec; /* of WORLD_GROUP */
+        struct group_spec specs[WORLD_GROUPS_MAX];
+    };
     struct node_options options;
     uint32_t peers[WORLD_NODES_MAX]; /* other members, then of a member the gateways */
     uint32_t peer_count;
@@ -126,7 +134,8 @@ struct process {
     size_t region_size;
     struct heap *heap;
     struct node *node; /* NULL while it is down */
-    struct front *front;
+    struct front *fronts[WORLD_FRONTS_MAX];
+    uint32_t front_count;
     struct world_disk disk;
     struct clock clock;
     uint64_t life; /* counts starts */
@@ -138,7 +147,9 @@ struct process {
     bool begun;        /* its member has been stepped with START in this life */
     bool whole;        /* what it has on disk is that of a member that counts: see world_whole.c */
     bool newborn;      /* it is the disk with which its cluster began: see world_birth.c */
-    uint64_t counts_since; /* … as it was once all up to this position is there; 0: it does not count */
+    bool whole_in[WORLD_GROUPS_MAX];         /* the same of each of its members, */
+    uint64_t counts_since[WORLD_GROUPS_MAX]; /* … as it was once all up to this position is there; 0: it does not count
+                                              */
     uint32_t doom_turns; /* dies in that turn from now on; 0: it does not */
     uint64_t doom_draw;
     uint32_t turn;     /* of the run under way, from 1 */
@@ -182,6 +193,7 @@ struct expected {
     uint64_t number;  /* of the client's request */
     int64_t asked_ns;
     struct span request; /* kept */
+    uint64_t note;       /* see desk_note */
 };
 
 struct expectations {
@@ -261,6 +273,7 @@ struct world {
     uint32_t key_count;
     int64_t think_ns, client_timeout_ns;
     bool raw; /* clients hand commands to the node, without RESP */
+    struct world_desk *desk; /* NULL: the service is another */
     struct history history;
     struct key_names keys;
     bool history_torn; /* something was asked that the history cannot tell */
@@ -305,6 +318,7 @@ void process_clock_change(struct process *process, int64_t drift_ppb, int64_t wa
 void process_clock_freeze(struct process *process, bool frozen);
 /* It is down; its disk is replaced by an empty one, and it starts again. */
 void process_replace_disk(struct process *process);
+/* Of WORLD_GROUP; but it is a voter only if it is one in all its groups. */
 bool process_status(const struct process *process, struct member_status *out);
 
 /* ---- world_link.c: connections between nodes, and what waits for a process ---- */
@@ -385,7 +399,7 @@ void raw_door(struct process *process);
 
 /* ---- world_whole.c: whose data is whole ---- */
 /* After each step of a member: one that lost nothing counts when it starts again. */
-void whole_stepped(struct process *process);
+void whole_stepped(struct process *process, uint32_t group);
 /* The disk is another one from now on. */
 void whole_lost(struct process *process);
 /* Members whose disks hold all that they need, but for this one. */

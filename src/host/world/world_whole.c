@@ -11,7 +11,8 @@ void whole_lost(struct process *process)
 {
     process->whole = process->newborn = false;
     memset(process->past.noted, 0, sizeof process->past.noted);
-    process->counts_since = 0;
+    memset(process->whole_in, 0, sizeof process->whole_in);
+    memset(process->counts_since, 0, sizeof process->counts_since);
 }
 
 static bool hurt(const struct process *process)
@@ -19,7 +20,7 @@ static bool hurt(const struct process *process)
     return world_disk_is_ill(&process->disk) || process->disk.manner.unreadable_permille > 0;
 }
 
-void whole_stepped(struct process *process)
+void whole_stepped(struct process *process, uint32_t group)
 {
     struct world *world = process->world;
     const struct event *event = world->event;
@@ -27,7 +28,7 @@ void whole_stepped(struct process *process)
     struct member_status status;
     if (process_is_gateway(process) || !process->begun || (process->whole && !starts))
         return;
-    (void)process_status(process, &status);
+    process->spec.protocol->status(node_member(process->node, group), &status);
     if (process->past.unnoticed && starts)
         process->past.unnoticed = status.voter;
     if (process->past.unnoticed)
@@ -38,12 +39,13 @@ void whole_stepped(struct process *process)
     }
     if (process->whole && !status.voter)
         world_fail(world, "WHOLE", "node %u has forgotten nothing and does not count after its restart", process->id);
+    uint64_t *since = &process->counts_since[group];
     if (!status.voter || starts)
-        process->counts_since = 0;
-    if (status.voter && process->counts_since == 0)
-        process->counts_since = node_next_position(process->node, WORLD_GROUP);
-    process->whole = process->whole || (process->counts_since > 0 && event->kind == EVENT_STORED &&
-                                        event->stored.position + 1 >= process->counts_since);
+        *since = 0;
+    if (status.voter && *since == 0)
+        *since = node_next_position(process->node, group);
+    process->whole_in[group] |= *since > 0 && event->kind == EVENT_STORED && event->stored.position + 1 >= *since;
+    process->whole = process->whole_in[0] && process->whole_in[process->options.group_count - 1];
 }
 
 uint32_t whole_others(const struct world *world, const struct process *process)

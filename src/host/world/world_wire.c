@@ -73,11 +73,16 @@ void wire_arrive(struct world *world, struct letter *letter)
     process_wake(process, world->now_ns);
 }
 
+static struct front *front_of(const struct process *process, const struct wire *wire)
+{
+    return process->fronts[wire->client % process->front_count];
+}
+
 static void accept_wire(struct process *process, struct wire *wire)
 {
     char peer[32];
     snprintf(peer, sizeof peer, "10.1.0.%u:%u", wire->client + 1, 40000 + wire->client);
-    wire->connection = front_accept(process->front, peer, process->address, wire);
+    wire->connection = front_accept(front_of(process, wire), peer, process->address, wire);
     if (wire->connection != NULL) {
         wire->references++;
         return;
@@ -89,7 +94,7 @@ static void accept_wire(struct process *process, struct wire *wire)
 /* The front has no more to do with it. */
 static void forget(struct process *process, struct wire *wire)
 {
-    front_disconnected(process->front, wire->connection);
+    front_disconnected(front_of(process, wire), wire->connection);
     wire->connection = NULL;
     wire->server_gone = true;
     wire_release(process->world, wire);
@@ -107,7 +112,7 @@ static bool feed_letter(struct process *process, struct letter *letter)
         else if (!connection_wants_read(wire->connection))
             return false;
         else
-            front_receive(process->front, wire->connection, letter->parcel->bytes, letter->parcel->size);
+            front_receive(front_of(process, wire), wire->connection, letter->parcel->bytes, letter->parcel->size);
     }
     return true;
 }
@@ -117,8 +122,9 @@ static bool feed_letter(struct process *process, struct letter *letter)
 bool wire_feed(struct process *process)
 {
     bool fed = false;
-    while (front_next_resumed(process->front) != NULL)
-        continue;
+    for (uint32_t i = 0; i < process->front_count; i++)
+        while (front_next_resumed(process->fronts[i]) != NULL)
+            continue;
     struct letter **link = &process->letters_first;
     while (*link != NULL) {
         struct letter *letter = *link;
@@ -134,13 +140,21 @@ bool wire_feed(struct process *process)
     return fed;
 }
 
+static struct connection *next_ready(const struct process *process)
+{
+    struct connection *connection = NULL;
+    for (uint32_t i = 0; i < process->front_count && connection == NULL; i++)
+        connection = front_next_ready(process->fronts[i]);
+    return connection;
+}
+
 /* Sends what the front has for its clients; a crash cuts that off for any of them. */
 void wire_collect(struct process *process, struct cut *cut)
 {
     struct world *world = process->world;
     int64_t at_ns = world->now_ns + process->disk.spent_ns;
     struct connection *connection;
-    while ((connection = front_next_ready(process->front)) != NULL) {
+    while ((connection = next_ready(process)) != NULL) {
         struct wire *wire = connection_host_data(connection);
         struct span bytes = connection_output(connection);
         bool lost = cut != NULL && (random_chance(&cut->random, 1, 2) || cut->nothing);

@@ -90,6 +90,7 @@ static const struct exhibit_need needs[] = {
     {"vote-not-stored", "PBFT-[1-6]|DIGEST|AGREEMENT|PROGRESS|STOP", MISSED_IN_RUNS},
     {"believe-first", "PBFT-5|REPLY", MISSED_IN_RUNS},
     {"own-clock", "TIME|PROGRESS", MISSED_IN_RUNS},
+    {"one-word-believed", "CALL", MISSED_IN_RUNS},
     {"look-at-once", "pbft_client_test", MISSED_IN_TEST},
     {"vote-after-amnesia", "pbft_recover_test", MISSED_IN_TEST},
     {"count-unfilled", "pbft_recover_test", MISSED_IN_TEST},

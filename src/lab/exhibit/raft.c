@@ -78,6 +78,14 @@ static const struct exhibit_need needs[] = {
     {"ack-before-sync", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"sessions-not-kept", "DIGEST|RAFT-8", MISSED_IN_RUNS},
     {"own-clock", "TIME", MISSED_IN_RUNS},
+    {"reply-not-kept", "TICKET", MISSED_IN_RUNS},
+    {"end-untold", "TICKET|PUSH", MISSED_IN_RUNS},
+    {"former-start-stays", "TICKET|PUSH", MISSED_IN_RUNS},
+    {"nobody-given-up", "TICKET|PUSH|VIEW", MISSED_IN_RUNS},
+    {"not-asked-again", "TICKET", MISSED_IN_RUNS},
+    {"missed-push-ignored", "PUSH", MISSED_IN_RUNS},
+    {"call-not-numbered", "CALL", MISSED_IN_RUNS},
+    {"call-not-repeated", "CALL", MISSED_IN_RUNS},
     {0},
 };
 

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "lab/exhibit/exhibit.h"
 #include "protocol/replica/voter.h"
+#include "service/desk/desk.h"
 #include "service/registry.h"
 
 enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
@@ -23,6 +24,15 @@ static const struct mutant node_rules[] = {
     {"node", "begin-by-majority", ABLATION_BEGIN_BY_MAJORITY},
     {"node", "damaged-end-cut", ABLATION_DAMAGED_END_CUT},
     {"node", "past-unnoticed", ABLATION_PAST_UNNOTICED},
+    {"speech", "reply-not-kept", ABLATION_REPLY_NOT_KEPT},
+    {"speech", "end-untold", ABLATION_END_UNTOLD},
+    {"speech", "former-start-stays", ABLATION_FORMER_START_STAYS},
+    {"speech", "nobody-given-up", ABLATION_NOBODY_GIVEN_UP},
+    {"speech", "not-asked-again", ABLATION_NOT_ASKED_AGAIN},
+    {"speech", "missed-push-ignored", ABLATION_MISSED_PUSH_IGNORED},
+    {"speech", "call-not-numbered", ABLATION_CALL_NOT_NUMBERED},
+    {"speech", "call-not-repeated", ABLATION_CALL_NOT_REPEATED},
+    {"speech", "one-word-believed", ABLATION_ONE_WORD_BELIEVED},
 };
 enum { NODE_RULE_COUNT = sizeof node_rules / sizeof node_rules[0] };
 
@@ -31,10 +41,17 @@ static bool has_gateways(const struct protocol *protocol)
     return protocol->order == ORDER_TOTAL && strcmp(exhibit_find(protocol->name)->service, "kv") == 0;
 }
 
+static bool of_speech(const struct mutant *mutant)
+{
+    return strcmp(mutant->owner, "speech") == 0;
+}
+
 /* In the world clusters begin by themselves where clients ask for keys, as at gateways. */
 static bool has_rule(const struct protocol *protocol, const struct mutant *rule)
 {
-    return rule->ablation != ABLATION_BEGIN_BY_MAJORITY || has_gateways(protocol);
+    if (rule->ablation == ABLATION_ONE_WORD_BELIEVED && protocol->masks != MASKS_ARBITRARY)
+        return false;
+    return (rule->ablation != ABLATION_BEGIN_BY_MAJORITY && !of_speech(rule)) || has_gateways(protocol);
 }
 
 /* Rules of gateways, of protocols that have them. */
@@ -80,6 +97,8 @@ void mutant_apply(const struct mutant *mutant, struct world_options *world)
         world->gateway_ablations |= mutant->ablation;
     else
         world->ablations |= mutant->ablation;
+    if (of_speech(mutant))
+        world->service = &desk_service;
 }
 
 bool mutant_find(const struct protocol *protocol, const char *name, struct mutant *out)
@@ -185,6 +204,10 @@ static void set_campaign(const struct protocol *protocol, const struct mutant *m
     mutant_apply(mutant, &out->world);
     if (of_voter(mutant))
         set_gateways(&out->world);
+    if (mutant->ablation == ABLATION_NOBODY_GIVEN_UP) { /* a node that comes back ends its former start itself */
+        out->world.dead = 1;
+        out->world.faults = WORLD_CRASH;
+    }
     out->world.node_count = options->node_count > 0 ? options->node_count : nodes_of(protocol);
 }
 

@@ -19,7 +19,8 @@
 /* ---- rules that can be switched off ---- */
 
 struct mutant {
-    const char *owner; /* the protocol's name, "node", or "voter": of the gateways alone, which then there must be */
+    const char *owner; /* the protocol's name, "node", "speech": of runs with a desk, or "voter": of the gateways
+                          alone, which then there must be */
     const char *rule;
     uint32_t ablation; /* its bit in a specification */
 };
