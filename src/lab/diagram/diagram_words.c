@@ -130,7 +130,9 @@ static void words_of_step(const struct diagram *diagram, const struct trace_item
     for (uint32_t d = item->deed_first; d < item->deed_first + item->deed_count; d++) {
         const struct trace_deed *deed = &trace->deeds[d];
         struct span name = trace_text(trace, deed->name);
-        if (deed->kind == EFFECT_NOTE && !span_equal(name, span_string("START")))
+        bool echoes = d > item->deed_first && deed[-1].kind == EFFECT_SUSPECT &&
+                      (span_equal(name, span_string("suspects")) || span_equal(name, span_string("trusts")));
+        if (deed->kind == EFFECT_NOTE && !echoes && !span_equal(name, span_string("START")))
             add_note(words, name, trace_text(trace, deed->text));
         else if (deed->kind == EFFECT_REPLY)
             add_note(words, span_equal(name, span_string("answer")) ? span_string("answers") : name, (struct span){0});
