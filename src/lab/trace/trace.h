@@ -8,8 +8,8 @@
  * An arrow is found by what was sent, not by how: a reception belongs to a sending of the same bytes by that member to
  * this one, the n-th to the n-th; one more reception than sendings is a message that came twice. So one code serves the
  * simulator, the explorer and the recordings of real nodes. Two things are inferred. Where equal sendings outnumber
- * their receptions, those are the lost ones that would else have been slower than any message about which there is no
- * doubt. And what comes from a node with a fault, though it never sent it, is its last lost one of that kind, altered.
+ * their receptions, these belong to the latest sendings that they can be of, in order.
+ * And what comes from a node with a fault, though it never sent it, is its last lost one of that kind, altered.
  *
  * Strings are interned; each kind of text has its words separated by blanks, fields as name=value. All memory comes
  * from the heap and is given back by trace_free. Where the heap or TRACE_ITEMS_MAX is exhausted, later items are left

@@ -115,7 +115,6 @@ static void find_gateways(struct trace *trace)
 /* Arrows of one (key, from, to), in the order of sending. */
 struct queue {
     uint32_t waiting, last; /* arrows; `waiting` TRACE_NONE: all were received */
-    uint32_t spare;         /* so many are never received; known in the second pass */
 };
 
 struct matcher {
@@ -123,7 +122,6 @@ struct matcher {
     struct queue *queues;
     uint32_t *next; /* of each arrow: the one sent after it, or TRACE_NONE */
     struct map places; /* among the queues; has room for all */
-    int64_t slowest_ns; /* of messages whose queues have none to spare */
 };
 
 static struct queue *queue_of(struct matcher *matcher, uint64_t message, uint32_t from_line, uint32_t to_line)
@@ -157,11 +155,6 @@ static void send_arrow(struct matcher *matcher, uint32_t item, uint32_t deed, ui
     queue->last = arrow;
 }
 
-static int64_t flight_ns(const struct trace *trace, uint32_t arrow, uint32_t item)
-{
-    return trace->items[item].at_ns - trace->items[trace->arrows[arrow].send_item].at_ns;
-}
-
 /* The arrow that ends here, or TRACE_NONE. An arrow of a doubled message is made in passing, behind all others. */
 static uint32_t receive_arrow(struct matcher *matcher, uint32_t item, uint32_t *again_at)
 {
@@ -171,11 +164,6 @@ static uint32_t receive_arrow(struct matcher *matcher, uint32_t item, uint32_t *
         return TRACE_NONE;
     struct queue *queue = queue_of(matcher, trace->items[item].key, from_line, trace->items[item].line);
     uint32_t arrow = queue->waiting;
-    while (queue->spare > 0 && arrow != TRACE_NONE && matcher->next[arrow] != TRACE_NONE &&
-           flight_ns(trace, arrow, item) > matcher->slowest_ns && flight_ns(trace, matcher->next[arrow], item) > 0) {
-        arrow = matcher->next[arrow];
-        queue->spare--;
-    }
     if (arrow != TRACE_NONE) {
         queue->waiting = matcher->next[arrow];
         trace->arrows[arrow].fate = TRACE_RECEIVED;
@@ -209,20 +197,27 @@ static void match_items(struct matcher *matcher, uint32_t sent_count, uint32_t *
     invariant(trace->arrow_count == sent_count, "each target has one arrow");
 }
 
-/* Learns from a first pass how many of each queue are lost, and how long messages take. False: nothing tells. */
-static bool prepare_second_pass(struct matcher *matcher)
+/* Where some of equal sendings were lost, each reception moves on to the latest one that it can be of. Else one lost
+ * heartbeat would make all later ones look slow. */
+static void prefer_latest(struct matcher *matcher)
 {
     struct trace *trace = matcher->trace;
-    for (uint32_t a = 0; a < trace->arrow_count; a++) {
-        const struct trace_arrow *arrow = &trace->arrows[a];
-        struct queue *queue = queue_of(matcher, trace->deeds[arrow->deed].key, arrow->from_line, arrow->to_line);
-        queue->spare += arrow->fate == TRACE_LOST;
-        if (queue->waiting == TRACE_NONE && flight_ns(trace, a, arrow->receive_item) > matcher->slowest_ns)
-            matcher->slowest_ns = flight_ns(trace, a, arrow->receive_item);
+    for (uint32_t a = trace->arrow_count; a-- > 0;) {
+        uint32_t item = trace->arrows[a].receive_item, latest = a;
+        if (item == TRACE_NONE)
+            continue;
+        for (uint32_t next = matcher->next[a]; next != TRACE_NONE; next = matcher->next[next]) {
+            const struct trace_arrow *later = &trace->arrows[next];
+            if (later->fate != TRACE_LOST || trace->items[later->send_item].at_ns >= trace->items[item].at_ns)
+                break;
+            latest = next;
+        }
+        trace->arrows[a].fate = TRACE_LOST;
+        trace->arrows[a].receive_item = TRACE_NONE;
+        trace->arrows[latest].fate = TRACE_RECEIVED;
+        trace->arrows[latest].receive_item = item;
+        trace->items[item].arrow = latest;
     }
-    for (uint32_t i = 0; i < matcher->places.count; i++)
-        matcher->queues[i].waiting = matcher->queues[i].last = TRACE_NONE;
-    return matcher->slowest_ns > 0;
 }
 
 /* A traitor's member is honest: its words are changed behind its back, so they arrive as others than were sent. */
@@ -285,11 +280,7 @@ static bool make_arrows(struct trace *trace)
     if (room) {
         uint32_t again_at = sent;
         match_items(&matcher, sent, &again_at);
-        if (prepare_second_pass(&matcher)) {
-            trace->arrow_count = 0;
-            again_at = sent;
-            match_items(&matcher, sent, &again_at);
-        }
+        prefer_latest(&matcher);
         match_altered(trace);
         judge_late(trace);
         trace->arrow_count = again_at;

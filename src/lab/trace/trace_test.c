@@ -121,7 +121,7 @@ static void a_reception_before_the_sending_is_another_message(void **state)
     assert_int_equal(trace->arrows[0].receive_item, TRACE_NONE);
 }
 
-static void what_was_said_again_was_lost_rather_than_slower_than_all_else(void **state)
+static void what_was_said_again_was_lost_rather_than_slow(void **state)
 {
     struct trace *trace = &((struct fixture *)*state)->trace;
     testing_step(trace, 0, 1, EVENT_TURN);
@@ -134,6 +134,22 @@ static void what_was_said_again_was_lost_rather_than_slower_than_all_else(void *
     assert_true(trace_finish(trace));
     assert_int_equal(trace->arrows[0].fate, TRACE_LOST);
     assert_int_equal(trace->items[3].arrow, 2);
+}
+
+static void what_waited_for_a_paused_member_is_not_lost(void **state)
+{
+    struct trace *trace = &((struct fixture *)*state)->trace;
+    for (int64_t at_ns = 0; at_ns < 300; at_ns += 100) {
+        testing_step(trace, at_ns, 1, EVENT_TIMEOUT);
+        testing_send(trace, 2, 5);
+        testing_send(trace, 3, 5);
+        testing_receive(trace, at_ns + 1, 3, 1, 5);
+        for (int i = 0; i < 2 && at_ns == 100; i++)
+            testing_receive(trace, 150, 2, 1, 5);
+    }
+    assert_true(trace_finish(trace));
+    assert_int_equal(trace->arrow_count, 6);
+    assert_int_equal(trace->arrows[0].fate, TRACE_RECEIVED);
 }
 
 static void a_lie_ends_the_arrow_of_what_it_replaces(void **state)
@@ -151,14 +167,6 @@ static void a_lie_ends_the_arrow_of_what_it_replaces(void **state)
     assert_int_equal(trace->items[3].arrow, TRACE_NONE);
 }
 
-enum { WALK_STEPS = 150 };
-
-/* The naive model: for each reception, walk over all earlier steps, each of which sends once at most. */
-struct walk {
-    uint32_t source[WALK_STEPS], again;
-    bool taken[WALK_STEPS], passed[WALK_STEPS];
-};
-
 static bool sends_it(const struct trace *trace, uint32_t step, const struct trace_item *reception)
 {
     const struct trace_item *item = &trace->items[step];
@@ -167,62 +175,33 @@ static bool sends_it(const struct trace *trace, uint32_t step, const struct trac
            trace->targets[deed->target_first] == reception->node && deed->key == reception->key;
 }
 
-static uint32_t count_equal(const struct trace *trace, const struct trace_item *reception, const bool *marks, bool mark)
-{
-    uint32_t count = 0;
-    for (uint32_t s = 0; s < WALK_STEPS; s++)
-        count += sends_it(trace, s, reception) && marks[s] == mark;
-    return count;
-}
-
-/* After a `plain` walk, as many slow sendings may be passed over as that one left untaken. */
-static struct walk walk(const struct trace *trace, const struct walk *plain, int64_t slowest_ns)
-{
-    struct walk done = {0};
-    for (uint32_t i = 0; i < WALK_STEPS; i++) {
-        const struct trace_item *item = &trace->items[i];
-        uint32_t found = TRACE_NONE, last = TRACE_NONE;
-        for (uint32_t s = 0; s < i; s++) {
-            if (!sends_it(trace, s, item))
-                continue;
-            last = s;
-            if (found != TRACE_NONE && slowest_ns > 0 && item->at_ns - trace->items[found].at_ns > slowest_ns &&
-                count_equal(trace, item, done.passed, true) < count_equal(trace, item, plain->taken, false)) {
-                done.passed[found] = true;
-                found = TRACE_NONE;
-            }
-            if (found == TRACE_NONE && !done.taken[s])
-                done.taken[found = s] = true;
-        }
-        done.again += found == TRACE_NONE && last != TRACE_NONE;
-        done.source[i] = found != TRACE_NONE ? found : last;
-    }
-    return done;
-}
-
+/* The naive model: for each reception, walk over all earlier steps, each of which sends once at most. Forwards, to see
+ * which receptions are one too many; then backwards, for the latest sending that is left. */
 static void the_matcher_does_as_a_walk_over_everything(void **state)
 {
+    enum { STEPS = 150 };
     struct trace *trace = &((struct fixture *)*state)->trace;
     for (uint64_t seed = 1; seed <= 60; seed++) {
-        testing_random(trace, seed, WALK_STEPS);
+        testing_random(trace, seed, STEPS);
         assert_true(trace_finish(trace));
-        struct walk plain = walk(trace, NULL, 0);
-        bool came[WALK_STEPS] = {0};
-        int64_t slowest_ns = 0;
-        for (uint32_t i = 0; i < WALK_STEPS; i++) {
-            uint32_t source = plain.source[i];
-            if (source == TRACE_NONE || came[source] || count_equal(trace, &trace->items[i], plain.taken, false) > 0)
-                continue;
-            came[source] = true;
-            if (trace->items[i].at_ns - trace->items[source].at_ns > slowest_ns)
-                slowest_ns = trace->items[i].at_ns - trace->items[source].at_ns;
+        bool counted[STEPS] = {0}, first[STEPS] = {0}, taken[STEPS] = {0};
+        uint32_t again = 0;
+        for (uint32_t i = 0; i < STEPS; i++)
+            for (uint32_t s = 0; s < i && !first[i]; s++)
+                if (sends_it(trace, s, &trace->items[i]) && !counted[s])
+                    first[i] = counted[s] = true;
+        for (uint32_t i = STEPS; i-- > 0;) {
+            uint32_t source = TRACE_NONE, arrow = trace->items[i].arrow;
+            for (uint32_t s = 0; s < i; s++)
+                if (sends_it(trace, s, &trace->items[i]) && !taken[s])
+                    source = s;
+            assert_int_equal(arrow == TRACE_NONE ? TRACE_NONE : trace->arrows[arrow].send_item, source);
+            if (source != TRACE_NONE) {
+                taken[source] = first[i];
+                again += !first[i];
+            }
         }
-        struct walk model = walk(trace, &plain, slowest_ns);
-        for (uint32_t i = 0; i < WALK_STEPS; i++) {
-            uint32_t arrow = trace->items[i].arrow;
-            assert_int_equal(arrow == TRACE_NONE ? TRACE_NONE : trace->arrows[arrow].send_item, model.source[i]);
-        }
-        assert_int_equal(trace->arrow_count, trace->target_count + model.again);
+        assert_int_equal(trace->arrow_count, trace->target_count + again);
         trace_free(trace);
     }
 }
@@ -514,7 +493,8 @@ int main(void)
         TEST(what_never_came_is_lost_and_what_may_still_come_is_under_way),
         TEST(what_nobody_sent_has_no_arrow),
         TEST(a_reception_before_the_sending_is_another_message),
-        TEST(what_was_said_again_was_lost_rather_than_slower_than_all_else),
+        TEST(what_was_said_again_was_lost_rather_than_slow),
+        TEST(what_waited_for_a_paused_member_is_not_lost),
         TEST(a_lie_ends_the_arrow_of_what_it_replaces),
         TEST(the_matcher_does_as_a_walk_over_everything),
         TEST(vectors_say_exactly_what_happened_before_what),
