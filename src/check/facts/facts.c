@@ -144,7 +144,8 @@ const char *facts_put(struct facts *facts, struct fact fact)
     }
     if (!make_room(facts->heap, &facts->list, facts->count, &facts->capacity))
         return FACTS_FULL;
-    memmove(&facts->list[at + 1], &facts->list[at], (facts->count - at) * sizeof fact);
+    if (at < facts->count)
+        memmove(&facts->list[at + 1], &facts->list[at], (facts->count - at) * sizeof fact);
     facts->list[at] = fact;
     facts->count++;
     return check(facts, at);

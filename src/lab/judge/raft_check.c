@@ -9,7 +9,8 @@
  * committed entry has another in its place. */
 #include "lab/judge/raft_check.h"
 
-#include "base/hash.h"
+/* Odd, so that entries which differ in their terms alone never have one value. */
+#define TERM_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 const struct raft_accessors RAFT_ACCESSORS = {
     .term = raft_term,
@@ -81,7 +82,7 @@ static bool entry_at(const struct telling *telling, uint64_t index, struct entry
 static void state(const struct telling *telling, enum raft_fact kind, const struct entry *entry, uint64_t part)
 {
     uint64_t content = explore_content_at(telling->view, entry->position);
-    fact_state(telling->out, kind, entry->first, part, hash_mix(entry->term, content << 20 ^ entry->count));
+    fact_state(telling->out, kind, entry->first, part, entry->term * TERM_FACTOR + (content << 32 | entry->count));
 }
 
 static void state_appended(const struct telling *telling, struct entry entry)

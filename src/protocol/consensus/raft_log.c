@@ -35,7 +35,7 @@ bool raft_log_find(const struct raft_log *log, uint64_t index, uint64_t *ordinal
 {
     if (index <= log->base_index || index > raft_log_last_index(log))
         return false;
-    *ordinal = first_ending_from(log, index);
+    *ordinal = index == raft_log_last_index(log) ? log->tail - 1 : first_ending_from(log, index);
     return true;
 }
 
