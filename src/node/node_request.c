@@ -266,9 +266,14 @@ static void advance(struct member *member, struct lane *lane)
         node_buffer_give(member->node, &outgoing->bytes);
         lane->bundles_head++;
     }
+    /* Only the group's own answers put the next try off. Behind a lost request none executes, and while clients go on
+     * asking, one deadline follows the other for ever. */
     lane->retry_delay_ns = member->spec->tuning.election_timeout_ns;
-    lane->retry_at_ns = lane->bundles_head == lane->bundles_tail ? INT64_MAX
-                                                                 : member->node->now_ns + lane->retry_delay_ns;
+    int64_t retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
+    if (lane->bundles_head == lane->bundles_tail)
+        lane->retry_at_ns = INT64_MAX;
+    else if (lane->answered_ns == member->node->now_ns || retry_at_ns < lane->retry_at_ns)
+        lane->retry_at_ns = retry_at_ns;
 }
 
 /* One that was refused (the disk is full, say) is proposed again, but not at once and for ever. */

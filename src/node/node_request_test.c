@@ -148,6 +148,21 @@ static void a_change_of_view_hands_in_again(void **state)
     assert_int_equal(machine_tally(machine)->total, 1);
 }
 
+/* Requests come more often than the retry timer, and all are lost for longer than their patience. */
+static void deadlines_do_not_put_the_next_try_off(void **state)
+{
+    struct machine *machine = started(state);
+    machine->options.request_timeout_ns = NS_PER_S;
+    for (uint64_t cookie = 1; cookie <= 40; cookie++) {
+        machine_puppet(machine)->updates = cookie <= 20 ? PUPPET_KEEP : PUPPET_TAKE;
+        machine_request(machine, false, TALLY_ADD, 0, cookie);
+        machine_settle(machine);
+        bench_advance(machine->bench, machine->spec.tuning.election_timeout_ns / 2);
+    }
+    for (uint64_t cookie = 21; cookie <= 40; cookie++)
+        answers_value(machine, cookie, ":0\r\n");
+}
+
 static void the_retry_timer_hands_in_again_and_doubles(void **state)
 {
     struct machine *machine = started(state);
@@ -606,6 +621,7 @@ int main(void)
         TEST(time_alone_hands_nothing_in_so_soon),
         TEST(a_change_of_view_hands_in_again),
         TEST(the_retry_timer_hands_in_again_and_doubles),
+        TEST(deadlines_do_not_put_the_next_try_off),
         TEST(what_was_refused_is_never_handed_in_again),
         TEST(deadline_of_what_was_with_the_member),
         TEST(sleep_does_not_shorten_patience),
