@@ -75,7 +75,7 @@ static const struct explore_property property = {
 };
 
 static const struct exhibit_spare spares[] = {
-    {"log-not-cut", "its members write checkpoints at the same numbers, however long the log is"},
+    {"log-not-cut", "a group that has a log for itself comes to its checkpoints unasked"},
     {"looks-by-k+1", "takes a liar that says what one that is behind says: scenario pbft-stale-look shows it"},
     {0},
 };

@@ -162,6 +162,9 @@ static void on_message(struct pbft *self, const struct event *event, struct effe
 static void on_stored(struct pbft *self, const struct event *event, struct effects *out)
 {
     self->disk_full = event->stored.room_bytes == 0;
+    /* Checkpoints come by numbers alone, so an idle group would keep the log of all others on its node. */
+    if (event->stored.cut != 0)
+        self->hurry_to = (self->executed / self->interval + 1) * self->interval;
     if (event->stored.position <= self->stored_position)
         return;
     self->stored_position = event->stored.position;

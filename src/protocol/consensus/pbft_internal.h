@@ -215,6 +215,7 @@ struct pbft {
     struct pbft_mark marks[PBFT_MARKS_MAX]; /* own ones, durable, ascending: C */
     uint32_t mark_count;
     bool checkpoint_pending, adopt_pending, checkpoint_failed;
+    uint64_t hurry_to; /* the number of a checkpoint that the log waits for: barriers fill those up to it */
     uint64_t pending_number;
     struct pbft_mark adopt_mark;
     uint32_t *holders;

@@ -108,12 +108,13 @@ void pbft_reads(struct pbft *self, const struct event *event, struct effects *ou
     }
     if (self->barrier_out && self->now_ns >= self->barrier_at_ns)
         send_barrier(self, out);
-    if (self->barrier_out || (self->gathered.count == 0 && !self->forgot))
+    uint64_t missing = self->hurry_to > self->executed ? self->hurry_to - self->executed : 0;
+    if (self->barrier_out || (self->gathered.count == 0 && !self->forgot && missing == 0))
         return;
     self->flying = self->gathered;
     self->gathered.count = 0;
     self->barrier_out = true;
-    for (uint32_t i = 1; i < PBFT_BARRIERS_MAX && pbft_recovery_counts(self); i++)
+    for (uint32_t i = 1; i < PBFT_BARRIERS_MAX && (pbft_recovery_counts(self) || i < missing); i++)
         next_barrier(self, out);
     next_barrier(self, out);
 }

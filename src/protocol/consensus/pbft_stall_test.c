@@ -145,6 +145,21 @@ static void what_a_later_view_committed_prepares_no_more_in_this_one(void **stat
     }
 }
 
+static void an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for(void **state)
+{
+    (void)state;
+    begin_short(0);
+    driver_request(driver, 2, 1, OP_ADD, span_string("a"));
+    assert_true(driver_settle(driver));
+    assert_int_equal(pbft_stable(pbft_of(3)), 0);
+    driver_step(driver, 3, (struct event){.kind = EVENT_STORED, .stored = {.room_bytes = 1 << 20, .cut = 2}});
+    driver_advance(driver, NS_PER_S);
+    assert_true(driver_settle(driver));
+    assert_int_equal(pbft_stable(pbft_of(3)), 8);
+    assert_int_equal(pbft_executed(pbft_of(3)), 8);
+    assert_all_have(1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +167,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_one_executed_the_others_need_not_all_hold, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_new_primary_does_not_order_what_it_alone_holds, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_a_later_view_committed_prepares_no_more_in_this_one, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
