@@ -10,6 +10,7 @@ cmake --build "$build" >"$build/build.log" 2>&1 || {
     tail -40 "$build/build.log"
     exit 1
 }
-ctest --test-dir "$build" --output-on-failure -LE scripts
+ctest --test-dir "$build" --output-on-failure -LE 'scripts|host_real' -j "$(nproc)"
+ctest --test-dir "$build" --output-on-failure -L host_real # one at a time: they use ports and the clock
 "$build/lockstep" sim raft --nodes 5 --seeds 1..20 --time 20s
 "$build/lockstep" sim raft --service desk --seeds 1..10 --time 20s
