@@ -191,7 +191,7 @@ static void on_adopted(struct pbft *self, const struct event_state *state, struc
     /* Records of requests before this position are gone; who needs one asks for it again. */
     pbft_known_forget_before(self, state->position);
     pbft_mark_hold(self, &self->adopt_mark, out);
-    if (self->flying.count > 0 && self->barrier_out &&
+    if (self->barrier_out &&
         self->clients[self->self_place].barrier_incarnation == self->incarnation &&
         self->clients[self->self_place].barrier >= self->barrier)
         self->reads_ready = true;
