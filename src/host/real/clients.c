@@ -191,8 +191,8 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 static void client_ready(struct client_door *door)
 {
     struct client *client = client_of(door);
-    /* While the socket is blocked, becoming writable takes the rest along. */
-    if (!client->closed && !client->blocked)
+    /* While the socket is blocked, becoming writable takes the rest along; but who never reads must be closed too. */
+    if (!client->closed && (!client->blocked || connection_closing(client->connection)))
         client_send(client);
 }
 
