@@ -143,7 +143,7 @@ static bool is_refused(int argc, const char *const *argv, const size_t *sizes)
 {
     static const char *const words[] = {"SUBSCRIBE",    "PSUBSCRIBE",   "SSUBSCRIBE", "UNSUBSCRIBE",
                                         "PUNSUBSCRIBE", "SUNSUBSCRIBE", "MONITOR",    "HELLO",
-                                        "RESET",        "QUIT"};
+                                        "RESET",        "QUIT",         "GROUP.ASK"};
     size_t size = sizes != NULL ? sizes[0] : strlen(argv[0]);
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (is_word(argv[0], size, words[i]))

@@ -205,6 +205,7 @@ static void commands_without_one_answer_are_refused(void **state)
     assert_int_equal(execute(fixture, "subscribe", "a", NULL), LOCKSTEP_ERROR_INVALID);
     assert_int_equal(execute(fixture, "HELLO", "2", NULL), LOCKSTEP_ERROR_INVALID);
     assert_int_equal(execute(fixture, "Quit", NULL, NULL), LOCKSTEP_ERROR_INVALID);
+    assert_int_equal(execute(fixture, "group.ask", "a", "take"), LOCKSTEP_ERROR_INVALID);
     assert_int_equal(execute(fixture, "client", "reply", "off"), LOCKSTEP_ERROR_INVALID);
     assert_int_equal(lockstep_execute(fixture->node, 0, NULL, NULL, answered, fixture), LOCKSTEP_ERROR_INVALID);
     assert_int_equal(lockstep_unanswered(fixture->node), 0);
