@@ -22,6 +22,7 @@ struct stream {
     struct replay *replay;
     uint32_t node;
     uint32_t former; /* stream of the node's start before this one, or TRACE_NONE */
+    uint64_t incarnation;
     bool ended;
     struct recording_step next; /* peeked: not stepped yet */
     size_t at;                  /* where the one after it begins */
@@ -221,23 +222,24 @@ static int open_stream(struct merging *merging, const struct trace_recording *re
         return refuse(merging, stream, error, sentence);
     merging->count++;
     stream->node = replay_head(stream->replay)->node;
+    stream->incarnation = replay_incarnation(stream->replay);
     struct recording_head head;
     struct recording_group groups[RECORDING_GROUPS_MAX];
     stream->at = (size_t)recording_open(recording->bytes, &head, groups, sentence, sizeof sentence);
     return peek(merging, stream);
 }
 
-/* Of two recordings of one node that with the earlier wall clock came first. */
+/* Of two recordings of one node that with the lower incarnation came first, whatever its clock said. */
 static void find_former(struct merging *merging)
 {
     for (uint32_t i = 0; i < merging->count; i++)
         for (uint32_t j = 0; j < merging->count; j++) {
             struct stream *stream = &merging->streams[i], *other = &merging->streams[j];
             if (i == j || other->node != stream->node || other->ended || stream->ended ||
-                other->next.event.wall_ns >= stream->next.event.wall_ns)
+                other->incarnation >= stream->incarnation)
                 continue;
             bool later = stream->former == TRACE_NONE ||
-                         merging->streams[stream->former].next.event.wall_ns < other->next.event.wall_ns;
+                         merging->streams[stream->former].incarnation < other->incarnation;
             if (later)
                 stream->former = j;
         }
