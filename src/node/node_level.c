@@ -5,8 +5,8 @@
  * The command is executed here, in its place in the order, by all alike. Before this node writes anything of a new level
  * its identity says so on the disk: an older build then refuses the directory, rather than misread it.
  *
- * Where lies are masked, a malicious primary can propose too early. That stops the members of the older build, which
- * then count among those that fail, until they are upgraded; nothing is lost by it. */
+ * Where lies are masked, a liar can propose too early, or a level that nobody speaks. So a member ignores one that it
+ * does not speak; if others do speak it, it counts among those that fail until it is upgraded. */
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/node_internal.h"
@@ -33,11 +33,13 @@ uint32_t node_level(const struct node *node)
     return level;
 }
 
-/* The newest level that all members of the group speak, as they said when they were connected. */
+/* The newest level that all members of the group speak, as they said when they were connected. A node asks its
+ * highest level of every peer, so no group goes ahead of the first, to which all belong. */
 static uint32_t spoken_by_all(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
-    uint32_t level = LEVEL_NEWEST;
+    const struct member *first = member->node->members[0];
+    uint32_t level = member == first ? LEVEL_NEWEST : member_level(first);
     for (uint32_t i = 0; i < spec->member_count; i++) {
         if (spec->members[i] == spec->self) continue;
         const struct peer *peer = node_peer_of(member->node, spec->members[i]);
@@ -100,6 +102,7 @@ void member_level_raise(struct member *member, const struct command *command)
     if (!argument_next(&rest, &argument) || argument.size != 4) return;
     uint32_t level = load_u32(argument.data);
     if (level <= member->sessions.level) return;
+    if (level > LEVEL_NEWEST && spec_proven(member->spec)) return;
     if (level > LEVEL_NEWEST) {
         node_fail(member->node, "the group has agreed on a level that this build does not speak; start the build that the "
                   "other nodes run: %s (%s)", "level", ERROR_VERSION);
