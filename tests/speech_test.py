@@ -76,7 +76,7 @@ def waiters_outlive_other_nodes(cluster):
 
 
 def calls_execute_once(cluster):
-    far = until("the number of far", lambda: cluster.info(1, "far"))["number"]
+    far = 3  # groups are numbered as they are created
     for round_, dies in enumerate((3, 1, 2, 1)):
         view_is(cluster, 1, "one", [1])
         line = Line(cluster, 1, *[f"GROUP.ASK one CALL {far} far:n"] * 50)
@@ -91,11 +91,16 @@ def calls_execute_once(cluster):
 def listeners_hear_or_are_closed(cluster, far):
     line = Line(cluster, 1, "GROUP.ASK one LISTEN", "GROUP.ASK one RING", f"GROUP.ASK one CALL {far} far:n")
     assert [line.hear() for _ in range(5)] == [0, ["ring", 1], 1, 201, ["answer", 201, 201]]
+    until("default has a leader", lambda: cluster.same_lists(["default", "all", "one", "far"]))
     assert cluster.ask(1, "GROUP.DROP", "far") == "OK"
     until("far is gone", lambda: all(cluster.ask(node, "EXISTS", "far:n") == 0 for node in NODES))
     line.say(f"GROUP.ASK one CALL {far} far:n")
     assert line.hear() == 202
     refused(line.hear()[2], "dropped")
+    for callee, reason in (("OUTSIDE", "no connectors"), (99, "does not exist")):
+        line.say(f"GROUP.ASK one CALL {callee} n")
+        assert line.hear() == 1
+        refused(line.hear()[2], reason)
     line.say("RESET")
     assert line.hear() == "RESET"
     count_is(cluster, 1, "one", "listeners", 0)

@@ -23,7 +23,7 @@
 
 enum {
     SPEECH_ASKERS_MAX = 65536,    /* connections of one node that a service knows */
-    SPEECH_CALLS_MAX = 1024,      /* unanswered, to one group or connector */
+    SPEECH_CALLS_MAX = 1024,      /* that are unanswered */
     SPEECH_BYTES_MAX = 32 * 1024, /* of a call, of its answer, and of a later reply that is kept for a node that lags */
     SPEECH_KEPT_MAX = 16 << 20,   /* bytes of all these together */
 };

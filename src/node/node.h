@@ -180,7 +180,7 @@ struct node_options {
     void (*region_free)(struct heap *heap);
     bool allow_ablations;       /* the laboratory */
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */
-    struct connector_door connectors;     /* NULL: this node has none */
+    struct connector_door connectors;     /* the same on all nodes; NULL: none */
     const struct node_observer *observer; /* NULL: none; hears of the restoring too. Copied. */
     int64_t now_ns, wall_ns;    /* at the start */
 };

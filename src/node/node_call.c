@@ -11,7 +11,10 @@
 #include "node/node_speech.h"
 #include "protocol/registry.h"
 
-static const char gone[] = "-INDETERMINATE the group that was called has been dropped\r\n";
+enum { UNKNOWN_ROUNDS_MAX = 5 }; /* in which a node may yet hear of a group that is new */
+
+static const char gone[] = "-INDETERMINATE the group that was called does not exist, or has been dropped\r\n";
+static const char unconnected[] = "-ERR this cluster has no connectors; nothing was executed\r\n";
 static const char unordered[] = "-ERR the group that was called does not order by quorums; nothing was executed\r\n";
 static const char apart[] = "-ERR a call from or to a group that masks lies needs 2k+1 nodes that belong to both "
                             "groups; nothing was executed\r\n";
@@ -62,12 +65,15 @@ static void carry(struct member *member, const struct group_spec *to, const stru
     }
 }
 
-void node_word_carried(struct node *node, const struct node_word *body)
+void node_word_carried(struct node *node, uint32_t from, const struct node_word *body)
 {
     struct member *member = node_member_of(node, body->group);
     const struct word word = {(uint16_t)body->op, body->who, body->number, body->bytes};
-    if (member == NULL || spec_proven(member->spec))
-        node_reject(node, member == NULL ? REJECT_GROUP : REJECT_ROLE);
+    struct group_spec other;
+    if (member == NULL || !look_up(node, body->who, &other))
+        node_reject(node, REJECT_GROUP);
+    else if (doubts(member, &other) || spec_member_place(&other, from) < 0)
+        node_reject(node, REJECT_ROLE);
     else if ((body->op != OP_CALL && body->op != OP_ANSWER) || body->bytes.size > SPEECH_BYTES_MAX)
         node_reject(node, REJECT_BODY);
     else
@@ -80,12 +86,11 @@ uint64_t member_call(void *context, uint32_t to, struct span command)
 {
     struct member *member = context;
     struct ledger *ledger = &member->speech.ledger;
-    if (command.size > SPEECH_BYTES_MAX || ledger->kept_bytes + command.size > SPEECH_KEPT_MAX)
+    uint32_t unanswered;
+    (void)ledger_kind(ledger, ROW_CALL, &unanswered);
+    if (unanswered >= SPEECH_CALLS_MAX || command.size > SPEECH_BYTES_MAX || ledger->kept_bytes + command.size > SPEECH_KEPT_MAX)
         return 0;
-    struct row *callee = ledger_open(ledger, ROW_CALLEE, to, 0);
-    if (callee->value - callee->index >= SPEECH_CALLS_MAX)
-        return 0;
-    uint64_t number = ++callee->value;
+    uint64_t number = ++ledger_open(ledger, ROW_CALLEE, to, 0)->value;
     ledger_keep(ledger, ledger_open(ledger, ROW_CALL, to, number), command);
     member->speech.next_ns = member->node->now_ns;
     return number;
@@ -141,6 +146,8 @@ static void call_connector(struct member *member, const struct row *call)
                                          .witnesses = liars_of(member->spec) + 1};
     if (door->call != NULL)
         door->call(door->context, &asked, row_bytes(call));
+    else
+        say_answer(member, call->who, call->number, span_string(unconnected));
 }
 
 static bool are_apart(const struct group_spec *one, const struct group_spec *other)
@@ -165,7 +172,6 @@ static void make_call(struct member *member, struct row *call)
     bool known = look_up(member->node, call->who, &callee), doubted = known && doubts(member, &callee);
     if (!is_due(member, call, doubted || member_is_speaker(member)))
         return;
-    const struct directory *directory = &member->node->directory;
     if ((call->who & SPEECH_CONNECTOR) != 0)
         call_connector(member, call);
     else if (known && !speech_suits(callee.protocol))
@@ -174,19 +180,17 @@ static void make_call(struct member *member, struct row *call)
         say_answer(member, call->who, call->number, span_string(apart));
     else if (known)
         carry(member, &callee, &(struct word){OP_CALL, member->spec->group, call->number, row_bytes(call)});
-    else if (call->who < directory->next_number && directory_find_number(directory, call->who) == NULL)
-        say_answer(member, call->who, call->number, span_string(gone)); /* of a later one it may hear yet */
+    else if (member_is_speaker(member) && (call->who < member->node->directory.next_number || call->rounds > UNKNOWN_ROUNDS_MAX))
+        say_answer(member, call->who, call->number, span_string(gone));
 }
 
 void member_calls_turn(struct member *member)
 {
     uint32_t count;
-    const struct row *callees = ledger_kind(&member->speech.ledger, ROW_CALLEE, &count);
-    for (uint32_t i = 0; i < count; i++) {
-        struct row *call = call_to(member, callees[i].who);
-        if (call != NULL)
-            make_call(member, call);
-    }
+    struct row *calls = ledger_kind(&member->speech.ledger, ROW_CALL, &count);
+    for (uint32_t i = 0; i < count; i++)
+        if (i == 0 || calls[i].who != calls[i - 1].who)
+            make_call(member, &calls[i]);
 }
 
 /* ---- the callee ---- */

@@ -223,6 +223,7 @@ struct speech {
     const struct delivery *delivery; /* that is being executed, */
     uint64_t connection;             /* and whose it is; 0: nobody's that could wait */
     int64_t next_ns, enter_again_ns;
+    int64_t turned_ns, awake_ns; /* of its last turn; of the first one after the node had stood still */
 };
 
 struct member {
@@ -472,7 +473,7 @@ void member_tie_answered(struct member *member, uint64_t connection, const struc
 void member_ties_settle(struct member *member, bool skipped);
 void member_ties_drop(struct member *member);
 struct node_word;
-void node_word_carried(struct node *node, const struct node_word *body);
+void node_word_carried(struct node *node, uint32_t from, const struct node_word *body);
 
 /* node_client.c */
 void member_clients_init(struct member *member);

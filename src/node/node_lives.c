@@ -537,7 +537,7 @@ void node_talk(struct node *node, struct peer *from, const struct header *header
         node_clock_told(node, from, (const struct node_clock *)decoded);
         return;
     case NODE_WORD:
-        node_word_carried(node, (const struct node_word *)decoded);
+        node_word_carried(node, from->id, (const struct node_word *)decoded);
         return;
     }
 }

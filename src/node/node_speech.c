@@ -6,9 +6,9 @@
 #include "node/node_speech.h"
 
 #include "base/panic.h"
-#include "contract/reply.h"
+#include "base/time.h"
 
-enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128 };
+enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
 
 bool speech_suits(const struct protocol *protocol)
 {
@@ -93,6 +93,9 @@ void member_speech_turn(struct member *member)
 {
     if (member_speech_next_ns(member) > member->node->now_ns)
         return;
+    if (member->node->now_ns - member->speech.turned_ns > member->spec->tuning.election_timeout_ns)
+        member->speech.awake_ns = member->node->now_ns;
+    member->speech.turned_ns = member->node->now_ns;
     member->speech.next_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
     if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return;
@@ -132,6 +135,16 @@ bool member_has_said(const struct member *member, const struct word *word)
     return spec_proven(member->spec) && hearsay(member, member->spec->self, digest_of(word, digest)) != NULL;
 }
 
+/* Else one who missed a node once, long ago, would be a liar's second witness. What still holds is said again. */
+static void forget_old_hearsay(struct member *member)
+{
+    uint32_t count;
+    struct row *rows = ledger_kind(&member->speech.ledger, ROW_HEARSAY, &count);
+    while (count-- > 0)
+        if (member->speech.delivery->time_ns - (int64_t)rows[count].value > HEARSAY_S * NS_PER_S)
+            ledger_remove(&member->speech.ledger, &rows[count], 1);
+}
+
 /* A liar displaces only what it said itself. */
 static void note_hearsay(struct member *member, struct span digest)
 {
@@ -143,7 +156,9 @@ static void note_hearsay(struct member *member, struct span digest)
     struct row *oldest = ledger_whose(ledger, ROW_HEARSAY, delivery->origin, &count);
     if (count >= HEARSAY_OF_NODE_MAX)
         ledger_remove(ledger, oldest, 1);
-    ledger_keep(ledger, ledger_open(ledger, ROW_HEARSAY, delivery->origin, delivery->index), digest);
+    struct row *row = ledger_open(ledger, ROW_HEARSAY, delivery->origin, delivery->index);
+    row->value = (uint64_t)delivery->time_ns;
+    ledger_keep(ledger, row, digest);
 }
 
 bool member_believes(struct member *member, const struct word *word)
@@ -153,6 +168,7 @@ bool member_believes(struct member *member, const struct word *word)
         return true;
     uint8_t bytes[SHA256_SIZE];
     struct span digest = digest_of(word, bytes);
+    forget_old_hearsay(member);
     note_hearsay(member, digest);
     uint32_t witnesses = 0;
     for (uint32_t i = 0; i < spec->member_count; i++)

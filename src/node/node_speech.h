@@ -19,7 +19,7 @@ enum row_kind {
     ROW_CALLEE,  /* who is called; value: calls made; index: calls answered */
     ROW_CALL,    /* who is called; number; bytes: what is asked. Until it is answered */
     ROW_CALLER,  /* who has called; value: its last call; bytes: the answer to that */
-    ROW_HEARSAY, /* who: a node; number: the index at which it said what too few have; bytes: a digest of that */
+    ROW_HEARSAY, /* who: a node; number, value: index and time at which it said what too few have; bytes: its digest */
 };
 
 enum asker_flag {

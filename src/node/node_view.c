@@ -58,15 +58,33 @@ bool member_view_is_here(const struct member *member, uint32_t node)
     return row != NULL && row->value == member->node->incarnation;
 }
 
-static bool seems_gone(const struct member *member, uint32_t node)
+/* How long this node has listened for it in vain. */
+static int64_t silence_ns(const struct member *member, const struct peer *peer)
 {
-    const struct peer *peer = node_peer_of(member->node, node);
-    if (peer == NULL)
-        return false;
+    int64_t since_ns = peer->connected ? peer->last_heard_ns : peer->lost_ns;
+    return member->node->now_ns - (since_ns > member->speech.awake_ns ? since_ns : member->speech.awake_ns);
+}
+
+static bool is_trusted(const struct peer *peer)
+{
+    return peer->connected && peer->suspicion == 0;
+}
+
+static bool seems_gone(const struct member *member, const struct peer *peer)
+{
     int64_t patience_ns = member->spec->tuning.election_timeout_ns + node_late_ns(member->node);
-    if (peer->connected && peer->suspicion == 0)
-        patience_ns += SILENCE_S * NS_PER_S;
-    return member->node->now_ns - (peer->connected ? peer->last_heard_ns : peer->lost_ns) > patience_ns;
+    return peer != NULL && silence_ns(member, peer) > patience_ns + (is_trusted(peer) ? SILENCE_S * NS_PER_S : 0);
+}
+
+/* Else it is this node that is cut off, and its word would be believed when it comes back. */
+static bool hears_quorum(const struct member *member)
+{
+    uint32_t heard = 1;
+    for (uint32_t i = 0; i < member->spec->member_count; i++) {
+        const struct peer *peer = node_peer_of(member->node, member->spec->members[i]);
+        heard += peer != NULL && is_trusted(peer) && silence_ns(member, peer) < SILENCE_S * NS_PER_S / 2;
+    }
+    return heard >= member_quorum(member);
 }
 
 void member_view_turn(struct member *member)
@@ -76,12 +94,12 @@ void member_view_turn(struct member *member)
     /* A node that cannot store would never see itself enter, and enter for ever. */
     if (missing && node_log_room(member->node) > 0 && member_repeats(member, &member->speech.enter_again_ns))
         (void)member_say(member, &(struct word){.op = OP_ENDED}, NODE_COOKIE_OWN);
-    if (!member_is_speaker(member) || member_lacks(member, ABLATION_NOBODY_GIVEN_UP))
+    if (!member_is_speaker(member) || !hears_quorum(member) || member_lacks(member, ABLATION_NOBODY_GIVEN_UP))
         return;
     struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count; i++) {
         struct word word = {.op = OP_GONE, .who = rows[i].who, .number = rows[i].index};
-        if (rows[i].index != 0 && seems_gone(member, word.who) && member_repeats(member, &rows[i].again_ns) &&
+        if (rows[i].index != 0 && seems_gone(member, node_peer_of(member->node, word.who)) && member_repeats(member, &rows[i].again_ns) &&
             !member_has_said(member, &word))
             (void)member_say(member, &word, NODE_COOKIE_OWN);
     }

@@ -11,7 +11,7 @@
 
 enum { COUNTS_SIZE = 8 * DESK_COUNTS, ENTRY_SIZE = 32, WORDS_MAX = 3 };
 
-static const char usage[] = "ERR the desk knows GIVE, TAKE [name], LISTEN, RING, CALL group key, VIEW and STATE";
+static const char usage[] = "ERR the desk knows GIVE, TAKE [name], LISTEN, RING, CALL 0..65535 key, VIEW and STATE";
 static const char crowded[] = "BUSY 4096 connections wait or listen at this desk, or this one cannot";
 
 static void must(bool written)
@@ -187,7 +187,7 @@ static bool execute(struct desk *desk, const struct span *words, uint32_t count,
         return listen_to(desk, out);
     if (count == 1 && is(words[0], "ring"))
         return ring(desk, out);
-    if (count == 3 && is(words[0], "call") && (is(words[1], "outside") || (numbered && number < SPEECH_CONNECTOR)))
+    if (count == 3 && is(words[0], "call") && (is(words[1], "outside") || (numbered && number <= UINT16_MAX)))
         return call(desk, numbered ? (uint32_t)number : SPEECH_CONNECTOR, words[2], out);
     if (count == 1 && is(words[0], "view"))
         return tell_view(desk, out->reply);
