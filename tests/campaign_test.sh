@@ -12,6 +12,9 @@ jobs=$(nproc)
 "$program" sim raft --nodes 5 --seeds 1..50 --faults none --jobs "$jobs"
 "$program" sim raft --service desk --seeds 1..150 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --service desk --seeds 1..100 --jobs "$jobs"
+"$program" sim raft --service desk --seed 846            # the orderer's node is stuck in the group that it calls
+"$program" sim paxos --nodes 3 --service desk --seed 143 # a node without room never sees what it has said
+"$program" sim paxos --nodes 3 --service desk --seed 574 # the leader takes one request at a time
 "$program" sim pbft --nodes 4 --service desk --seeds 1..20 --jobs "$jobs"
 # The bound on faults is tight: with as many dead as the card says the others go on, with one more they stand still; and
 # a class of faults that it does not claim to mask breaks it.

@@ -114,6 +114,9 @@ void member_call_answered(struct member *member, const struct word *word)
     const struct row *call = call_to(member, word->who);
     if (call == NULL || call->number != word->number || !member_believes(member, word))
         return;
+    struct row *next = ledger_find(ledger, ROW_CALL, word->who, word->number + 1);
+    if (next != NULL && call_to(member, word->who)->rounds > 1)
+        next->rounds = 1; /* what waited behind an overdue call is overdue */
     ledger_remove(ledger, call_to(member, word->who), 1);
     ledger_open(ledger, ROW_CALLEE, word->who, 0)->index = word->number;
     member->speech.next_ns = member->node->now_ns;
@@ -204,7 +207,7 @@ static void answer_call(struct member *member, const struct row *last, bool exec
         return;
     const struct row *awaited = here != NULL ? call_to(here, member->spec->group) : NULL;
     bool witness = executed_now && spec_proven(&caller) && awaited != NULL && awaited->number == last->value;
-    if (member->speech.delivery->asked_here || witness)
+    if (member->started && (member->speech.delivery->asked_here || witness))
         carry(member, &caller, &(struct word){OP_ANSWER, member->spec->group, last->value, row_bytes(last)});
 }
 

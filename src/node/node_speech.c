@@ -50,12 +50,23 @@ static void encode_head(const struct word *word, uint8_t head[WORD_HEAD_SIZE])
     store_u64(head + 4, word->number);
 }
 
+/* Then it would not see what became of a word, and only add to the jam by repeating it. */
+static bool is_stuck(const struct member *member)
+{
+    const struct lane *lane = &member->lanes[0];
+    const struct pending *oldest = &lane->ring[lane->first_incomplete & lane->mask];
+    bool overdue = oldest->waiting && oldest->deadline_ns != INT64_MAX &&
+                   member->node->now_ns - oldest->taken_ns > member->spec->tuning.election_timeout_ns;
+    return overdue || node_log_room(member->node) == 0;
+}
+
 bool member_say(struct member *member, const struct word *word, uint64_t cookie)
 {
     struct node *node = member->node;
     uint32_t group = member->spec->group;
     uint8_t head[WORD_HEAD_SIZE];
-    if (!member_takes_words(member) || !node_request_room(node, group, false))
+    if (!member_takes_words(member) || !node_request_room(node, group, false) ||
+        (word->op != OP_FROM && is_stuck(member)))
         return false;
     encode_head(word, head);
     struct buffer *out = node_request_begin(node, group, false);

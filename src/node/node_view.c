@@ -91,8 +91,7 @@ void member_view_turn(struct member *member)
 {
     uint32_t self = member->spec->self, count;
     bool missing = !member_view_is_here(member, self) || row_of(member, self)->index == 0;
-    /* A node that cannot store would never see itself enter, and enter for ever. */
-    if (missing && node_log_room(member->node) > 0 && member_repeats(member, &member->speech.enter_again_ns))
+    if (missing && member_repeats(member, &member->speech.enter_again_ns))
         (void)member_say(member, &(struct word){.op = OP_ENDED}, NODE_COOKIE_OWN);
     if (!member_is_speaker(member) || !hears_quorum(member) || member_lacks(member, ABLATION_NOBODY_GIVEN_UP))
         return;

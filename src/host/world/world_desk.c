@@ -135,7 +135,8 @@ void desk_answer_arrives(struct process *process, uint64_t number)
     char text[32];
     if (!process->up)
         return;
-    snprintf(text, sizeof text, ":%llu\r\n", (unsigned long long)number + process->turned); /* who lies, lies here */
+    bool lies = process->turned && (process->attack != NULL || process->adversary != NULL);
+    snprintf(text, sizeof text, ":%llu\r\n", (unsigned long long)number + lies);
     node_connector_answer(process->node, &(struct connector_call){.group = WORLD_GROUP, .number = number},
                           span_string(text));
     process_wake(process, process->world->now_ns);
