@@ -21,6 +21,7 @@ enum {
     FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
     CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
     LOOK_MS = 1000,
+    HURRY_BYTES_A_NUMBER = 4096,
     CUT_AGAIN_MS = 10000, /* the same in any case; or when the log could not be cut as far as was wished */
 };
 
@@ -88,6 +89,15 @@ static uint64_t gap_cut(struct member *member)
     return status.voter ? member->mended_from : 0;
 }
 
+/* Members that agree on checkpoints get to the next by empty requests. Were the log shorter than what those of all groups
+ * take, they would drive each other on for ever. */
+static bool is_worth_hurry(const struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t bytes = (uint64_t)node->member_count * member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
+    return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, bytes, 0) != 0;
+}
+
 uint64_t member_log_cut(struct member *member)
 {
     const struct node *node = member->node;
@@ -103,7 +113,7 @@ uint64_t member_log_cut(struct member *member)
         cut = wal_cut(node->wal, member->spec->group, 0, 0);
     else if (may_be_long(member))
         cut = wal_cut(node->wal, member->spec->group, bytes / 8 * 5, bytes / 4);
-    if (cut == 0 || !may_tell(member, cut))
+    if (cut == 0 || !may_tell(member, cut) || !is_worth_hurry(member))
         return 0;
     /* A checkpoint of much data for little log would only be work. */
     uint64_t data = member->service->bytes_used(member->service_self);
