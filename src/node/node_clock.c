@@ -150,7 +150,8 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
 {
     const struct agreed *agreed = &node->members[0]->agreed;
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
-    bool decided = agreed->reached_ns != INT64_MIN && agreed->reached_ns >= agreed->behind_ns;
+    bool decided = agreed->reached_ns != INT64_MIN && agreed->behind_ns != INT64_MAX &&
+                   agreed->behind_ns - agreed->reached_ns <= NS_PER_S;
     if (id != node->options->id && (peer == NULL || !tells_time(node, peer) || peer->card.level < LEVEL_LIVES)) return 0;
     int64_t clock_ns = peer != NULL ? peer->clock_ahead_ns : node->clock_ahead_ns;
     int64_t error_ns = clock_ns - (decided ? agreed->reached_ns : node->clock_ahead_ns);

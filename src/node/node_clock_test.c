@@ -62,6 +62,17 @@ static void one_wrong_clock_says_nothing(void **state)
     }
 }
 
+static void the_wrong_clock_is_named_by_all(void **state)
+{
+    struct bench *bench = *state;
+    bench_machine(bench, 2)->wall_ahead_ns += HOUR_S * NS_PER_S;
+    start(bench, 3);
+    bench_advance(bench, 3 * NS_PER_S);
+    for (uint32_t at = 1; at <= 3; at++)
+        for (uint32_t of = 1; of <= 3; of++)
+            assert_int_equal(node_clock_error_ns(bench_machine(bench, at)->node, of), of == 2 ? HOUR_S * NS_PER_S : 0);
+}
+
 static void a_clock_that_jumps_is_asked_again(void **state)
 {
     struct bench *bench = *state;
@@ -120,6 +131,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(one_wrong_clock_says_nothing),
+        TEST(the_wrong_clock_is_named_by_all),
         TEST(a_clock_that_jumps_is_asked_again),
         TEST(who_has_slept_is_no_earlier),
         TEST(time_that_is_ahead_runs_slower),
