@@ -139,6 +139,7 @@ static void test_maxmemory(void **state)
     HAS("INFO memory", "maxmemory:10240\r\n");
     f.c = collects;
     ASK("EXEC", "-EXECABORT Transaction discarded because of: " OOM);
+    HAS("CONFIG SET maxmemory x", "argument must be a memory value");
     ASK("CONFIG SET maxmemory 1gb", "+OK\r\n");
     ASK("SET a 2", "+OK\r\n");
     ASK("CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$10\r\n1073741824\r\n");

@@ -232,6 +232,17 @@ static bool in_range(struct span text, bool parsed, uint64_t value, uint64_t low
     return false;
 }
 
+/* Where lies are masked, members refuse by the limit that they were started with, whatever a front admits. */
+static bool is_within_agreed(const struct front *front, uint64_t bytes, char *why)
+{
+    struct node_group_status status;
+    if (!node_group_status(front->node, 0, &status) || !spec_proven(status.spec))
+        return true;
+    uint64_t agreed = status.spec->tuning.service_bytes_max;
+    snprintf(why, WHY_SIZE_MAX, "under pbft it cannot exceed 6 GiB, nor the --maxmemory that the nodes started with");
+    return bytes <= UINT64_C(6) << 30 && (agreed == 0 || (bytes != 0 && bytes <= agreed));
+}
+
 static bool has_clients(const struct front *front, uint32_t wanted, char *why)
 {
     const struct front_host *host = &front->options.host;
@@ -337,7 +348,8 @@ static bool set_own(struct front *front, const struct own_parameter *parameter, 
         snprintf(why, WHY_SIZE_MAX, "%s", immutable);
         return front_same(value, parameter->constant);
     case PARAMETER_MAXMEMORY:
-        ok = in_range(value, parsed, number, 0, INT64_MAX, why);
+        snprintf(why, WHY_SIZE_MAX, "argument must be a memory value");
+        ok = parsed && in_range(value, parsed, number, 0, INT64_MAX, why) && is_within_agreed(front, number, why);
         if (ok && commit) {
             front->options.memory_bytes_max = number;
             front->full = node_is_full(front->node, number);
