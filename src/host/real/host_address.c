@@ -171,11 +171,14 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size)
         report(&host->report, REPORT_WARNING, "--peers lists node %u alone, so it is a cluster of one: if there are others, all of "
                "them belong into every node's --peers", options->id);
     bool dialled = !options->gateway && (host->members.count > 1 || host->client_count > 0);
+    bool given = options->peer_listen != NULL && options->peer_listen[0] != '\0';
+    if (status == OK && given)
+        status = check_address(host, options->peer_listen, "--peer-listen", why, why_size);
     if (status != OK || !dialled)
         return status;
-    if (options->peer_listen != NULL && options->peer_listen[0] != '\0') {
+    if (given) {
         snprintf(host->peer_listen[0], sizeof host->peer_listen[0], "%s", options->peer_listen);
-        return check_address(host, options->peer_listen, "--peer-listen", why, why_size);
+        return OK;
     }
     if (options->listen != NULL)
         return choose_peer_listen(host, name, port, why, why_size);
