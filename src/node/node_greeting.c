@@ -111,7 +111,7 @@ static int refused_there(const struct header *header, struct greeting *out, char
         [REFUSAL_UNKNOWN] = "it does not know this node's id",
         [REFUSAL_TAKEN] = "another process with this node's number is connected there: give each node an --id of its own",
         [REFUSAL_FORMER] = ("a node with this number has begun there since with another data directory, so this one counts no more: "
-                           "give each node an --id of its own, or let this one begin with an empty directory"),
+                           "give each node an --id of its own, or keep this directory and give this one a new --data"),
         [REFUSAL_FOR_CLIENTS] = "that is its port for clients: --peers lists those for nodes (--peer-listen)",
     };
     out->refusal = header->group <= REFUSAL_FOR_CLIENTS ? (enum refusal)header->group : REFUSAL_UNKNOWN;

@@ -428,8 +428,8 @@ static void judge_own_past(struct node *node)
     }
     node_fail(node,
               "its data directory went back in time: other nodes know a later start of this node. It counts as a lost "
-              "disk, and is filled from them: %s (%s)",
-              "the identity was marked", error);
+              "disk, and is filled from them: %s",
+              node->begins_anew ? "it starts again by itself" : error_text(error), error);
 }
 
 static bool all_count(const struct node *node)
