@@ -20,7 +20,7 @@ from typing import Callable, Sequence
 
 from cut_network import FarCluster, enter
 from failure_clients import Load
-from failure_cluster import Node, Times, add_options, drawn_seed, judged
+from failure_cluster import Node, Times, add_options, chosen_seed, judged
 
 NOTICED_S = 30  # within which a cut is noticed, on a machine that has much else to do
 
@@ -121,7 +121,7 @@ def main() -> None:
     if missing is not None:
         print(f"cut_test: left out: {missing}")
         sys.exit(77)
-    seed = drawn_seed(options)
+    seed = chosen_seed(options)
     judged(options, lambda folder: run_test(folder, options, seed))
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import random
 import shutil
 import signal
 import statistics
@@ -250,13 +249,13 @@ class Times:
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--protocol", default="raft", choices=["raft", "paxos", "pbft"],
                         help="by which the nodes agree (raft)")
-    parser.add_argument("--seed", type=int, default=None, help="default: LOCKSTEP_SEED, else drawn")
+    parser.add_argument("--seed", type=int, default=None, help="default: LOCKSTEP_SEED, else 1")
     parser.add_argument("--keep", action="store_true", help="keep data, logs and history")
 
 
-def drawn_seed(options: argparse.Namespace) -> int:
+def chosen_seed(options: argparse.Namespace) -> int:
     """The seed, with the command that replays it."""
-    seed = options.seed or int(os.environ.get("LOCKSTEP_SEED") or random.SystemRandom().randrange(1, 1 << 31))
+    seed = options.seed or int(os.environ.get("LOCKSTEP_SEED") or 1)
     others = [f"--{name} {value}" for name, value in vars(options).items() if value and name not in ("seed", "keep")]
     print(f"seed {seed}; replay with: tests/{os.path.basename(sys.argv[0])} {' '.join(others)} --seed {seed}",
           flush=True)

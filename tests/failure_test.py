@@ -14,7 +14,7 @@ import random
 import time
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, add_options, drawn_seed, judged
+from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
 
 
 class Faults:
@@ -85,7 +85,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=40, help="of faults (40)")
     add_options(parser)
     options = parser.parse_args()
-    seed = drawn_seed(options)
+    seed = chosen_seed(options)
     judged(options, lambda folder: run_test(folder, options.protocol, options.seconds, seed))
 
 

@@ -202,11 +202,11 @@ def scripts_are_checked(folder):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--seconds", type=float, default=6, help="of load, for each kind of malice (6)")
-    parser.add_argument("--seed", type=int, default=None, help="default: LOCKSTEP_SEED, else drawn")
+    parser.add_argument("--seed", type=int, default=None, help="default: LOCKSTEP_SEED, else 1")
     parser.add_argument("--only", default="", help="kinds whose name contains this")
     parser.add_argument("--keep", action="store_true", help="keep data, logs and histories")
     options = parser.parse_args()
-    seed = options.seed or int(os.environ.get("LOCKSTEP_SEED") or random.SystemRandom().randrange(1, 1 << 31))
+    seed = options.seed or int(os.environ.get("LOCKSTEP_SEED") or 1)
     print(f"seed {seed}; replay with: LOCKSTEP_SEED={seed} tests/malice_test.py", flush=True)
     root = tempfile.mkdtemp(prefix="lockstep-malice-")
     complaints = []

@@ -21,7 +21,7 @@ import time
 from typing import Callable
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, add_options, drawn_seed, judged
+from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
 from log_damage import damage_last_write
 
 DISK_MB = 256  # of a node, where disks are to be filled
@@ -288,7 +288,7 @@ def main() -> None:
     add_options(parser)
     options = parser.parse_args()
     kinds = chosen(options.only)
-    seed = drawn_seed(options)
+    seed = chosen_seed(options)
     judged(options, lambda folder: run_test(folder, kinds, options.rounds or len(kinds), options.protocol, seed))
 
 

@@ -20,7 +20,7 @@ from typing import Callable, Sequence
 import redis
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, Times, add_options, drawn_seed, judged
+from failure_cluster import Cluster, Node, Times, add_options, chosen_seed, judged
 
 WRITES = 2000  # each a number of its own
 
@@ -90,7 +90,7 @@ def main() -> None:
     parser.add_argument("--within", type=float, default=0, metavar="SECONDS", help="what the median may be")
     add_options(parser)
     options = parser.parse_args()
-    seed = drawn_seed(options)
+    seed = chosen_seed(options)
     judged(options, lambda folder: run_test(folder, options, seed))
 
 

@@ -22,8 +22,10 @@ import sys
 import time
 from typing import Optional
 
+import redis
+
 from failure_clients import Load
-from failure_cluster import Cluster, Node, add_options, drawn_seed, judged
+from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
 from gateway_cluster import PROGRAM, SOURCE
 
 RELEASE = "90cee35"
@@ -98,6 +100,9 @@ class Upgrade:
 
     def run(self) -> None:
         first, second, *rest = self.random.sample(self.cluster.nodes, len(self.cluster.nodes))
+        # A group all of whose members are upgraded early must not make them refuse the others.
+        with redis.Redis("127.0.0.1", second.port, socket_timeout=30) as client:
+            client.execute_command("GROUP.CREATE", "early", "PROTOCOL", "raft", "MEMBERS", second.number)
         self.cluster.make_checkpoints()
         self.exchange(first, PROGRAM)
         self.lose_disk(first)  # the old ones fill it
@@ -140,9 +145,9 @@ def main() -> None:
     add_options(parser)
     options = parser.parse_args()
     old = build_release()
-    seed = drawn_seed(options)
+    seed = chosen_seed(options)
 
-    # A member of PBFT that lost its disk takes up to a minute until it votes again, which is too long for every run.
+    # An old member of PBFT that lost its disk takes up to a minute until it votes again: too long for every run.
     disks = options.protocol != "pbft" or options.rounds > 1
 
     def rounds(folder: str) -> list[str]:
