@@ -12,6 +12,7 @@
 
 #include "base/buffer.h"
 #include "base/heap_system.h"
+#include "base/time.h"
 #include "check/check.h"
 #include "check/history/read_history.h"
 #include "cli/check_input.h"
@@ -27,40 +28,16 @@ struct check_options {
     const char *model, *level, *witness, *initial;
     struct read_options reading;
     struct verdict_bounds bounds;
-    size_t memory_size;
-    bool figures;
+    size_t memory_mib; /* 0: no bound */
+    bool figures, independent;
     const char *promise; /* NULL: a history is checked */
-    char **files;
-    int file_count;
 };
 
-static void print_help(void)
+static void print_models(void)
 {
     char list[LIST_SIZE];
     check_list(list, sizeof list);
-    puts("usage: lockstep check [--model MODEL] [--consistency LEVEL] [OPTION]... FILE...\n"
-         "\n"
-         "Checks recorded histories and prints one line for each file: FILE: ok, FILE: illegal REASON,\n"
-         "or FILE: unknown REASON. - is the standard input.\n"
-         "\n"
-         "  --model MODEL        what the operations are about (kv)\n"
-         "  --consistency LEVEL  what is promised; the first of the model's levels when left out,\n"
-         "                       of a kv with transactions strict-serializable\n"
-         "  --initial VALUE      what registers and keys hold before anything is written, as JSON or EDN:\n"
-         "                       0, nil, '\"\"' (nil)\n"
-         "  --format FORMAT      jsonl, json or edn; guessed when left out\n"
-         "  --independent        keys are inside of values, [key value], as in Jepsen's independent tests;\n"
-         "                       guessed when left out\n"
-         "  --time SECONDS       of the processor, after which a check gives up (no bound)\n"
-         "  --memory MIB         of memory, likewise (no bound)\n"
-         "  --work N             steps of the search in one object, likewise (20000000)\n"
-         "  --witness FILE       write the order that explains an ok history, or the operations that make an\n"
-         "                       illegal one so: one a line, with its line in the history\n"
-         "  --figures            also print operations, and seconds for reading and checking\n"
-         "\n"
-         "  --promise NAME       the file holds observations of a protocol's members; checks that promise, or all\n"
-         "\n"
-         "Models and their levels:\n");
+    puts("\nModels and their levels:\n");
     for (char *line = strtok(list, "\n"); line != NULL; line = strtok(NULL, "\n"))
         printf("  %s\n", line);
     puts("\nPromises:\n");
@@ -140,7 +117,7 @@ static bool record_check(const char *name, const struct check_options *options, 
 /* Checks one file and prints its line; returns 0, 1 or 2 as the exit status. */
 static int check_file(const char *name, const struct check_options *options)
 {
-    struct heap *heap = heap_create_system(options->memory_size);
+    struct heap *heap = heap_create_system(options->memory_mib > 0 ? options->memory_mib << 20 : CHECK_MEMORY_USUAL);
     struct record *record = heap == NULL ? NULL : record_create(heap);
     struct verdict verdict = {.kind = VERDICT_UNKNOWN};
     struct seconds seconds = {0};
@@ -164,119 +141,63 @@ static int check_file(const char *name, const struct check_options *options)
 
 /* ---- options ---- */
 
-/* A number from 1 on; 0 when it is none, or above the bound. */
-static uint64_t number_of(const char *text, uint64_t max)
+static const char *take_format(void *field, const struct option *option, const char *value)
 {
-    char *end;
-    if (text[0] < '1' || text[0] > '9')
-        return 0;
-    errno = 0;
-    unsigned long long number = strtoull(text, &end, 10);
-    return *end == '\0' && errno == 0 && number <= max ? number : 0;
+    (void)option;
+    return read_format_find(value, field) ? NULL : "jsonl, json or edn";
 }
 
-/* Reads one option with a value; false when it is none, or the value is wrong. */
-static bool option_read(const char *name, const char *value, struct check_options *out)
-{
-    uint64_t number;
-    if (strcmp(name, "--model") == 0) {
-        out->model = value;
-    } else if (strcmp(name, "--consistency") == 0) {
-        out->level = value;
-    } else if (strcmp(name, "--initial") == 0) {
-        out->initial = value;
-    } else if (strcmp(name, "--promise") == 0) {
-        out->promise = value;
-    } else if (strcmp(name, "--witness") == 0) {
-        out->witness = value;
-    } else if (strcmp(name, "--format") == 0) {
-        return read_format_find(value, &out->reading.format);
-    } else if (strcmp(name, "--work") == 0) {
-        out->bounds.work_max = number_of(value, UINT64_MAX);
-        return out->bounds.work_max != 0;
-    } else if (strcmp(name, "--time") == 0) {
-        number = number_of(value, 1000000000);
-        out->bounds.time_ns_max = (int64_t)number * 1000000000;
-        return number != 0;
-    } else if (strcmp(name, "--memory") == 0) {
-        number = number_of(value, HEAP_REGION_SIZE_MAX >> 20);
-        out->memory_size = (size_t)number << 20;
-        return number != 0;
-    } else {
-        return false;
-    }
-    return true;
-}
-
-static bool complain(const char *option, const char *value)
-{
-    fprintf(stderr, "lockstep check: '%s%s%s' is not understood; see `lockstep help check`\n", option,
-            value != NULL ? " " : "", value != NULL ? value : "");
-    return false;
-}
-
-/* One option, with its value in the same word or the next one. Moves `at` to its last word. */
-static bool argument_read(int argc, char **argv, int *at, struct check_options *out)
-{
-    char *option = argv[*at];
-    if (strcmp(option, "--independent") == 0) {
-        out->reading.keys = READ_KEYS_IN_VALUES;
-        return true;
-    }
-    if (strcmp(option, "--figures") == 0) {
-        out->figures = true;
-        return true;
-    }
-    char name[32];
-    size_t length = strcspn(option, "=");
-    snprintf(name, sizeof name, "%.*s", (int)(length < 31 ? length : 31), option);
-    const char *value = option[length] == '=' ? option + length + 1 : *at + 1 < argc ? argv[++*at] : NULL;
-    return (value != NULL && option_read(name, value, out)) || complain(name, value);
-}
-
-/* Reads the options and gathers the files at the end of argv; returns false after a complaint. */
-static bool options_read(int argc, char **argv, struct check_options *out)
+static int check(int argc, char **argv)
 {
     char why[LIST_SIZE];
     struct check_choice choice;
-    int files = 0; /* moved to argv[1] and on, which are read already */
-    for (int at = 1; at < argc; at++) {
-        if (argv[at][0] != '-' || argv[at][1] == '\0')
-            argv[1 + files++] = argv[at];
-        else if (strcmp(argv[at], "--") == 0)
-            while (++at < argc)
-                argv[1 + files++] = argv[at];
-        else if (!argument_read(argc, argv, &at, out))
-            return false;
-    }
-    out->files = argv + 1;
-    out->file_count = files;
-    if (out->promise == NULL && !check_find(out->model, out->level, NULL, &choice, why, sizeof why)) {
-        fprintf(stderr, "lockstep check: %s\n", why);
-        return false;
-    }
-    if (files == 0)
-        fputs("lockstep check: name at least one file; see `lockstep help check`\n", stderr);
-    return files > 0;
-}
-
-int cli_check(int argc, char **argv)
-{
-    if (argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0)) {
-        print_help();
-        return CLI_OK;
-    }
-    struct check_options options = {
-        .model = "kv", .bounds = {.work_max = CHECK_WORK_USUAL}, .memory_size = CHECK_MEMORY_USUAL};
-    if (!options_read(argc, argv, &options))
-        return CLI_USAGE;
+    struct check_options options = {.model = "kv", .bounds = {.work_max = CHECK_WORK_USUAL}};
+    int count = subcommand_read(&cli_check, &options, argc, argv);
+    if (options.promise == NULL && !check_find(options.model, options.level, NULL, &choice, why, sizeof why))
+        subcommand_refuse(&cli_check, "%s", why);
+    if (count == 0)
+        subcommand_refuse(&cli_check, "name at least one file");
+    if (options.independent)
+        options.reading.keys = READ_KEYS_IN_VALUES;
     if (options.promise != NULL)
-        return check_promise_files(options.promise, options.file_count, options.files);
+        return check_promise_files(options.promise, count, argv + 1);
     bool illegal = false, unknown = false;
-    for (int at = 0; at < options.file_count; at++) {
-        int status = check_file(options.files[at], &options);
+    for (int at = 1; at <= count; at++) {
+        int status = check_file(argv[at], &options);
         illegal = illegal || status == CLI_FAILED;
         unknown = unknown || status == CLI_USAGE;
     }
     return illegal ? CLI_FAILED : unknown ? CLI_USAGE : CLI_OK;
 }
+
+#define AT(field) OPTION_AT(struct check_options, field)
+
+static const struct option table[] = {
+    {"model", 0, OPTION_TEXT, "MODEL", AT(model), 1, .help = "what the operations are about"},
+    {"consistency", 0, OPTION_TEXT, "LEVEL", AT(level), 1,
+     .help = "what is promised; the first of the model's levels when left out, of a kv with transactions "
+             "strict-serializable"},
+    {"initial", 0, OPTION_TEXT, "VALUE", AT(initial),
+     .help = "what registers and keys hold before anything is written, as JSON or EDN: 0, nil, '\"\"' (nil)"},
+    {"format", 0, OPTION_OWN, "jsonl|json|edn", AT(reading.format), .take = take_format,
+     .help = "guessed when left out"},
+    {"independent", 0, OPTION_ON, NULL, AT(independent),
+     .help = "keys are inside of values, [key value], as in Jepsen's independent tests; guessed when left out"},
+    {"time", 0, OPTION_SECONDS, "SECONDS", AT(bounds.time_ns_max), NS_PER_S, 1000000000 * NS_PER_S,
+     .help = "of the processor, after which a check gives up (no bound)"},
+    {"memory", 0, OPTION_NUMBER, "MIB", AT(memory_mib), 1, HEAP_REGION_SIZE_MAX >> 20,
+     .help = "of memory, likewise (no bound)"},
+    {"work", 0, OPTION_NUMBER, "N", AT(bounds.work_max), 1, UINT64_MAX,
+     .help = "steps of the search in one object, likewise"},
+    {"witness", 0, OPTION_TEXT, "FILE", AT(witness), 1,
+     .help = "write the order that explains an ok history, or the operations that make an illegal one so: one a line, "
+             "with its line in the history"},
+    {"figures", 0, OPTION_ON, NULL, AT(figures), .help = "also print operations, and seconds for reading and checking"},
+    {"promise", 0, OPTION_TEXT, "NAME", AT(promise), 1,
+     .help = "the file holds observations of a protocol's members; checks that promise, or all"},
+    {0}};
+
+const struct subcommand cli_check = {
+    "check", "check recorded histories and traces", check, .argument = "FILE...", .options = table, .more = print_models,
+    .about = "Checks recorded histories and prints one line for each file: FILE: ok, FILE: illegal REASON,\n"
+             "or FILE: unknown REASON. - is the standard input."};

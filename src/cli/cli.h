@@ -12,8 +12,6 @@ enum {
 };
 
 extern const struct subcommand cli_server, cli_gateway, cli_keys, cli_up, cli_status, cli_protocols, cli_sim, cli_run,
-    cli_explore, cli_mutants, cli_plan, cli_diagram, cli_replay, cli_bench, cli_version;
-
-int cli_check(int argc, char **argv);
+    cli_explore, cli_mutants, cli_check, cli_plan, cli_diagram, cli_replay, cli_bench, cli_version;
 
 #endif

@@ -6,8 +6,6 @@
 
 static const struct subcommand cli_help, cli_complete;
 
-/* One that reads its arguments by itself. */
-#define PLAIN(word, text) &(const struct subcommand){.name = #word, .summary = text, .run = cli_##word}
 static const struct subcommand *const commands[] = {
     &cli_server,
     &cli_gateway,
@@ -19,7 +17,7 @@ static const struct subcommand *const commands[] = {
     &cli_run,
     &cli_explore,
     &cli_mutants,
-    PLAIN(check, "check recorded histories and traces"),
+    &cli_check,
     &cli_plan,
     &cli_diagram,
     &cli_replay,
