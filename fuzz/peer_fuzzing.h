@@ -1,9 +1,10 @@
-/* Bytes from other nodes, into a whole node of a three-node group: what the fuzzers of each protocol share (peer_fuzz.c,
- * peer_paxos_fuzz.c, peer_pbft_fuzz.c). Where messages bear proofs, all of them are good. A fuzzer names its protocol and says what an obliging node 2 answers. The peers can be obliging, so that the node
- * leads, replicates and writes checkpoints while it gets bad bytes. The input is a script: bytes as they come, messages that are
- * sealed properly around any body, the node's own messages sent back to it changed, answers that make it leader,
- * fragments, lost connections, greetings, requests, and time. What must hold for all bytes: no sanitizer complains, the
- * node says only what is a whole and well sealed message, and the protocol's own check finds nothing.
+/* Bytes from other nodes, into a whole node of a three-node group: what the fuzzers of each protocol share
+ * (peer_fuzz.c, peer_paxos_fuzz.c, peer_pbft_fuzz.c). Where messages bear proofs, all of them are good. A fuzzer names
+ * its protocol and says what an obliging node 2 answers. The peers can be obliging, so that the node leads, replicates
+ * and writes checkpoints while it gets bad bytes. The input is a script: bytes as they come, messages that are sealed
+ * properly around any body, the node's own messages sent back to it changed, answers that make it leader, fragments,
+ * lost connections, greetings, requests, and time. What must hold for all bytes: no sanitizer complains, the node says
+ * only what is a whole and well sealed message, and the protocol's own check finds nothing.
  *
  * An operation is a byte that says what, a byte that says how, a byte of length, and so many bytes. */
 #ifndef LOCKSTEP_FUZZ_PEER_FUZZING_H

@@ -1,4 +1,5 @@
-/* Bytes from other nodes, into a node of a PBFT group (peer_fuzzing.h). Of three members two agree, and none is masked. */
+/* Bytes from other nodes, into a node of a PBFT group (peer_fuzzing.h). Of three members two agree, and none is
+ * masked. */
 #define PEER_PROTOCOL "pbft"
 #define PEER_MASKED 0
 #include "peer_fuzzing.h"

@@ -27,7 +27,8 @@ static bool open_to(void *memory, uint64_t from, uint64_t end)
 static bool extend(struct heap *heap, uint64_t end)
 {
     uint64_t step = smaller(heap->ready / 4, STEP_MAX), from = heap->ready;
-    uint64_t ends[] = {smaller(round_up(end + step, STEP_MIN), heap->size), smaller(round_up(end, STEP_MIN), heap->size)};
+    uint64_t ends[] = {smaller(round_up(end + step, STEP_MIN), heap->size),
+                       smaller(round_up(end, STEP_MIN), heap->size)};
     for (int i = 0; i < 2; i++) {
         if (!open_to(heap, from, ends[i]))
             continue;
@@ -41,7 +42,8 @@ struct heap *heap_create_system(size_t reserve)
 {
     if (reserve < HEAP_REGION_SIZE_MIN || reserve > HEAP_REGION_SIZE_MAX)
         return NULL;
-    /* Without access it is address space and no promise of memory, which a system that keeps its promises would refuse. */
+    /* Without access it is address space and no promise of memory, which a system that keeps its promises would
+     * refuse. */
     void *memory = mmap(NULL, reserve, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (memory == MAP_FAILED)
         return NULL;

@@ -9,9 +9,9 @@
 #include "base/heap.h"
 
 /* Reserves `reserve` bytes of address space and makes a heap in it. Pages are taken from the machine only when they
- * are first touched, and counted against what it promises (vm.overcommit_memory) piece by piece as the heap grows, so reserve
- * generously; huge pages are asked for. Returns NULL when the size is outside the
- * heap's bounds or the system refuses. Ends with heap_destroy_system. */
+ * are first touched, and counted against what it promises (vm.overcommit_memory) piece by piece as the heap grows, so
+ * reserve generously; huge pages are asked for. Returns NULL when the size is outside the heap's bounds or the system
+ * refuses. Ends with heap_destroy_system. */
 struct heap *heap_create_system(size_t reserve);
 
 /* Returns the whole region, with every block in it, to the system; NULL is ignored. Only for heaps that

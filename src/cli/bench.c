@@ -124,6 +124,7 @@ static const struct option options[] = {
 
 const struct subcommand cli_bench = {
     "bench", "measure a running cluster", bench, .options = options,
-    .about = "Loads a server that speaks RESP (lockstep, Redis) from one thread: each connection sends a batch of requests,\n"
-             "waits for all replies, and sends the next. Prints throughput and latencies. The exit status is 1 when nothing\n"
-             "could be measured."};
+    .about =
+        "Loads a server that speaks RESP (lockstep, Redis) from one thread: each connection sends a batch of requests,\n"
+        "waits for all replies, and sends the next. Prints throughput and latencies. The exit status is 1 when nothing\n"
+        "could be measured."};

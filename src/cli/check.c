@@ -198,6 +198,11 @@ static const struct option table[] = {
     {0}};
 
 const struct subcommand cli_check = {
-    "check", "check recorded histories and traces", check, .argument = "FILE...", .options = table, .more = print_models,
+    "check",
+    "check recorded histories and traces",
+    check,
+    .argument = "FILE...",
+    .options = table,
+    .more = print_models,
     .about = "Checks recorded histories and prints one line for each file: FILE: ok, FILE: illegal REASON,\n"
              "or FILE: unknown REASON. - is the standard input."};

@@ -60,8 +60,9 @@ static bool line_read(void *context, const struct config_line *line, char *why, 
         return setting_read(config, line, why, why_size);
     const char *value = config_line_join(line, option != NULL && option->kind == OPTION_LIST ? ',' : ' ');
     if (option == NULL)
-        snprintf(why, why_size, "there is no option '%s'; a line is `name value`, and `lockstep help %s` lists the names",
-                 name, command);
+        snprintf(why, why_size,
+                 "there is no option '%s'; a line is `name value`, and `lockstep help %s` lists the names", name,
+                 command);
     else if (!subcommand_takes(config->command, option))
         snprintf(why, why_size, "%s is an option of `lockstep %s`; `lockstep %s` does not take it", name, option->only,
                  command);
@@ -70,8 +71,10 @@ static bool line_read(void *context, const struct config_line *line, char *why, 
     else if (line->value_count == 0)
         snprintf(why, why_size, "a value is missing after '%s'; \"\" is an empty one", name);
     else if (line->value_count > 1 && option->kind != OPTION_LIST && !is_text_with_spaces(option, value))
-        snprintf(why, why_size, "%s takes one value, not '%s': with spaces it stands in quotes, and a comment has a line "
-                 "of its own", name, value);
+        snprintf(why, why_size,
+                 "%s takes one value, not '%s': with spaces it stands in quotes, and a comment has a line "
+                 "of its own",
+                 name, value);
     else {
         int size = snprintf(why, why_size, "%s ", name);
         return option_set(&config->host, option, value, why + size, why_size - (size_t)size);

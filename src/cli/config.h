@@ -1,4 +1,5 @@
-/* The options of a node, and of a gateway: from flags over environment over a file, all from one table (config_options.c).
+/* The options of a node, and of a gateway: from flags over environment over a file, all from one table
+ * (config_options.c).
  *
  *   --heartbeat 50ms           a flag
  *   LOCKSTEP_HEARTBEAT=50ms    the environment
@@ -20,8 +21,8 @@ enum { CONFIG_OPTIONS_MAX = 48 };
 extern const struct option config_options[];
 void config_defaults(struct host_options *out);
 
-/* Reads all three; arguments and environment are borrowed. 0 and the configuration, or ERROR_INVALID with a sentence that
- * names the flag, variable or file and line, what was there and what is expected. */
+/* Reads all three; arguments and environment are borrowed. 0 and the configuration, or ERROR_INVALID with a sentence
+ * that names the flag, variable or file and line, what was there and what is expected. */
 int config_read(struct config **out, const struct subcommand *command, int argc, char **argv, char *why,
                 size_t why_size);
 void config_free(struct config *config);

@@ -1,5 +1,5 @@
-/* The configuration file, read and written (config_file.h). A new one is written beside the old one, and put in its place when it
- * is durable. */
+/* The configuration file, read and written (config_file.h). A new one is written beside the old one, and put in its
+ * place when it is durable. */
 #include "cli/config_file.h"
 
 #include <ctype.h>
@@ -66,8 +66,8 @@ static char unescape(const char **from, char quote)
     return letter != NULL ? bytes[letter - letters] : at[1];
 }
 
-/* Takes a line apart where it lies: words, each with a zero behind it. Their number, or -1 when a quote has no end, a \x00
- * or something right behind it. */
+/* Takes a line apart where it lies: words, each with a zero behind it. Their number, or -1 when a quote has no end, a
+ * \x00 or something right behind it. */
 static int line_split(char *line)
 {
     int count = 0;
@@ -143,7 +143,8 @@ static bool include(const struct reader *reader, const char *pattern, const stru
 /* `at` is the line that is wrong, or NULL. */
 static bool refuse_line(const struct reader *reader, const struct source *at, const char *what, const char *cause)
 {
-    snprintf(reader->why, reader->why_size, "%s%s%s%s", at != NULL ? at->place : "", at != NULL ? ": " : "", what, cause);
+    snprintf(reader->why, reader->why_size, "%s%s%s%s", at != NULL ? at->place : "", at != NULL ? ": " : "", what,
+             cause);
     return false;
 }
 
@@ -151,7 +152,8 @@ static bool line_take(const struct reader *reader, char *text, const struct sour
 {
     int words = line_split(text);
     if (words < 0)
-        return refuse_line(reader, source, "a quote is not closed, or there is text right behind it, or \\x00 in it", "");
+        return refuse_line(reader, source, "a quote is not closed, or there is text right behind it, or \\x00 in it",
+                           "");
     if (words == 0)
         return true;
     for (char *at = text; *at != '\0'; at++)

@@ -1,7 +1,7 @@
-/* The configuration file, read as Redis reads redis.conf: a line is a name and its values, words between spaces. In "…" \n \r
- * \t \a \b and \xHH stand for one byte and \ before another one for that one; in '…' only \' does. An empty line, and one
- * that begins with #, says nothing. `include FILE` reads FILE there; of FILEs with *, ? or [ all that there are. Later
- * lines win. Lines may end in CRLF, and a file may begin with a byte-order mark. */
+/* The configuration file, read as Redis reads redis.conf: a line is a name and its values, words between spaces. In "…"
+ * \n \r \t \a \b and \xHH stand for one byte and \ before another one for that one; in '…' only \' does. An empty line,
+ * and one that begins with #, says nothing. `include FILE` reads FILE there; of FILEs with *, ? or [ all that there
+ * are. Later lines win. Lines may end in CRLF, and a file may begin with a byte-order mark. */
 #ifndef LOCKSTEP_CLI_CONFIG_FILE_H
 #define LOCKSTEP_CLI_CONFIG_FILE_H
 
@@ -26,8 +26,8 @@ struct config_text;
 char *config_text_add(struct config_text **texts, const char *bytes, size_t size);
 void config_texts_free(struct config_text *texts);
 
-/* Hands each line to `take`, whose strings lie in `texts`. False, here and from `take`: `why` says what is wrong; here with
- * the file and line. */
+/* Hands each line to `take`, whose strings lie in `texts`. False, here and from `take`: `why` says what is wrong; here
+ * with the file and line. */
 bool config_file_read(const char *path, struct config_text **texts,
                       bool (*take)(void *context, const struct config_line *line, char *why, size_t why_size),
                       void *context, char *why, size_t why_size);

@@ -1,5 +1,5 @@
-/* The options of a node, and of a gateway: from flags, from the environment and from a file (config.h). A new one is one
- * entry here and one field of struct host_options. */
+/* The options of a node, and of a gateway: from flags, from the environment and from a file (config.h). A new one is
+ * one entry here and one field of struct host_options. */
 #include "base/time.h"
 #include "cli/config.h"
 

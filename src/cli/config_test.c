@@ -142,7 +142,9 @@ static void forms_of_a_line(void **state)
         const char *text, *name, *refusal;
     } lines[] = {
         {"cluster-name blue\n", "blue", NULL},
-        {"\xef\xbb\xbf" "cluster-name\tblue  \r\n", "blue", NULL},
+        {"\xef\xbb\xbf"
+         "cluster-name\tblue  \r\n",
+         "blue", NULL},
         {"cluster-name \"blue # = 'van'\"\r\n", "blue # = 'van'", NULL},
         {"cluster-name \"a \\\"b\\\" \\\\ \\x63 \\d\\n\"\n", "a \"b\" \\ c d\n", NULL},
         {"cluster-name 'it\\'s \\x63'\n", "it's \\x63", NULL},
@@ -207,7 +209,8 @@ static void files_include_files(void **state)
     expect_refusal("--config", main_path, text);
     snprintf(text, sizeof text, "\ninclude %s", main_path);
     write_file(other, text);
-    snprintf(text, sizeof text, "%s:2: cannot read the configuration file %s: it is being read already", other, main_path);
+    snprintf(text, sizeof text, "%s:2: cannot read the configuration file %s: it is being read already", other,
+             main_path);
     expect_refusal("--config", main_path, text);
     unlink(other);
     expect_refusal("--config", main_path, "cannot read the configuration file config-other");
@@ -274,7 +277,8 @@ static void settings_are_read_and_written(void **state)
     assert_string_equal(host->settings[1].name, "timeout");
     assert_string_equal(host->settings[1].value, "6");
     assert_string_equal(host->settings[2].value, "900 1");
-    const struct front_setting changed[] = {{"timeout", "7"}, {"maxclients", "80"}, {"slowlog-max-len", "9"}, {"save", ""}};
+    const struct front_setting changed[] = {
+        {"timeout", "7"}, {"maxclients", "80"}, {"slowlog-max-len", "9"}, {"save", ""}};
     assert_true(host->rewrite(host->rewrite_context, changed, 4, why, sizeof why));
     char text[200] = "";
     FILE *file = fopen(path, "r");

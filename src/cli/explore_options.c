@@ -181,14 +181,19 @@ void explore_options_read(struct explore_options *out, int argc, char **argv)
 }
 
 const struct subcommand cli_explore = {
-    "explore", "execute every ordering of a small configuration", explore_main, .argument = "PROTOCOL", .options = options,
-    .about = "Executes every ordering of a small configuration with the code that runs in production: messages in any\n"
-             "order, timers at any time, disks that finish when they like, crashes that keep any prefix of what was not\n"
-             "durable. Prints how many states there are, and the shortest trace of a violation, which pictures show. Exit\n"
-             "status: 0 none, 1 a violation or a failed audit, 2 bad usage.\n"
-             "\n"
-             "Without options raft, paxos and synod (two requests) are explored with 3 nodes, --channel fifo\n"
-             "--synchronous, pbft so with 4 and requests at node 1, two-phase-commit with 3 and --channel doubling,\n"
-             "protocols that agree in rounds with --channel rounds --values 2: flooding with 4 nodes and 2 crashes,\n"
-             "byzantine-vectors and oral-messages with 4 and signed-messages with 3 of which the last one is a traitor;\n"
-             "others with 2 nodes and --channel any. All of these end within seconds. Defaults below are those of raft."};
+    "explore",
+    "execute every ordering of a small configuration",
+    explore_main,
+    .argument = "PROTOCOL",
+    .options = options,
+    .about =
+        "Executes every ordering of a small configuration with the code that runs in production: messages in any\n"
+        "order, timers at any time, disks that finish when they like, crashes that keep any prefix of what was not\n"
+        "durable. Prints how many states there are, and the shortest trace of a violation, which pictures show. Exit\n"
+        "status: 0 none, 1 a violation or a failed audit, 2 bad usage.\n"
+        "\n"
+        "Without options raft, paxos and synod (two requests) are explored with 3 nodes, --channel fifo\n"
+        "--synchronous, pbft so with 4 and requests at node 1, two-phase-commit with 3 and --channel doubling,\n"
+        "protocols that agree in rounds with --channel rounds --values 2: flooding with 4 nodes and 2 crashes,\n"
+        "byzantine-vectors and oral-messages with 4 and signed-messages with 3 of which the last one is a traitor;\n"
+        "others with 2 nodes and --channel any. All of these end within seconds. Defaults below are those of raft."};

@@ -92,11 +92,16 @@ static const struct option options[] = {
     {0}};
 
 const struct subcommand cli_keys = {
-    "keys", "make and show the keys of nodes and gateways", keys, .argument = "new|show", .options = options,
-    .about = "Protocols that mask arbitrary failures (pbft) need to know who a message is from. Each node, and each gateway,\n"
-             "has a directory of keys: its own `secret`, which never leaves it, and one file `node-N` of public bytes for\n"
-             "itself and for every node and gateway that it talks to.\n"
-             "\n"
-             "  new    makes DIR, if there is none, with `secret` and `node-N`. What is there is never overwritten.\n"
-             "         Copy `node-N` into the keys directories of the others, and theirs into this one.\n"
-             "  show   prints the public bytes that belong to `secret`, in hexadecimal: what GROUP.ENROL takes"};
+    "keys",
+    "make and show the keys of nodes and gateways",
+    keys,
+    .argument = "new|show",
+    .options = options,
+    .about =
+        "Protocols that mask arbitrary failures (pbft) need to know who a message is from. Each node, and each gateway,\n"
+        "has a directory of keys: its own `secret`, which never leaves it, and one file `node-N` of public bytes for\n"
+        "itself and for every node and gateway that it talks to.\n"
+        "\n"
+        "  new    makes DIR, if there is none, with `secret` and `node-N`. What is there is never overwritten.\n"
+        "         Copy `node-N` into the keys directories of the others, and theirs into this one.\n"
+        "  show   prints the public bytes that belong to `secret`, in hexadecimal: what GROUP.ENROL takes"};

@@ -65,7 +65,8 @@ static int help(int argc, char **argv)
     return found->run(2, arguments);
 }
 
-static const struct subcommand cli_help = {.name = "help", .summary = "explain a subcommand: lockstep help NAME", .run = help};
+static const struct subcommand cli_help = {
+    .name = "help", .summary = "explain a subcommand: lockstep help NAME", .run = help};
 
 /* For shells: what could stand in place of the last word of `lockstep WORD...`. */
 static int complete(int argc, char **argv)

@@ -82,7 +82,8 @@ static void check_rule(const struct arguments *arguments)
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++)
         if (arguments->rule == NULL || (is_wanted(arguments, *at) && mutant_find(*at, arguments->rule, &mutant)))
             return;
-    subcommand_refuse(&cli_mutants, "there is no rule '%s'; `lockstep sim PROTOCOL --break help` lists them", arguments->rule);
+    subcommand_refuse(&cli_mutants, "there is no rule '%s'; `lockstep sim PROTOCOL --break help` lists them",
+                      arguments->rule);
 }
 
 static int measure_rules(struct arguments *arguments, const struct protocol *protocol)
@@ -158,9 +159,13 @@ static const struct option options[] = {
     {0}};
 
 const struct subcommand cli_mutants = {
-    "mutants", "switch rules off and count the seeds until the laboratory notices", mutants, .argument = "[PROTOCOL]",
+    "mutants",
+    "switch rules off and count the seeds until the laboratory notices",
+    mutants,
+    .argument = "[PROTOCOL]",
     .options = options,
-    .about = "Switches off one rule after the other (`lockstep sim PROTOCOL --break help` lists them) and runs campaigns\n"
-             "until a violation is found. Prints for each rule how many seeds that took: the median of several campaigns,\n"
-             "the least and the most. All rules take some minutes. What a campaign does not find under a protocol that\n"
-             "agrees in rounds is explored (`lockstep explore`). The exit status is 1 when a rule was not found."};
+    .about =
+        "Switches off one rule after the other (`lockstep sim PROTOCOL --break help` lists them) and runs campaigns\n"
+        "until a violation is found. Prints for each rule how many seeds that took: the median of several campaigns,\n"
+        "the least and the most. All rules take some minutes. What a campaign does not find under a protocol that\n"
+        "agrees in rounds is explored (`lockstep explore`). The exit status is 1 when a rule was not found."};

@@ -38,7 +38,7 @@ struct node_view {
     bool reachable;
     char why[256]; /* not reachable: what happened */
     char trouble[NODE_VIEW_SENTENCE_SIZE_MAX]; /* that strangers made on its port for nodes; "": none */
-    char waits[NODE_VIEW_SENTENCE_SIZE_MAX]; /* what it waits for before it takes part; "": nothing */
+    char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */
     uint32_t node; /* 0: not known */
     int64_t pid;
     int64_t clock_error_ms; /* ahead of the others' clocks; 0: by less than a second */

@@ -140,7 +140,10 @@ const char *option_expected(const struct option *option, char out[OPTION_EXPECTE
     case OPTION_WORD:
         for (uint64_t i = 0; (word = option_word(option->value, i, &length)) != NULL; i++)
             size += (size_t)snprintf(out + size, OPTION_EXPECTED_SIZE - size, "%s%.*s",
-                                     i == 0 ? "" : word[length] == '|' ? ", " : " or ", length, word);
+                                     i == 0                ? ""
+                                     : word[length] == '|' ? ", "
+                                                           : " or ",
+                                     length, word);
         return out;
     case OPTION_NUMBER:
     case OPTION_BYTES:

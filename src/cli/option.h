@@ -21,15 +21,16 @@ enum option_kind {
 };
 
 struct option {
-    const char *name;      /* "port" for --port; NULL: it has a letter alone */
-    char letter;           /* 'p' for -p; 0: none */
+    const char *name; /* "port" for --port; NULL: it has a letter alone */
+    char letter;      /* 'p' for -p; 0: none */
     enum option_kind kind;
-    const char *value;     /* what --help calls it, and what it takes: FILE, DIR, PROTOCOL, words between | */
-    size_t offset, size;   /* of the field, in what subcommand_read fills in; numbers and words are unsigned, of any size */
-    uint64_t min, max;     /* both allowed */
+    const char *value;   /* what --help calls it, and what it takes: FILE, DIR, PROTOCOL, words between | */
+    size_t offset, size; /* of the field, in what subcommand_read fills in; numbers and words are unsigned, of any
+                            size */
+    uint64_t min, max;   /* both allowed */
     const char *help;
-    const char *also;      /* another name for it, which --help shows last */
-    const char *only;      /* the one subcommand that takes it, where several share a table */
+    const char *also; /* another name for it, which --help shows last */
+    const char *only; /* the one subcommand that takes it, where several share a table */
     /* Reads the value into the field. NULL, or what it takes: "a time such as 4y". */
     const char *(*take)(void *field, const struct option *option, const char *value);
 };

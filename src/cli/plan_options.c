@@ -115,8 +115,11 @@ void plan_arguments_read(struct plan_arguments *out, int argc, char **argv)
 {
     struct wish wish = {
         .arguments = {.question = {.k = 1, .order = ORDER_TOTAL, .processes = PLAN_PARTIALLY_SYNCHRONOUS},
-                      .group = {.disk_mttf_s = INFINITY}, .seed = 1},
-        .delay = NOT_SAID, .messages = NOT_SAID, .send = NOT_SAID};
+                      .group = {.disk_mttf_s = INFINITY},
+                      .seed = 1},
+        .delay = NOT_SAID,
+        .messages = NOT_SAID,
+        .send = NOT_SAID};
     subcommand_read(&cli_plan, &wish, argc, argv);
     check_together(&wish);
     *out = wish.arguments;
@@ -133,8 +136,9 @@ void plan_arguments_read(struct plan_arguments *out, int argc, char **argv)
 
 const struct subcommand cli_plan = {
     "plan", "say what can agree under given failures, and how available it is", plan_run, .options = options,
-    .about = "Says whether agreement is possible under what is known of failures and time, which protocols of this build\n"
-             "give it and with how many members; and, from how often a node fails and how long it stays away, what\n"
-             "availability and what time to a loss of data follow. The exit status is 1 when no protocol of this build\n"
-             "can. A TIME is like 4y, 2h, 1d12h or 250ms: y (365.25 days), w, d, h, m, s, ms. A group of up to 25 members\n"
-             "can be modelled."};
+    .about =
+        "Says whether agreement is possible under what is known of failures and time, which protocols of this build\n"
+        "give it and with how many members; and, from how often a node fails and how long it stays away, what\n"
+        "availability and what time to a loss of data follow. The exit status is 1 when no protocol of this build\n"
+        "can. A TIME is like 4y, 2h, 1d12h or 250ms: y (365.25 days), w, d, h, m, s, ms. A group of up to 25 members\n"
+        "can be modelled."};

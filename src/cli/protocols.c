@@ -119,5 +119,6 @@ static const struct option options[] = {
 
 const struct subcommand cli_protocols = {
     "protocols", "list the protocols of this build and what they guarantee", protocols, .options = options,
-    .about = "One row for each protocol of this build: the order in which it delivers, whether delivery is atomic and\n"
-             "durable, the strongest failure model that it masks, the members it needs to mask k faults, its maturity."};
+    .about =
+        "One row for each protocol of this build: the order in which it delivers, whether delivery is atomic and\n"
+        "durable, the strongest failure model that it masks, the members it needs to mask k faults, its maturity."};

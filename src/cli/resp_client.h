@@ -22,8 +22,8 @@ struct resp_value {
  * LOCKSTEP_REQUIREPASS. NULL: none. */
 const char *resp_client_password(void);
 
-/* Connects to "host:port", and logs in where there is a password. `timeout_ms` bounds connecting, and later each send and each wait for an answer. 0, or a
- * negative error with a sentence in `why`. */
+/* Connects to "host:port", and logs in where there is a password. `timeout_ms` bounds connecting, and later each send
+ * and each wait for an answer. 0, or a negative error with a sentence in `why`. */
 int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size);
 void resp_client_close(struct resp_client *client);
 

@@ -57,8 +57,9 @@ static void add_all(struct arguments *arguments)
     char folder[PATH_SIZE];
     DIR *directory = scenario_folder(folder) ? opendir(folder) : NULL;
     if (directory == NULL)
-        subcommand_refuse(&cli_run, "the folder of scenarios is neither beside the program nor in ../share/lockstep of it; "
-                                    "name the files instead");
+        subcommand_refuse(&cli_run,
+                          "the folder of scenarios is neither beside the program nor in ../share/lockstep of it; "
+                          "name the files instead");
     for (struct dirent *entry; (entry = readdir(directory)) != NULL && arguments->file_count < FILES_MAX;) {
         size_t length = strlen(entry->d_name);
         if (length <= 4 || strcmp(entry->d_name + length - 4, ".lua") != 0)
@@ -200,7 +201,12 @@ static const struct option options[] = {
     {0}};
 
 const struct subcommand cli_run = {
-    "run", "run scenarios: scripts that say what fails and what must be seen", run, .argument = "FILE...", .options = options,
-    .about = "Runs scenarios: Lua scripts that set up a group in the simulated world, say what fails and when, and state\n"
-             "what must be seen. FILE may be the name of one that came with the program, such as raft-figure-8. The exit\n"
-             "status is 0 if what was seen agrees with what was expected, 1 if not, 2 if a script makes no sense."};
+    "run",
+    "run scenarios: scripts that say what fails and what must be seen",
+    run,
+    .argument = "FILE...",
+    .options = options,
+    .about =
+        "Runs scenarios: Lua scripts that set up a group in the simulated world, say what fails and when, and state\n"
+        "what must be seen. FILE may be the name of one that came with the program, such as raft-figure-8. The exit\n"
+        "status is 0 if what was seen agrees with what was expected, 1 if not, 2 if a script makes no sense."};

@@ -55,8 +55,8 @@ static int create(const char *command, const struct host_options *options, struc
 {
     int status = real_host_create(host, options, why, why_size);
     if (status == ERROR_NO_SPACE)
-        fprintf(stderr, "lockstep %s: there is no room on the disk of %s: %s. It starts as soon as there is some\n", command,
-                options->data, why);
+        fprintf(stderr, "lockstep %s: there is no room on the disk of %s: %s. It starts as soon as there is some\n",
+                command, options->data, why);
     while (status == ERROR_NO_SPACE) {
         notify("EXTEND_TIMEOUT_USEC=10000000\nSTATUS=waits for room on the disk");
         sleep(1);

@@ -139,8 +139,9 @@ int sim_run(int argc, char **argv)
     sim_options_read(&options, argc, argv);
     if (under_mpi && (options.campaign.jobs > 1 || pictures_wanted(&options.pictures) || options.shrink_path != NULL ||
                       options.history.path != NULL))
-        subcommand_refuse(&cli_sim, "under mpirun, the ranks are the jobs: --jobs, --shrink, --history, traces and pictures "
-                                    "do not go with it");
+        subcommand_refuse(&cli_sim,
+                          "under mpirun, the ranks are the jobs: --jobs, --shrink, --history, traces and pictures "
+                          "do not go with it");
     listen_to_interruptions();
     return options.shrink_path != NULL ? sim_shrink(&options, &interrupted) : run_campaign(&options, under_mpi);
 }

@@ -42,10 +42,11 @@ void sim_history_take(struct sim_history *history, const struct campaign_options
         complain(history, strerror(errno));
     heap_destroy_system(heap);
     if ((result->world.classes_drawn & (WORLD_VALUE | WORLD_TRANSITION | WORLD_BYZANTINE)) != 0)
-        fprintf(stderr,
-                "lockstep sim: %s: nodes lied in this run; what one ordered in the name of its own clients is in nobody's "
-                "history, so `lockstep check` may call it illegal\n",
-                history->path);
+        fprintf(
+            stderr,
+            "lockstep sim: %s: nodes lied in this run; what one ordered in the name of its own clients is in nobody's "
+            "history, so `lockstep check` may call it illegal\n",
+            history->path);
 }
 
 int sim_history_end(struct sim_history *history)

@@ -263,6 +263,7 @@ static const struct option options[] = {
 
 const struct subcommand cli_status = {
     "status", "show every node and group of a running cluster", status, .options = options,
-    .about = "Shows every node and group of a running cluster: node, process, role, term, commit and applied index, lag,\n"
-             "duration of the last durable write, and by whom a node is suspected; and of gateways, which node gave wrong\n"
-             "answers. The exit status is 0 if every node answers and a leader is known, else 1."};
+    .about =
+        "Shows every node and group of a running cluster: node, process, role, term, commit and applied index, lag,\n"
+        "duration of the last durable write, and by whom a node is suspected; and of gateways, which node gave wrong\n"
+        "answers. The exit status is 0 if every node answers and a leader is known, else 1."};

@@ -23,16 +23,17 @@ struct subcommand {
     int (*run)(int argc, char **argv); /* argv[0] is the name; returns the exit status */
     const char *argument;              /* what it takes beside options: "PROTOCOL", "FILE..."; NULL: nothing */
     const char *about;
-    const struct option *options;      /* up to one without name and letter */
-    void (*more)(void);                /* prints what --help ends with; may be NULL */
-    void (*seen)(void *into, const struct option *option, const char *value); /* is told of each that was read, or NULL */
+    const struct option *options; /* up to one without name and letter */
+    void (*more)(void);           /* prints what --help ends with; may be NULL */
+    void (*seen)(void *into, const struct option *option, const char *value); /* is told of each that was read, or
+                                                                                 NULL */
 };
 
 /* Reads all options into the fields of `into`. Moves the arguments that are none to argv[1] and on, and returns their
  * number. --help is answered and a mistake is reported here: then the process ends. */
 int subcommand_read(const struct subcommand *command, void *into, int argc, char **argv);
-/* The protocol that argv[1] names, for who must know it before the options; another mistake that ends the process. Where
- * only help is asked for it is any. */
+/* The protocol that argv[1] names, for who must know it before the options; another mistake that ends the process.
+ * Where only help is asked for it is any. */
 const struct protocol *subcommand_protocol(const struct subcommand *command, int argc, char **argv);
 /* Answers --help, if it is among the arguments, with the fields of `into` as defaults; then the process ends. */
 void subcommand_help(const struct subcommand *command, const void *into, int argc, char **argv);
@@ -48,8 +49,8 @@ const struct option *subcommand_option(const struct subcommand *command, const c
 /* Does it take this option of its table? */
 bool subcommand_takes(const struct subcommand *command, const struct option *option);
 
-/* Prints what could stand in place of the last word, one a line, and behind a tab what it is; nothing where it would be a
- * file. argv[0] is the command's name. */
+/* Prints what could stand in place of the last word, one a line, and behind a tab what it is; nothing where it would be
+ * a file. argv[0] is the command's name. */
 void subcommand_complete(const struct subcommand *command, int argc, char **argv);
 
 #endif

@@ -293,9 +293,10 @@ static const struct option options[] = {
 
 const struct subcommand cli_up = {
     "up", "run a whole cluster on this machine", up_run, .options = options,
-    .about = "Runs a cluster on this machine: one `lockstep server` a node, on 127.0.0.1. Ctrl-C or SIGTERM stops all of\n"
-             "them; their data stays. A terminal that closes stops nothing. Options of the nodes may come from the\n"
-             "environment, for example LOCKSTEP_HEARTBEAT=20ms.\n"
-             "\n"
-             "With a protocol that masks nodes that lie (--nodes 4 --protocol pbft) it also makes keys and runs a `lockstep\n"
-             "gateway`, whose answers are those of enough nodes: it has PORT, and the nodes the ports behind it."};
+    .about =
+        "Runs a cluster on this machine: one `lockstep server` a node, on 127.0.0.1. Ctrl-C or SIGTERM stops all of\n"
+        "them; their data stays. A terminal that closes stops nothing. Options of the nodes may come from the\n"
+        "environment, for example LOCKSTEP_HEARTBEAT=20ms.\n"
+        "\n"
+        "With a protocol that masks nodes that lie (--nodes 4 --protocol pbft) it also makes keys and runs a `lockstep\n"
+        "gateway`, whose answers are those of enough nodes: it has PORT, and the nodes the ports behind it."};

@@ -10,5 +10,6 @@ static int version(int argc, char **argv)
     return CLI_OK;
 }
 
-const struct subcommand cli_version = {
-    "version", "print the version", version, .about = "Prints the version of this build.", .options = &(const struct option){0}};
+const struct subcommand cli_version = {"version", "print the version", version,
+                                       .about = "Prints the version of this build.",
+                                       .options = &(const struct option){0}};

@@ -26,12 +26,8 @@ static void write_sample(struct buffer *out)
     at = command_begin(out, 18, 0, 0);
     assert_int_not_equal(at, SIZE_MAX);
     command_end(out, at);
-    const struct bundle header = {.node = 4,
-                                  .count = 2,
-                                  .incarnation = 5,
-                                  .first_number = 6,
-                                  .first_incomplete = 7,
-                                  .level = 1};
+    const struct bundle header = {
+        .node = 4, .count = 2, .incarnation = 5, .first_number = 6, .first_incomplete = 7, .level = 1};
     bundle_header_write(out->data, &header);
 }
 

@@ -70,7 +70,7 @@ struct effect_adopt {
     uint64_t index;  /* of the checkpoint wanted */
     uint64_t digest; /* of its bytes; 0: not known */
     struct sha256_seal seal; /* of them; size 0: not known */
-    uint64_t keep_from; /* records from here on stay behind it; 0: from the last one stored on */
+    uint64_t keep_from;      /* records from here on stay behind it; 0: from the last one stored on */
 };
 
 enum deliver_kind {
@@ -150,7 +150,7 @@ struct effects {
     uint8_t *scratch; /* encoded heads and copied bytes */
     size_t scratch_used, scratch_size;
     uint64_t next_position; /* that the next STORE gets; node/ sets it before the step */
-    uint32_t level; /* of what may be written (contract/level.h); 0: the newest */
+    uint32_t level;         /* of what may be written (contract/level.h); 0: the newest */
 };
 
 /* Most scratch that one STORE or SEND takes: its encoded head, one receiver, and their alignment. Bytes that a protocol

@@ -58,8 +58,9 @@ enum request_kind {
 enum peer_state {
     PEER_CONNECTED,
     PEER_LOST,
-    PEER_ANEW, /* no hint but a fact: it has lost its disk. What it said and stored in its former life counts no more, and
-                  nothing of that life comes after this. Whoever knows it tells so before anything else that it says */
+    PEER_ANEW, /* no hint but a fact: it has lost its disk. What it said and stored in its former life counts no more,
+                  and nothing of that life comes after this. Whoever knows it tells so before anything else that it
+                  says */
 };
 
 enum state_kind { STATE_DURABLE, STATE_ADOPTED, STATE_FAILED };
@@ -142,7 +143,7 @@ struct event_timeout {
 struct event {
     enum event_kind kind;
     int64_t now_ns;        /* monotone; read after the turn's inputs were */
-    int64_t wall_ns;       /* since 1970: what time it is for the group, as this node knows it. It may go back a little */
+    int64_t wall_ns; /* since 1970: what time it is for the group, as this node knows it. It may go back a little */
     int64_t wall_error_ns; /* bound of its error; INT64_MAX: unknown */
     int64_t late_ns;       /* by how much timers, answers of other nodes or the disk were late lately */
     uint32_t level;        /* that the group has agreed on (contract/level.h); 0: the newest */

@@ -77,7 +77,7 @@ enum message_proof {
     {(text), (field_list), (uint32_t)(sizeof(field_list) / sizeof((field_list)[0])), \
      (uint32_t)sizeof(struct S), PROOF_NONE, (since)}
 /* The same for messages that bear a proof. */
-#define MESSAGE_TYPE_PROVEN(text, S, field_list, kind_of_proof) \
+#define MESSAGE_TYPE_PROVEN(text, S, field_list, kind_of_proof)                                                        \
     MESSAGE_TYPE_PROVEN_SINCE(0, text, S, field_list, kind_of_proof)
 #define MESSAGE_TYPE_PROVEN_SINCE(since, text, S, field_list, kind_of_proof)          \
     {(text), (field_list), (uint32_t)(sizeof(field_list) / sizeof((field_list)[0])), \

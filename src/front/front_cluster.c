@@ -1,6 +1,6 @@
 /* CLUSTER: what clients of Redis Cluster ask before they send commands. To them the nodes are one shard that owns all
- * slots: the node that orders is its master, so that writes take the shortest way, and the others its replicas. All nodes
- * tell the same as long as they are connected, and each does whatever it is asked.
+ * slots: the node that orders is its master, so that writes take the shortest way, and the others its replicas. All
+ * nodes tell the same as long as they are connected, and each does whatever it is asked.
  *
  * CLUSTER NODES answers Redis' error. Clients that are none of a cluster ask it to find out where they are, and would
  * then refuse commands over several slots, which are allowed here; those of a cluster ask for SLOTS or SHARDS. */
@@ -52,8 +52,8 @@ static struct front_member myself(const struct front_call *call)
     return self;
 }
 
-/* The next node that clients can use, this one first; from *place 0 on. A gateway names nobody else: its clients must not
- * believe a single member. */
+/* The next node that clients can use, this one first; from *place 0 on. A gateway names nobody else: its clients must
+ * not believe a single member. */
 static bool next_node(const struct front_call *call, uint32_t *place, struct front_member *out)
 {
     if (*place == 0) {
@@ -182,8 +182,9 @@ void front_cluster_info(struct front_call *call, struct buffer *reply)
     (void)master_of(call, &count);
     struct buffer *text = &call->front->text;
     buffer_clear(text);
-    front_print(text, "cluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:0\r\n"
-                      "cluster_slots_fail:%d\r\ncluster_known_nodes:%u\r\ncluster_size:1\r\n",
+    front_print(text,
+                "cluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:0\r\n"
+                "cluster_slots_fail:%d\r\ncluster_known_nodes:%u\r\ncluster_size:1\r\n",
                 serves ? "ok" : "fail", SLOTS, serves ? SLOTS : 0, serves ? 0 : SLOTS, count);
     front_print(text, "cluster_current_epoch:%llu\r\ncluster_my_epoch:%llu\r\n", (unsigned long long)status.member.term,
                 (unsigned long long)status.member.term);

@@ -111,7 +111,8 @@ static void test_passwords_are_not_shown(void **state)
     HAS("HELLO 2 AUTH default secret", "*14\r\n");
     ASK("AUTH default secret", "+OK\r\n");
     HAS("SLOWLOG GET", "AUTH\r\n");
-    static const char *const questions[] = {"SLOWLOG GET\r\n", "CLIENT LIST\r\n", "INFO everything\r\n", "LOCKSTEP STATUS\r\n"};
+    static const char *const questions[] = {"SLOWLOG GET\r\n", "CLIENT LIST\r\n", "INFO everything\r\n",
+                                            "LOCKSTEP STATUS\r\n"};
     for (size_t i = 0; i < sizeof questions / sizeof questions[0]; i++)
         assert_null(strstr(client_answer(&f.w, f.c, questions[i]), "secret"));
     char why[200], password[600];
@@ -147,7 +148,7 @@ static void test_maxmemory(void **state)
 }
 
 #define NO_DATABASE                                                                                                    \
-    "no database is selected, since the last SELECT of this connection was refused: there is database 0 only. "       \
+    "no database is selected, since the last SELECT of this connection was refused: there is database 0 only. "        \
     "SELECT 0 or RESET lets it go on\r\n"
 
 /* Clients that do not look at the answer to SELECT must not go on in somebody else's database. */

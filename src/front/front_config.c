@@ -249,7 +249,8 @@ static bool has_clients(const struct front *front, uint32_t wanted, char *why)
     uint32_t most = host->clients != NULL ? host->clients(host->context, wanted) : wanted;
     if (most >= wanted)
         return true;
-    snprintf(why, WHY_SIZE_MAX, "The operating system is not able to handle the specified number of clients, try with %u", most);
+    snprintf(why, WHY_SIZE_MAX,
+             "The operating system is not able to handle the specified number of clients, try with %u", most);
     return false;
 }
 
@@ -316,7 +317,8 @@ static bool set_own(struct front *front, const struct own_parameter *parameter, 
             return false;
         }
         if (us < -1 || us > INT64_MAX / NS_PER_US) {
-            snprintf(why, WHY_SIZE_MAX, "argument must be between -1 and %lld inclusive", (long long)(INT64_MAX / NS_PER_US));
+            snprintf(why, WHY_SIZE_MAX, "argument must be between -1 and %lld inclusive",
+                     (long long)(INT64_MAX / NS_PER_US));
             return false;
         }
         if (commit)

@@ -100,8 +100,8 @@ static void test_never_reads(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
-/* The limit strikes inside a turn of the node, with requests unanswered before and behind: what finds no room is said to be
- * dropped, in its place. */
+/* The limit strikes inside a turn of the node, with requests unanswered before and behind: what finds no room is said
+ * to be dropped, in its place. */
 static void test_answer_without_room(void **state)
 {
     (void)state;
@@ -114,8 +114,9 @@ static void test_answer_without_room(void **state)
     memset(line + 6, 'v', 1000);
     memcpy(line + 1006, "\r\n", 3);
     client_ask(&w, c, line, "+OK\r\n");
-    static const char dropped[] = "-ERR the command was executed, but its answer would make more than client-output-buffer-max "
-                                  "2500 bytes wait for this client, and was dropped\r\n";
+    static const char dropped[] =
+        "-ERR the command was executed, but its answer would make more than client-output-buffer-max "
+        "2500 bytes wait for this client, and was dropped\r\n";
     char value[1100], expected[4000];
     line[1006] = '\0';
     snprintf(value, sizeof value, "$1000\r\n%s\r\n", line + 6);

@@ -77,8 +77,8 @@ static double ratio(uint64_t part, uint64_t whole)
     return whole == 0 ? 0 : (double)part / (double)whole;
 }
 
-/* Used is the data of all groups and what clients take; the processes's own memory holds the log's buffers and the program,
- * too. */
+/* Used is the data of all groups and what clients take; the processes's own memory holds the log's buffers and the
+ * program, too. */
 static void section_memory(struct front *front, struct buffer *out)
 {
     front_memory_look(front);
@@ -87,8 +87,9 @@ static void section_memory(struct front *front, struct buffer *out)
     front_print(out, "# Memory\r\n");
     print_bytes(out, "used_memory", used);
     print_bytes(out, "used_memory_peak", front->memory_peak);
-    front_print(out, "used_memory_peak_perc:%.2f%%\r\nused_memory_overhead:%llu\r\nused_memory_startup:%llu\r\n"
-                     "used_memory_dataset:%llu\r\nused_memory_dataset_perc:%.2f%%\r\n",
+    front_print(out,
+                "used_memory_peak_perc:%.2f%%\r\nused_memory_overhead:%llu\r\nused_memory_startup:%llu\r\n"
+                "used_memory_dataset:%llu\r\nused_memory_dataset_perc:%.2f%%\r\n",
                 100 * ratio(used, front->memory_peak), (unsigned long long)overhead,
                 (unsigned long long)front->memory_at_start, (unsigned long long)data,
                 loaded < data ? 100.0 : 100 * ratio(data, loaded));
@@ -121,8 +122,9 @@ static void section_persistence(struct front *front, struct buffer *out)
 {
     struct node_group_status status = group_status(front);
     const struct node_saving *saving = &status.saving;
-    front_print(out, "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
-                     "rdb_bgsave_in_progress:%d\r\nrdb_last_save_time:%lld\r\nrdb_last_bgsave_status:%s\r\n",
+    front_print(out,
+                "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
+                "rdb_bgsave_in_progress:%d\r\nrdb_last_save_time:%lld\r\nrdb_last_bgsave_status:%s\r\n",
                 (unsigned long long)(status.state_index - status.checkpoint_index), status.checkpointing ? 1 : 0,
                 (long long)last_save_s(front), saving->failed ? "err" : "ok");
     bool ended = saving->saved_wall_ns != 0 || saving->failed;
@@ -140,15 +142,17 @@ static void section_stats(struct front *front, struct buffer *out)
     front_print(out, "# Stats\r\ntotal_connections_received:%llu\r\ntotal_commands_processed:%llu\r\n",
                 (unsigned long long)counters->connections, (unsigned long long)counters->commands);
     struct front_rates rates = front_rates_now(front);
-    front_print(out, "instantaneous_ops_per_sec:%.0f\r\ninstantaneous_input_kbps:%.2f\r\n"
-                     "instantaneous_output_kbps:%.2f\r\n",
+    front_print(out,
+                "instantaneous_ops_per_sec:%.0f\r\ninstantaneous_input_kbps:%.2f\r\n"
+                "instantaneous_output_kbps:%.2f\r\n",
                 rates.commands, rates.bytes_in / 1024, rates.bytes_out / 1024);
     front_print(out, "total_net_input_bytes:%llu\r\ntotal_net_output_bytes:%llu\r\nrejected_connections:%llu\r\n",
                 (unsigned long long)counters->bytes_in, (unsigned long long)counters->bytes_out,
                 (unsigned long long)counters->refused_connections);
-    front_print(out, "client_output_buffer_limit_disconnections:%llu\r\nprotocol_errors:%llu\r\n"
-                     "http_requests_refused:%llu\r\ntotal_error_replies:%llu\r\nevicted_keys:0\r\n"
-                     "pubsub_channels:0\r\npubsub_patterns:0\r\nlatest_fork_usec:0\r\n",
+    front_print(out,
+                "client_output_buffer_limit_disconnections:%llu\r\nprotocol_errors:%llu\r\n"
+                "http_requests_refused:%llu\r\ntotal_error_replies:%llu\r\nevicted_keys:0\r\n"
+                "pubsub_channels:0\r\npubsub_patterns:0\r\nlatest_fork_usec:0\r\n",
                 (unsigned long long)counters->closed_slow, (unsigned long long)counters->protocol_errors,
                 (unsigned long long)counters->http_requests, (unsigned long long)front->errors);
     struct service_figures figures;
@@ -169,8 +173,9 @@ static void section_replication(struct front *front, struct buffer *out)
                     (int)member.host.size, (const char *)member.host.data, (int)member.port.size,
                     (const char *)member.port.data, (unsigned long long)member.stored_index,
                     (long long)member.silent_s);
-    front_print(out, "master_failover_state:no-failover\r\nmaster_repl_offset:%llu\r\nsecond_repl_offset:-1\r\n"
-                     "repl_backlog_active:0\r\n",
+    front_print(out,
+                "master_failover_state:no-failover\r\nmaster_repl_offset:%llu\r\nsecond_repl_offset:-1\r\n"
+                "repl_backlog_active:0\r\n",
                 (unsigned long long)status.member.commit_index);
 }
 
@@ -246,8 +251,9 @@ static void print_group(const struct node_group_status *status, uint32_t group, 
 static void section_lockstep(struct front *front, struct buffer *out)
 {
     const struct node_counters *counters = node_counters(front->node);
-    front_print(out, "# Lockstep\r\nnode:%u\r\ncluster:%s\r\nincarnation:%llu\r\nlast_fsync_us:%lld\r\n"
-                     "max_fsync_us:%lld\r\nclock_error_ms:%lld\r\n",
+    front_print(out,
+                "# Lockstep\r\nnode:%u\r\ncluster:%s\r\nincarnation:%llu\r\nlast_fsync_us:%lld\r\n"
+                "max_fsync_us:%lld\r\nclock_error_ms:%lld\r\n",
                 node_id(front->node), text_or(front->options.cluster_name, ""),
                 (unsigned long long)node_incarnation(front->node), (long long)(counters->last_sync_ns / NS_PER_US),
                 (long long)(counters->max_sync_ns / NS_PER_US),
@@ -261,8 +267,8 @@ static void section_lockstep(struct front *front, struct buffer *out)
     /* What a gateway's core suspects is who gave wrong answers, and how often. */
     const char *suspicion = front_is_gateway(front) ? "wrong_answers" : "suspicion";
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++)
-        front_print(out, "peer%u:connected=%d,address=%.*s,%s=%u,clock_error_ms=%lld\r\n", peer.node, peer.connected ? 1 : 0,
-                    (int)peer.client_address.size,
+        front_print(out, "peer%u:connected=%d,address=%.*s,%s=%u,clock_error_ms=%lld\r\n", peer.node,
+                    peer.connected ? 1 : 0, (int)peer.client_address.size,
                     peer.client_address.data == NULL ? "" : (const char *)peer.client_address.data, suspicion,
                     peer.suspicion, (long long)(node_clock_error_ns(front->node, peer.node) / NS_PER_MS));
 }

@@ -1,7 +1,7 @@
 /* The password of this node (requirepass) and AUTH. There is one user, "default"; texts are those of Redis 7.0.
  *
- * Who has not logged in can say little (CMD_NO_AUTH), and only in short commands, so that strangers take no memory. Who was
- * logged in, or came when there was no password, stays so when it changes. */
+ * Who has not logged in can say little (CMD_NO_AUTH), and only in short commands, so that strangers take no memory. Who
+ * was logged in, or came when there was no password, stays so when it changes. */
 #include "front/front_internal.h"
 
 static const struct resp_limits stranger_limits = {

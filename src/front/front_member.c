@@ -1,6 +1,7 @@
 /* The nodes of the group `default` in the words of Redis' clients. Every node takes writes, so each one calls itself a
- * master, and the other members, which hold copies of what it takes, its replicas. How far a member has stored the log is
- * known to the node that orders alone; elsewhere members are counted, and not listed with a figure that would be wrong. */
+ * master, and the other members, which hold copies of what it takes, its replicas. How far a member has stored the log
+ * is known to the node that orders alone; elsewhere members are counted, and not listed with a figure that would be
+ * wrong. */
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
@@ -19,7 +20,8 @@ static bool begins_with(struct span text, const char *beginning)
 
 static bool is_near(struct span host)
 {
-    return begins_with(host, "127.") || span_equal(host, span_string("::1")) || span_equal(host, span_string("localhost"));
+    return begins_with(host, "127.") || span_equal(host, span_string("::1")) ||
+           span_equal(host, span_string("localhost"));
 }
 
 struct span front_host_for(const struct connection *connection, struct span host)

@@ -50,8 +50,8 @@ static const char *moved(struct front *front, const struct directory_group *grou
     if (address.size > 0) {
         struct span host, port; /* clients take what is before the last colon for the host, so it has no brackets */
         front_split_address(address, &host, &port);
-        front_print(&front->text, "MOVED %u %.*s:%.*s", front_key_slot(key), (int)host.size, (const char *)host.data, (int)port.size,
-                    (const char *)port.data);
+        front_print(&front->text, "MOVED %u %.*s:%.*s", front_key_slot(key), (int)host.size, (const char *)host.data,
+                    (int)port.size, (const char *)port.data);
         return finish(front);
     }
     front_print(&front->text, "CLUSTERDOWN no member of group '%s' is here or connected; nothing was executed",

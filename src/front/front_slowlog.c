@@ -1,6 +1,6 @@
-/* SLOWLOG: the last commands that took longer than slowlog-log-slower-than, each kept as the answer that GET gives of it.
- * What a command's time is says front_stats.c; so this names what clients waited for, also when a disk or another node was
- * slow, and not the command. */
+/* SLOWLOG: the last commands that took longer than slowlog-log-slower-than, each kept as the answer that GET gives of
+ * it. What a command's time is says front_stats.c; so this names what clients waited for, also when a disk or another
+ * node was slow, and not the command. */
 #include "base/number.h"
 #include "base/time.h"
 #include "front/front_internal.h"

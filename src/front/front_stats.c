@@ -1,8 +1,8 @@
 /* What the node did for its clients, for INFO: a row of figures for each command, one for each word that errors begin
  * with, and how much a second. Counted where an answer is given, in arrays, so that it costs next to nothing.
  *
- * A command's time runs from the turn that took it to its answer, so it holds what clients wait for: the disks and the other
- * members. A turn tells one time to all that it does; what may work for long by itself has its end measured. */
+ * A command's time runs from the turn that took it to its answer, so it holds what clients wait for: the disks and the
+ * other members. A turn tells one time to all that it does; what may work for long by itself has its end measured. */
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"

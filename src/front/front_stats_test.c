@@ -156,7 +156,8 @@ static void test_slowlog(void **state)
     ASK("SLOWLOG LEN x", "-ERR wrong number of arguments for 'slowlog|len' command\r\n");
     HAS("SLOWLOG HELP", "RESET");
     ASK("CONFIG SET slowlog-log-slower-than -1", "+OK\r\n");
-    ASK("CONFIG GET slowlog-*", "*4\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n$15\r\nslowlog-max-len\r\n$1\r\n2\r\n");
+    ASK("CONFIG GET slowlog-*",
+        "*4\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n$15\r\nslowlog-max-len\r\n$1\r\n2\r\n");
     ASK("SLOWLOG RESET", "+OK\r\n");
     ASK("INCR a", ":3\r\n");
     ASK("SLOWLOG LEN", ":0\r\n");

@@ -323,7 +323,8 @@ static void test_quit(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
-/* `printf ... | nc`: no more input comes, and what came is answered, also what still waits for its order or its rest. */
+/* `printf ... | nc`: no more input comes, and what came is answered, also what still waits for its order or its
+ * rest. */
 static void test_half_closed(void **state)
 {
     (void)state;

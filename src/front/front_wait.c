@@ -1,5 +1,5 @@
-/* WAIT n timeout: how many members have durably stored the last write of the connection, besides the one that ordered it:
- * what Redis calls replicas.
+/* WAIT n timeout: how many members have durably stored the last write of the connection, besides the one that ordered
+ * it: what Redis calls replicas.
  *
  * Every acknowledged write is stored by a quorum already, so WAIT asks for more than the promise: for a copy on slow or
  * returning members too. The node asks the member that orders; here the question is put again every 10 ms until enough

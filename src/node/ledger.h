@@ -13,8 +13,8 @@ struct row {
     uint64_t index, value;
     uint32_t flags, size;
     uint8_t *bytes;
-    /* This node's own matter, neither written nor digested: when it acts on the row next, and how often that was due.
-     */
+    /* This node's own matter, neither written nor digested: when it acts on the row next, and how often that was
+     * due. */
     int64_t again_ns;
     uint32_t rounds;
 };

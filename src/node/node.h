@@ -257,8 +257,8 @@ struct greeting {
     uint64_t incarnation;
     struct span client_address;
     struct node_card card;
-    enum refusal refusal; /* with ERROR_PERMISSION: why the other side refuses; with ERROR_WRONG_NODE: why this one does
-                           */
+    enum refusal refusal; /* with ERROR_PERMISSION: why the other side refuses; with ERROR_WRONG_NODE: why this one
+                             does */
 };
 /* That of this node; the span is borrowed from its options. */
 void node_greeting_of(const struct node *node, struct greeting *out);

@@ -10,8 +10,8 @@
  *     before all have stored it, or one that did so is a member already; and no list is ever replaced. Who finds a start
  *     in the list that its directory remembers has forgotten nothing: START_FIRST. Who finds an older one, or none, has.
  *
- * If a disk is lost while the list is on its way, the others may wait for ever for the node that has lost it; then nothing
- * was ever acknowledged, and the cluster can be begun anew with empty directories. */
+ * If a disk is lost while the list is on its way, the others may wait for ever for the node that has lost it; then
+ * nothing was ever acknowledged, and the cluster can be begun anew with empty directories. */
 #include <string.h>
 
 #include "base/hash.h"
@@ -25,14 +25,21 @@ enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
 /* ---- who has said what ---- */
 
-static bool is_other(const struct peer *peer) { return peer->id != 0 && !peer->client; }
+static bool is_other(const struct peer *peer)
+{
+    return peer->id != 0 && !peer->client;
+}
 
-static uint32_t others(const struct node *node) { return node->options->peer_count; }
+static uint32_t others(const struct node *node)
+{
+    return node->options->peer_count;
+}
 
 static bool is_missing(const struct node *node, uint32_t id)
 {
     for (uint32_t i = 0; i < node->options->missing_count; i++)
-        if (node->options->missing[i] == id) return true;
+        if (node->options->missing[i] == id)
+            return true;
     return false;
 }
 
@@ -57,20 +64,23 @@ static void start_as(struct node *node, enum start_kind kind)
         struct member *member = node->members[i];
         /* What a member that has no others ever promised is here, if anything is. */
         bool alone = member->spec->member_count == 1 && member->start.kind == START_RESTARTED;
-        if (!alone) member->start.kind = kind;
+        if (!alone)
+            member->start.kind = kind;
         member->start.incarnation = node->incarnation;
         member->sessions.level = node->identity.birth_level;
         member->touched = true;
     }
     node_lives_announce(node);
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].connected) node_lives_greeted(node, &node->peers[i]);
+        if (node->peers[i].connected)
+            node_lives_greeted(node, &node->peers[i]);
     node->lives_due = true; /* what was heard of others meanwhile */
 }
 
 static bool store(struct node *node, const struct identity *identity)
 {
-    if (node_identity_write(node, identity) == OK) return true;
+    if (node_identity_write(node, identity) == OK)
+        return true;
     node->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS; /* the disk is full, say */
     return false;
 }
@@ -85,7 +95,8 @@ static const struct peer *find_cluster(const struct node *node)
             say += is_member(&node->peers[j]) && node->peers[j].card.cluster == node->peers[i].card.cluster &&
                    node->peers[j].card.birth_level == node->peers[i].card.birth_level &&
                    node->peers[j].card.tag == node->peers[i].card.tag;
-        if (say >= needed) return &node->peers[i];
+        if (say >= needed)
+            return &node->peers[i];
     }
     return NULL;
 }
@@ -108,39 +119,47 @@ static uint64_t last_start(const struct node *node)
 static bool has_data(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++)
-        if (node->members[i]->kept) return true;
+        if (node->members[i]->kept)
+            return true;
     return false;
 }
 
-/* Its files bear a tag that is not the cluster's: the addresses have changed since that began. Where nothing was stored yet
- * the next opening makes them anew (aside.h). */
+/* Its files bear a tag that is not the cluster's: the addresses have changed since that began. Where nothing was stored
+ * yet the next opening makes them anew (aside.h). */
 static void take_tag(struct node *node, struct identity *identity, uint64_t tag)
 {
     if (has_data(node)) {
-        node_fail(node, "its data directory has lost its identity, and its data is another cluster's than the other nodes'; give "
-                  "the right --data: %s (%s)", "the identity", ERROR_WRONG_CLUSTER);
+        node_fail(
+            node,
+            "its data directory has lost its identity, and its data is another cluster's than the other nodes'; give "
+            "the right --data: %s (%s)",
+            "the identity", ERROR_WRONG_CLUSTER);
         return;
     }
     identity->tag = tag;
     identity->standing = STANDING_NEW;
     int error = node_identity_write(node, identity);
     node->begins_anew = error == OK || error == ERROR_NO_SPACE; /* a start waits for room */
-    node_fail(node, "its empty directory takes over the tag of its cluster: %s (%s)", "the identity was written", error);
+    node_fail(node, "its empty directory takes over the tag of its cluster: %s (%s)", "the identity was written",
+              error);
 }
 
 static void join(struct node *node)
 {
     uint32_t members = 0;
-    for (uint32_t i = 0; i < node->peer_count; i++) members += is_member(&node->peers[i]);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        members += is_member(&node->peers[i]);
     const struct peer *of = members >= others(node) / 2 + 1 ? find_cluster(node) : NULL;
-    if (of == NULL) return;
+    if (of == NULL)
+        return;
     struct identity identity = node->identity;
     if (of->card.tag != 0 && of->card.tag != node->options->cluster) {
         take_tag(node, &identity, of->card.tag);
         return;
     }
     uint64_t last = last_start(node);
-    if (last > node->incarnation) node_set_incarnation(node, last + 1);
+    if (last > node->incarnation)
+        node_set_incarnation(node, last + 1);
     identity.cluster = of->card.cluster;
     identity.birth_level = of->card.birth_level;
     identity.level = identity.birth_level;
@@ -149,17 +168,19 @@ static void join(struct node *node)
     node_forget_starts(&identity);
     identity.initialised = false;
     identity.life_count = 0;
-    if (store(node, &identity)) start_as(node, START_AMNESIAC);
+    if (store(node, &identity))
+        start_as(node, START_AMNESIAC);
 }
 
 /* ---- beginning a cluster ---- */
 
-/* One that was named as missing. Without the rule that all must be there, in the laboratory, also who has not said that it is
- * new, once a majority has. */
+/* One that was named as missing. Without the rule that all must be there, in the laboratory, also who has not said that
+ * it is new, once a majority has. */
 static bool is_done_without(const struct node *node, const struct peer *peer)
 {
     uint32_t news = 1;
-    for (uint32_t i = 0; i < node->peer_count; i++) news += is_new(&node->peers[i]);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        news += is_new(&node->peers[i]);
     bool enough = (node->options->groups[0].ablations & ABLATION_BEGIN_BY_MAJORITY) != 0 && 2 * news > others(node) + 1;
     return is_missing(node, peer->id) || (enough && !is_new(peer));
 }
@@ -170,8 +191,10 @@ static bool all_new(const struct node *node)
     bool founds = node->options->founds;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!is_other(peer) || is_done_without(node, peer)) continue;
-        if (!is_new(peer)) return false;
+        if (!is_other(peer) || is_done_without(node, peer))
+            continue;
+        if (!is_new(peer))
+            return false;
         founds = founds || peer->card.founds;
     }
     return founds;
@@ -180,7 +203,8 @@ static bool all_new(const struct node *node)
 static bool is_first(const struct node *node)
 {
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (is_other(&node->peers[i]) && node->peers[i].id < node->options->id && !is_done_without(node, &node->peers[i]))
+        if (is_other(&node->peers[i]) && node->peers[i].id < node->options->id &&
+            !is_done_without(node, &node->peers[i]))
             return false;
     return true;
 }
@@ -197,7 +221,8 @@ static void send_birth(struct node *node)
                                      .level = (uint8_t)identity->birth_level,
                                      .lives = span_of(lives, identity->life_count * LIFE_SIZE)};
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (is_new(&node->peers[i])) node_talk_send(node, &node->peers[i], NODE_BIRTH, &birth);
+        if (is_new(&node->peers[i]))
+            node_talk_send(node, &node->peers[i], NODE_BIRTH, &birth);
 }
 
 /* Draws the number, and stores the list before anybody else has it. */
@@ -210,15 +235,19 @@ static void found(struct node *node)
     identity.since = 0;
     identity.birth_level = LEVEL_NEWEST;
     identity.life_count = 0;
-    identity.lives[identity.life_count++] = (struct identity_life){.node = node->options->id, .since = node->incarnation};
+    identity.lives[identity.life_count++] = (struct identity_life){.node = node->options->id,
+                                                                   .since = node->incarnation};
     for (uint32_t i = 0; i < node->peer_count && identity.life_count < IDENTITY_LIVES_MAX; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!is_other(peer) || is_done_without(node, peer)) continue;
+        if (!is_other(peer) || is_done_without(node, peer))
+            continue;
         identity.lives[identity.life_count++] = (struct identity_life){.node = peer->id, .since = peer->incarnation};
-        if (peer->card.level < identity.birth_level) identity.birth_level = peer->card.level;
+        if (peer->card.level < identity.birth_level)
+            identity.birth_level = peer->card.level;
     }
     identity.level = identity.birth_level;
-    if (!store(node, &identity)) return;
+    if (!store(node, &identity))
+        return;
     node_lives_announce(node);
     send_birth(node);
 }
@@ -226,13 +255,15 @@ static void found(struct node *node)
 static const struct identity_life *listed(const struct identity *identity, uint32_t node)
 {
     for (uint32_t i = 0; i < identity->life_count; i++)
-        if (identity->lives[i].node == node) return &identity->lives[i];
+        if (identity->lives[i].node == node)
+            return &identity->lives[i];
     return NULL;
 }
 
 void node_arrive_birth(struct node *node, const struct node_birth *birth)
 {
-    if (!node->arriving || node->identity.standing != STANDING_NEW) return;
+    if (!node->arriving || node->identity.standing != STANDING_NEW)
+        return;
     if (birth->lives.size % LIFE_SIZE != 0 || birth->lives.size / LIFE_SIZE > IDENTITY_LIVES_MAX ||
         birth->level < LEVEL_LIVES || birth->level > LEVEL_NEWEST || birth->cluster == 0) {
         node_reject(node, REJECT_BODY);
@@ -252,8 +283,10 @@ void node_arrive_birth(struct node *node, const struct node_birth *birth)
     own = listed(&identity, node->options->id);
     bool whole = own != NULL && own->since >= first && own->since <= node->incarnation;
     identity.since = whole ? 0 : node->incarnation;
-    if (!whole) node_forget_starts(&identity);
-    if (store(node, &identity)) node_lives_announce(node);
+    if (!whole)
+        node_forget_starts(&identity);
+    if (store(node, &identity))
+        node_lives_announce(node);
 }
 
 /* All that are listed have stored the list, or one of them knows that they have. */
@@ -262,9 +295,11 @@ static bool stored_by_all(const struct node *node)
     bool all = true;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!is_other(peer) || listed(&node->identity, peer->id) == NULL) continue;
+        if (!is_other(peer) || listed(&node->identity, peer->id) == NULL)
+            continue;
         bool same = peer->connected && peer->card.cluster == node->identity.cluster;
-        if (same && peer->card.standing == STANDING_MEMBER) return true;
+        if (same && peer->card.standing == STANDING_MEMBER)
+            return true;
         all = all && same;
     }
     return all;
@@ -277,23 +312,29 @@ static void begin(struct node *node)
     identity.standing = STANDING_MEMBER;
     identity.initialised = whole;
     identity.life_count = 0;
-    if (store(node, &identity)) start_as(node, whole ? START_FIRST : START_AMNESIAC);
+    if (store(node, &identity))
+        start_as(node, whole ? START_FIRST : START_AMNESIAC);
 }
 
 /* ---- each turn ---- */
 
 void node_arrive_turn(struct node *node)
 {
-    if (!node->arriving || node->failed) return;
+    if (!node->arriving || node->failed)
+        return;
     if (node->identity.standing == STANDING_BORN) {
-        if (stored_by_all(node)) begin(node);
-        else if (node->arrive_again_ns <= node->now_ns) send_birth(node);
+        if (stored_by_all(node))
+            begin(node);
+        else if (node->arrive_again_ns <= node->now_ns)
+            send_birth(node);
     } else if (all_new(node)) {
-        if (is_first(node)) found(node);
+        if (is_first(node))
+            found(node);
     } else {
         join(node);
     }
-    if (!node->arriving || node->arrive_again_ns > node->now_ns) return;
+    if (!node->arriving || node->arrive_again_ns > node->now_ns)
+        return;
     node->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
     node_lives_announce(node); /* who has not answered is asked again */
 }
@@ -311,11 +352,13 @@ static void list_silent(const struct node *node, struct text *out)
     uint32_t count = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!is_other(peer) || is_missing(node, peer->id) || is_member(peer) || is_new(peer)) continue;
+        if (!is_other(peer) || is_missing(node, peer->id) || is_member(peer) || is_new(peer))
+            continue;
         text_add(out, count++ == 0 ? "" : ",");
         text_add_u64(out, peer->id);
     }
-    if (count == 0) text_add(out, "none");
+    if (count == 0)
+        text_add(out, "none");
 }
 
 /* A member that may have forgotten promises does not count before it was filled. */
@@ -326,17 +369,22 @@ static bool member_waits(const struct node *node, struct text *out)
         struct member_status status;
         struct member_progress progress;
         member->protocol->status(member->self, &status);
-        if (status.voter || member->spec->served_by != NULL) continue;
+        if (status.voter || member->spec->served_by != NULL)
+            continue;
         text_add(out, "the disk was lost or damaged. In group '");
         text_add(out, member->spec->name);
         text_add(out, "' the node does not count before it is filled from the others; missing answers of nodes: ");
         uint32_t count = 0;
-        for (uint32_t place = 0; member->protocol->progress != NULL && member->protocol->progress(member->self, place, &progress); place++) {
-            if (!progress.awaited) continue;
+        for (uint32_t place = 0;
+             member->protocol->progress != NULL && member->protocol->progress(member->self, place, &progress);
+             place++) {
+            if (!progress.awaited)
+                continue;
             text_add(out, count++ == 0 ? "" : ", ");
             text_add_u64(out, progress.node);
         }
-        if (count == 0) text_add(out, "none");
+        if (count == 0)
+            text_add(out, "none");
         return true;
     }
     return false;
@@ -345,13 +393,15 @@ static bool member_waits(const struct node *node, struct text *out)
 bool node_waits(const struct node *node, char *out, size_t size)
 {
     struct text text = text_begin(out, size);
-    if (!node->arriving) return member_waits(node, &text);
+    if (!node->arriving)
+        return member_waits(node, &text);
     uint32_t members = 0, news = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         members += is_member(&node->peers[i]);
         news += is_new(&node->peers[i]);
     }
-    text_add(&text, node->members[0]->kept ? "the data directory has lost its identity. " : "the data directory is empty. ");
+    text_add(&text,
+             node->members[0]->kept ? "the data directory has lost its identity. " : "the data directory is empty. ");
     if (node->identity.standing == STANDING_BORN) {
         text_add(&text, "A new cluster begins once all its nodes have stored its first list; missing: ");
         list_silent(node, &text);
@@ -363,8 +413,10 @@ bool node_waits(const struct node *node, char *out, size_t size)
     } else {
         text_add(&text, "It is not known yet whether its cluster is new; missing answers of nodes: ");
         list_silent(node, &text);
-        text_add(&text, ". If they are gone for good and the cluster is new, start the node with the lowest number with --init "
-                        "--init-without and their numbers");
+        text_add(
+            &text,
+            ". If they are gone for good and the cluster is new, start the node with the lowest number with --init "
+            "--init-without and their numbers");
     }
     return true;
 }

@@ -31,7 +31,8 @@ static struct machine *start(struct bench *bench, uint32_t id, bool founds)
     machine->options.founds = founds;
     assert_int_equal(machine_start(machine, false), 0);
     for (uint32_t other = 1; other <= bench->node_count; other++)
-        if (other != id && bench_machine(bench, other)->node != NULL) bench_connect(bench, id, other);
+        if (other != id && bench_machine(bench, other)->node != NULL)
+            bench_connect(bench, id, other);
     bench_settle(bench);
     return machine;
 }
@@ -55,7 +56,8 @@ static void expect_waits(struct machine *machine, const char *words)
     char sentence[512];
     assert_int_equal(kind_of(machine), -1);
     assert_true(node_waits(machine->node, sentence, sizeof sentence));
-    if (strstr(sentence, words) == NULL) fail_msg("'%s' does not say '%s'", sentence, words);
+    if (strstr(sentence, words) == NULL)
+        fail_msg("'%s' does not say '%s'", sentence, words);
 }
 
 static void a_cluster_begins_with_all_its_nodes(void **state)
@@ -76,11 +78,13 @@ static void a_cluster_begins_with_all_its_nodes(void **state)
 static void somebody_must_begin_it(void **state)
 {
     struct bench *bench = *state;
-    for (uint32_t id = 1; id <= 3; id++) (void)start(bench, id, false);
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, false);
     expect_waits(bench_machine(bench, 1), "--init");
     machine_stop(bench_machine(bench, 2));
     (void)start(bench, 2, true); /* it is said later */
-    for (uint32_t id = 1; id <= 3; id++) assert_int_equal(kind_of(bench_machine(bench, id)), START_FIRST);
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_int_equal(kind_of(bench_machine(bench, id)), START_FIRST);
 }
 
 static void the_missing_are_named_and_come_later(void **state)
@@ -103,7 +107,8 @@ static void the_missing_are_named_and_come_later(void **state)
 static void init_left_in_a_start_command_forgets_nothing(void **state)
 {
     struct bench *bench = *state;
-    for (uint32_t id = 1; id <= 3; id++) (void)start(bench, id, true);
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
     machine_stop(bench_machine(bench, 1));
     lose_disk(bench_machine(bench, 3));
     machine_stop(bench_machine(bench, 2));
@@ -115,8 +120,8 @@ static void init_left_in_a_start_command_forgets_nothing(void **state)
     assert_int_equal(kind_of(bench_machine(bench, 2)), START_RESTARTED);
 }
 
-/* The list is stored by some, and everything stops: it is the same cluster that goes on, and nobody has forgotten anything,
- * neither now nor when it starts again. */
+/* The list is stored by some, and everything stops: it is the same cluster that goes on, and nobody has forgotten
+ * anything, neither now nor when it starts again. */
 static void a_crash_while_the_cluster_begins(void **state)
 {
     struct bench *bench = *state;
@@ -128,8 +133,10 @@ static void a_crash_while_the_cluster_begins(void **state)
     machine_settle(first);
     assert_int_equal(first->node->identity.standing, STANDING_BORN);
     uint64_t cluster = first->node->identity.cluster;
-    for (uint32_t id = 1; id <= 3; id++) machine_crash(bench_machine(bench, id));
-    for (uint32_t id = 3; id >= 1; id--) (void)start(bench, id, false); /* nobody has to say it again */
+    for (uint32_t id = 1; id <= 3; id++)
+        machine_crash(bench_machine(bench, id));
+    for (uint32_t id = 3; id >= 1; id--)
+        (void)start(bench, id, false); /* nobody has to say it again */
     bench_advance(bench, NS_PER_S);
     for (uint32_t id = 1; id <= 3; id++) {
         struct machine *machine = bench_machine(bench, id);
@@ -148,7 +155,8 @@ static void a_crash_while_the_cluster_begins(void **state)
 static void a_new_life_is_later_than_the_old_ones(void **state)
 {
     struct bench *bench = *state;
-    for (uint32_t id = 1; id <= 3; id++) (void)start(bench, id, true);
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
     struct machine *third = bench_machine(bench, 3);
     uint64_t former = node_incarnation(third->node);
     lose_disk(third);
@@ -169,7 +177,8 @@ static void a_new_life_is_later_than_the_old_ones(void **state)
 static void a_directory_that_went_back_in_time_has_forgotten(void **state)
 {
     struct bench *bench = *state;
-    for (uint32_t id = 1; id <= 3; id++) (void)start(bench, id, true);
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
     struct machine *third = bench_machine(bench, 3);
     machine_stop(third);
     struct disk_testing_file *file = disk_testing_file(&third->disk, "identity");
@@ -178,15 +187,18 @@ static void a_directory_that_went_back_in_time_has_forgotten(void **state)
     memcpy(copy, file->seen, sizeof copy);
     (void)start(bench, 3, false);
     assert_int_equal(kind_of(third), START_RESTARTED);
-    for (uint32_t id = 1; id <= 3; id++) machine_stop(bench_machine(bench, id));
-    for (uint32_t id = 1; id <= 2; id++) (void)start(bench, id, false); /* their disks know of that start */
+    for (uint32_t id = 1; id <= 3; id++)
+        machine_stop(bench_machine(bench, id));
+    for (uint32_t id = 1; id <= 2; id++)
+        (void)start(bench, id, false); /* their disks know of that start */
     file = disk_testing_file(&third->disk, "identity");
     memcpy(file->seen, copy, sizeof copy);
     memcpy(file->stable, copy, sizeof copy);
     assert_int_equal(machine_start(third, false), 0);
     machine_stop(third); /* nobody has heard of that start, which is later than all that are known, */
     assert_int_equal(machine_start(third, false), 0);
-    for (uint32_t id = 1; id <= 2; id++) bench_connect(bench, id, 3);
+    for (uint32_t id = 1; id <= 2; id++)
+        bench_connect(bench, id, 3);
     machine_stop(third); /* and this time it has not heard from them */
     (void)start(bench, 3, false);
     assert_true(node_begins_anew(third->node));

@@ -88,7 +88,8 @@ uint64_t member_call(void *context, uint32_t to, struct span command)
     struct ledger *ledger = &member->speech.ledger;
     uint32_t unanswered;
     (void)ledger_kind(ledger, ROW_CALL, &unanswered);
-    if (unanswered >= SPEECH_CALLS_MAX || command.size > SPEECH_BYTES_MAX || ledger->kept_bytes + command.size > SPEECH_KEPT_MAX)
+    if (unanswered >= SPEECH_CALLS_MAX || command.size > SPEECH_BYTES_MAX ||
+        ledger->kept_bytes + command.size > SPEECH_KEPT_MAX)
         return 0;
     uint64_t number = ++ledger_open(ledger, ROW_CALLEE, to, 0)->value;
     ledger_keep(ledger, ledger_open(ledger, ROW_CALL, to, number), command);
@@ -183,7 +184,8 @@ static void make_call(struct member *member, struct row *call)
         say_answer(member, call->who, call->number, span_string(apart));
     else if (known)
         carry(member, &callee, &(struct word){OP_CALL, member->spec->group, call->number, row_bytes(call)});
-    else if (member_is_speaker(member) && (call->who < member->node->directory.next_number || call->rounds > UNKNOWN_ROUNDS_MAX))
+    else if (member_is_speaker(member) &&
+             (call->who < member->node->directory.next_number || call->rounds > UNKNOWN_ROUNDS_MAX))
         say_answer(member, call->who, call->number, span_string(gone));
 }
 

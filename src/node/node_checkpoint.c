@@ -76,8 +76,8 @@ static bool may_be_long(struct member *member)
     return true;
 }
 
-/* A gap in the log would be met at each start: once the member was filled, a checkpoint can stand for what lies before.
- */
+/* A gap in the log would be met at each start: once the member was filled, a checkpoint can stand for what lies
+ * before. */
 static uint64_t gap_cut(struct member *member)
 {
     struct member_status status;
@@ -89,8 +89,8 @@ static uint64_t gap_cut(struct member *member)
     return status.voter ? member->mended_from : 0;
 }
 
-/* Members that agree on checkpoints get to the next by empty requests. Were the log shorter than what those of all groups
- * take, they would drive each other on for ever. */
+/* Members that agree on checkpoints get to the next by empty requests. Were the log shorter than what those of all
+ * groups take, they would drive each other on for ever. */
 static bool is_worth_hurry(const struct member *member)
 {
     const struct node *node = member->node;

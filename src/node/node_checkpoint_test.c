@@ -56,7 +56,8 @@ static void obeys(struct puppet *puppet, const struct event *event, struct effec
     if (event->kind != EVENT_REQUEST || event->request.kind != REQUEST_READ) return;
     enum order_given order = (enum order_given)puppet->word;
     puppet->word = NOTHING;
-    if (order == STORE_MARK) puppet_mark(out, 5);
+    if (order == STORE_MARK)
+        puppet_mark(out, 5);
     if (order == CHECKPOINT_NOW) effect_checkpoint(out, keep_from, span_string("own part"));
     if (order != ADOPT_FROM_2 && order != ADOPT_FROM_2_OR_3) return;
     puppet_mark(out, 77); /* the term and vote, as it were */
@@ -389,7 +390,8 @@ static void adopts_and_keeps_older_records(void **state)
 {
     struct bench *bench = *state;
     holders(bench, false);
-    for (int i = 0; i < 4; i++) give_order(bench_machine(bench, 1), STORE_MARK);
+    for (int i = 0; i < 4; i++)
+        give_order(bench_machine(bench, 1), STORE_MARK);
     uint64_t next = node_next_position(bench_machine(bench, 1)->node, BENCH_GROUP);
     assert_int_equal(next, 5);
     adopt_keep_from = next - 2;

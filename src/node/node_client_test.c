@@ -480,7 +480,8 @@ static void a_look_may_wait_for_its_time(void **state)
     node_peer_lost(member->node, 2);
     bench_settle(bench);
     check_answer(bench, 1, true, 1, 1, ":5\r\n");
-    node_peer_connected(member->node, &(struct greeting){.node = 2, .incarnation = 1}); /* delivered again: it is not kept any more */
+    node_peer_connected(member->node, &(struct greeting){.node = 2, .incarnation = 1}); /* delivered again: it is not
+                                                                                           kept any more */
     bench_settle(bench);
     check_answer(bench, 1, true, 1, 1, ":5\r\n");
 }

@@ -1,8 +1,8 @@
 /* What time it is for a group: the time that its commands are executed at, by which keys, locks and leases end.
  *
- * Who orders says it, so one wrong clock could end every lock at once, or stop all expiry for as long as it was ahead. So a
- * node hands its members no clock of its own but an estimate of the agreed time. It runs with the monotone clock, from the
- * latest time that a command had, and looks at the wall clocks of all members:
+ * Who orders says it, so one wrong clock could end every lock at once, or stop all expiry for as long as it was ahead.
+ * So a node hands its members no clock of its own but an estimate of the agreed time. It runs with the monotone clock,
+ * from the latest time that a command had, and looks at the wall clocks of all members:
  *
  *   - a majority is later: it jumps to what they have reached (the cluster was down, or the machine slept);
  *   - a majority is earlier: it runs slower by a tenth until they have caught up, as agreed time never goes back;
@@ -10,9 +10,9 @@
  *
  * Where lies are masked, the majority is a quorum. Of groups whose members decide alone, each believes its own clock.
  *
- * How far another's clock is ahead of this node's monotone one is told by its greeting, thus before any vote of it, and then
- * asked for each second (Cristian 1989: half the round trip is its way back). A node of level 1 cannot say: it is taken
- * to agree with this one. */
+ * How far another's clock is ahead of this node's monotone one is told by its greeting, thus before any vote of it, and
+ * then asked for each second (Cristian 1989: half the round trip is its way back). A node of level 1 cannot say: it is
+ * taken to agree with this one. */
 #include "base/error.h"
 #include "base/time.h"
 #include "node/node_arrive.h"
@@ -46,11 +46,13 @@ void node_clock_turn(struct node *node)
         node->clock_ahead_ns = own_ns;
         node->clocks_changed++;
     }
-    if (node->clock_ask_ns > node->now_ns) return;
+    if (node->clock_ask_ns > node->now_ns)
+        return;
     node->clock_ask_ns = INT64_MAX;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         struct peer *peer = &node->peers[i];
-        if (!tells_time(node, peer)) continue;
+        if (!tells_time(node, peer))
+            continue;
         if (peer->clock_new) {
             peer->clock_ahead_ns = peer->card.wall_ns - node->now_ns;
             peer->clock_new = false;
@@ -61,7 +63,8 @@ void node_clock_turn(struct node *node)
             node_talk_send(node, peer, NODE_CLOCK_ASK, &ask);
             peer->clock_ask_ns = node->now_ns + ASK_MS * NS_PER_MS;
         }
-        if (peer->clock_ask_ns < node->clock_ask_ns) node->clock_ask_ns = peer->clock_ask_ns;
+        if (peer->clock_ask_ns < node->clock_ask_ns)
+            node->clock_ask_ns = peer->clock_ask_ns;
     }
 }
 
@@ -74,9 +77,11 @@ void node_clock_asked(struct node *node, struct peer *from, const struct node_cl
 void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer)
 {
     int64_t took_ns = node->now_ns - answer->sent_ns;
-    if (took_ns < 0) return;
+    if (took_ns < 0)
+        return;
     node_late(node, false, took_ns);
-    if (took_ns > ROUND_TRIP_MS_MAX * NS_PER_MS) return;
+    if (took_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
+        return;
     from->clock_ahead_ns = answer->wall_ns + took_ns / 2 - node->now_ns;
     node->clocks_changed++;
 }
@@ -85,16 +90,18 @@ void node_clock_told(struct node *node, struct peer *from, const struct node_clo
 
 void member_time_begin(struct member *member)
 {
-    member->agreed = (struct agreed){.at_ns = member->node->now_ns, .clocks_seen = UINT64_MAX,
-                                     .reached_ns = INT64_MIN, .behind_ns = INT64_MAX};
+    member->agreed = (struct agreed){
+        .at_ns = member->node->now_ns, .clocks_seen = UINT64_MAX, .reached_ns = INT64_MIN, .behind_ns = INT64_MAX};
 }
 
 uint32_t member_quorum(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
     const struct protocol *protocol = spec->protocol;
-    if (spec->served_by != NULL || protocol->order != ORDER_TOTAL) return 0;
-    if (protocol->members_for_k == MEMBERS_3K_PLUS_1) return (spec->member_count + spec->k) / 2 + 1;
+    if (spec->served_by != NULL || protocol->order != ORDER_TOTAL)
+        return 0;
+    if (protocol->members_for_k == MEMBERS_3K_PLUS_1)
+        return (spec->member_count + spec->k) / 2 + 1;
     return protocol->members_for_k == MEMBERS_2K_PLUS_1 ? spec->member_count / 2 + 1 : 0;
 }
 
@@ -129,8 +136,10 @@ static void look_at_clocks(struct member *member)
             later += known && other_ns >= clock_ns;
             earlier += known && other_ns <= clock_ns;
         }
-        if (later >= quorum && clock_ns > agreed->reached_ns) agreed->reached_ns = clock_ns;
-        if (earlier >= quorum && clock_ns < agreed->behind_ns) agreed->behind_ns = clock_ns;
+        if (later >= quorum && clock_ns > agreed->reached_ns)
+            agreed->reached_ns = clock_ns;
+        if (earlier >= quorum && clock_ns < agreed->behind_ns)
+            agreed->behind_ns = clock_ns;
     }
 }
 
@@ -142,7 +151,8 @@ static int64_t bounded(const struct agreed *agreed, int64_t now_ns, int64_t pass
         int64_t slower_ns = time_ns - passed_ns / SLOWER_BY, behind_ns = now_ns + agreed->behind_ns;
         time_ns = slower_ns > behind_ns ? slower_ns : behind_ns;
     }
-    if (agreed->reached_ns != INT64_MIN && time_ns < now_ns + agreed->reached_ns) time_ns = now_ns + agreed->reached_ns;
+    if (agreed->reached_ns != INT64_MIN && time_ns < now_ns + agreed->reached_ns)
+        time_ns = now_ns + agreed->reached_ns;
     return time_ns;
 }
 
@@ -152,7 +162,8 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
     bool decided = agreed->reached_ns != INT64_MIN && agreed->behind_ns != INT64_MAX &&
                    agreed->behind_ns - agreed->reached_ns <= NS_PER_S;
-    if (id != node->options->id && (peer == NULL || !tells_time(node, peer) || peer->card.level < LEVEL_LIVES)) return 0;
+    if (id != node->options->id && (peer == NULL || !tells_time(node, peer) || peer->card.level < LEVEL_LIVES))
+        return 0;
     int64_t clock_ns = peer != NULL ? peer->clock_ahead_ns : node->clock_ahead_ns;
     int64_t error_ns = clock_ns - (decided ? agreed->reached_ns : node->clock_ahead_ns);
     return error_ns > NS_PER_S || error_ns < -NS_PER_S ? error_ns : 0;
@@ -162,7 +173,8 @@ int64_t member_time_ns(struct member *member)
 {
     const struct node *node = member->node;
     struct agreed *agreed = &member->agreed;
-    if (agreed->clocks_seen != node->clocks_changed) look_at_clocks(member);
+    if (agreed->clocks_seen != node->clocks_changed)
+        look_at_clocks(member);
     agreed->time_ns = needed(member) == 0 ? node->wall_ns : bounded(agreed, node->now_ns, node->now_ns - agreed->at_ns);
     agreed->at_ns = node->now_ns;
     return agreed->time_ns;
@@ -173,12 +185,14 @@ void member_time_heard(struct member *member, int64_t time_ns)
     /* What a liar adds, within what the members let pass, must not be the base of what he adds next. What they did not
      * let pass here, others did. */
     int64_t tolerated_ns = spec_proven(member->spec) ? TIME_AHEAD_S_MAX * NS_PER_S : 0;
-    if (member_time_ns(member) < time_ns - tolerated_ns) member->agreed.time_ns = time_ns;
+    if (member_time_ns(member) < time_ns - tolerated_ns)
+        member->agreed.time_ns = time_ns;
 }
 
 void member_time_restored(struct member *member)
 {
     struct member_status status;
     member->protocol->status(member->self, &status);
-    if (member_time_ns(member) < status.time_ns) member->agreed.time_ns = status.time_ns;
+    if (member_time_ns(member) < status.time_ns)
+        member->agreed.time_ns = status.time_ns;
 }

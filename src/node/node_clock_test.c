@@ -21,7 +21,8 @@ static void start(struct bench *bench, uint32_t nodes)
         assert_int_equal(machine_start(bench_machine(bench, id), true), 0);
     }
     for (uint32_t a = 1; a <= nodes; a++)
-        for (uint32_t b = a + 1; b <= nodes; b++) bench_connect(bench, a, b);
+        for (uint32_t b = a + 1; b <= nodes; b++)
+            bench_connect(bench, a, b);
     bench_settle(bench);
 }
 
@@ -57,8 +58,10 @@ static void one_wrong_clock_says_nothing(void **state)
         struct machine *wrong = bench_machine(bench, 2);
         wrong->wall_ahead_ns = BENCH_WALL_AHEAD_NS + sign * HOUR_S * NS_PER_S;
         start(bench, 3);
-        for (uint32_t id = 1; id <= 3; id++) assert_int_equal(ahead_s(bench_machine(bench, id)), 0);
-        for (uint32_t id = 1; id <= 3; id++) machine_stop(bench_machine(bench, id));
+        for (uint32_t id = 1; id <= 3; id++)
+            assert_int_equal(ahead_s(bench_machine(bench, id)), 0);
+        for (uint32_t id = 1; id <= 3; id++)
+            machine_stop(bench_machine(bench, id));
     }
 }
 
@@ -82,7 +85,8 @@ static void a_clock_that_jumps_is_asked_again(void **state)
     assert_int_equal(ahead_s(bench_machine(bench, 1)), 0);
     bench_machine(bench, 3)->wall_ahead_ns += HOUR_S * NS_PER_S; /* now they are a majority */
     bench_advance(bench, 3 * NS_PER_S);
-    for (uint32_t id = 1; id <= 3; id++) assert_int_equal(ahead_s(bench_machine(bench, id)), HOUR_S);
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_int_equal(ahead_s(bench_machine(bench, id)), HOUR_S);
 }
 
 /* It is connected again before its turn, and all others are then as much later as it has slept. */
@@ -102,10 +106,12 @@ static void time_that_is_ahead_runs_slower(void **state)
 {
     struct bench *bench = *state;
     start(bench, 3);
-    for (uint32_t id = 1; id <= 3; id++) bench_machine(bench, id)->wall_ahead_ns += 20 * NS_PER_S;
+    for (uint32_t id = 1; id <= 3; id++)
+        bench_machine(bench, id)->wall_ahead_ns += 20 * NS_PER_S;
     bench_advance(bench, 3 * NS_PER_S);
     assert_int_equal(ahead_s(bench_machine(bench, 1)), 20);
-    for (uint32_t id = 1; id <= 3; id++) bench_machine(bench, id)->wall_ahead_ns -= 20 * NS_PER_S;
+    for (uint32_t id = 1; id <= 3; id++)
+        bench_machine(bench, id)->wall_ahead_ns -= 20 * NS_PER_S;
     bench_advance(bench, 101 * NS_PER_S);
     assert_in_range(ahead_s(bench_machine(bench, 1)), 9, 10);
     bench_advance(bench, 101 * NS_PER_S);

@@ -28,7 +28,8 @@ static struct bench *begin(uint32_t nodes)
 static struct machine *start(struct bench *bench)
 {
     struct machine *machine = bench_machine(bench, 1);
-    if (machine_start(machine, true) < 0) fail_msg("%s", machine->why);
+    if (machine_start(machine, true) < 0)
+        fail_msg("%s", machine->why);
     machine_settle(machine);
     return machine;
 }
@@ -48,7 +49,8 @@ static void takes_checkpoint(struct puppet *puppet, const struct event *event, s
 {
     if (event->kind == EVENT_REQUEST && event->request.kind == REQUEST_READ && puppet->word == 1)
         effect_checkpoint(out, keep_from, span_string("own part"));
-    if (event->kind == EVENT_REQUEST) puppet->word = 0;
+    if (event->kind == EVENT_REQUEST)
+        puppet->word = 0;
 }
 
 static void checkpoint(struct machine *machine, uint64_t keep)
@@ -78,7 +80,8 @@ static void hurt_file(struct machine *machine, const char *name, enum deed deed)
         assert_int_equal(machine->disk.door.now(&machine->disk.door, &remove), OK);
         return;
     }
-    for (size_t at = 0; at < file->size; at += BLOCK) file->seen[at + 20] = file->stable[at + 20] = 0xdb;
+    for (size_t at = 0; at < file->size; at += BLOCK)
+        file->seen[at + 20] = file->stable[at + 20] = 0xdb;
 }
 
 struct names {
@@ -90,7 +93,8 @@ struct names {
 static void name_keep(void *context, const char *name)
 {
     struct names *names = context;
-    if (strncmp(name, names->prefix, strlen(names->prefix)) == 0) strcpy(names->list[names->count++], name);
+    if (strncmp(name, names->prefix, strlen(names->prefix)) == 0)
+        strcpy(names->list[names->count++], name);
 }
 
 static const struct names *files(struct machine *machine, const char *prefix)
@@ -105,7 +109,8 @@ static bool said(const struct machine *machine, const char *words)
 {
     const char *finding;
     for (uint32_t i = 0; (finding = node_finding(machine->node, i)) != NULL; i++)
-        if (strstr(finding, words) != NULL) return true;
+        if (strstr(finding, words) != NULL)
+            return true;
     return false;
 }
 
@@ -114,7 +119,8 @@ static const char *last_segment(struct machine *machine)
 {
     const struct names *names = files(machine, "log-");
     for (uint32_t i = names->count; i > 0; i--)
-        if (disk_testing_file(&machine->disk, names->list[i - 1])->seen[BLOCK] != 0) return names->list[i - 1];
+        if (disk_testing_file(&machine->disk, names->list[i - 1])->seen[BLOCK] != 0)
+            return names->list[i - 1];
     fail_msg("the log is empty");
     return NULL;
 }
@@ -126,8 +132,10 @@ static uint32_t gaps(const struct machine *machine, uint64_t *first)
     const struct puppet *puppet = machine_puppet(machine);
     uint32_t count = 0;
     for (uint32_t i = 0; i < puppet->seen_count; i++) {
-        if (puppet->seen[i].kind != EVENT_RESTORE || puppet->seen[i].a != RESTORE_GAP) continue;
-        if (count++ == 0) *first = puppet->seen[i].b;
+        if (puppet->seen[i].kind != EVENT_RESTORE || puppet->seen[i].a != RESTORE_GAP)
+            continue;
+        if (count++ == 0)
+            *first = puppet->seen[i].b;
     }
     return count;
 }
@@ -150,7 +158,7 @@ static void a_lost_checkpoint_is_told_until_there_is_another(void **state)
             uint64_t first = 0;
             machine = start(bench);
             assert_int_equal(gaps(machine, &first), 1);
-            assert_int_equal(first, 7); /* behind all that it had when this was found */
+            assert_int_equal(first, 7);               /* behind all that it had when this was found */
             bool seen = life == 0 && deed == DAMAGED; /* then it was set aside */
             assert_true(said(machine, seen ? "checkpoint-7-00000000000000000006 is damaged" : "is missing"));
             assert_int_equal(files(machine, "damaged-checkpoint-7-")->count, deed == DAMAGED);
@@ -230,7 +238,8 @@ static void spoil_end(struct machine *machine)
 {
     struct disk_testing_file *file = disk_testing_file(&machine->disk, last_segment(machine));
     size_t last = BLOCK;
-    for (size_t at = BLOCK; at < file->size; at += BLOCK) last = file->seen[at] != 0 ? at : last;
+    for (size_t at = BLOCK; at < file->size; at += BLOCK)
+        last = file->seen[at] != 0 ? at : last;
     memset(file->seen + last + HEADER_SIZE, 0xa5, 30);
     memset(file->stable + last + HEADER_SIZE, 0xa5, 30);
 }
@@ -247,7 +256,8 @@ static void after_a_torn_write_damage_is_damage_again(void **state)
         machine->options.boot = boot < 3 ? boot : 2; /* the third time its process alone has died */
         machine = start(bench);
         assert_int_equal(gaps(machine, &first), boot == 3);
-        if (boot < 3) add(machine, 3);
+        if (boot < 3)
+            add(machine, 3);
         machine_stop(machine);
         spoil_end(machine);
     }
@@ -287,17 +297,20 @@ static void a_quiet_groups_last_records_are_missed(void **state)
     add(machine, 2);
     checkpoint(machine, 3);
     add(machine, 2);
-    for (int i = 0; i < 40; i++) request_busy(machine, false);
+    for (int i = 0; i < 40; i++)
+        request_busy(machine, false);
     struct puppet *busy = node_member(machine->node, BUSY);
     keep_from = 41;
     busy->script = takes_checkpoint;
     busy->word = 1;
     request_busy(machine, true);
-    for (int i = 0; i < 30; i++) request_busy(machine, false);
+    for (int i = 0; i < 30; i++)
+        request_busy(machine, false);
     machine_stop(machine);
     for (int life = 0; life < 2; life++) {
         uint64_t first = 0;
-        if (life == 1) hurt_file(machine, "log-0000000001", MISSING);
+        if (life == 1)
+            hurt_file(machine, "log-0000000001", MISSING);
         machine = start(bench);
         assert_int_equal(gaps(machine, &first), life);
         assert_int_equal(first, life == 1 ? 3 : 0);
@@ -339,7 +352,8 @@ static void the_others_tell_a_lost_identity(void **state)
     struct bench *bench = begin(3);
     struct machine *machine = start(bench);
     add(machine, 5);
-    for (uint32_t id = 2; id <= 3; id++) assert_int_equal(machine_start(bench_machine(bench, id), true), 0);
+    for (uint32_t id = 2; id <= 3; id++)
+        assert_int_equal(machine_start(bench_machine(bench, id), true), 0);
     machine_stop(machine);
     hurt_file(machine, "identity", DAMAGED);
     assert_int_equal(machine_start(machine, false), 0);
@@ -347,7 +361,8 @@ static void the_others_tell_a_lost_identity(void **state)
     char sentence[200];
     assert_true(node_waits(machine->node, sentence, sizeof sentence));
     assert_non_null(strstr(sentence, "has lost its identity"));
-    for (uint32_t id = 2; id <= 3; id++) bench_connect(bench, 1, id);
+    for (uint32_t id = 2; id <= 3; id++)
+        bench_connect(bench, 1, id);
     bench_settle(bench);
     assert_int_equal(puppet_nth(machine_puppet(machine), EVENT_START, 0)->a, START_AMNESIAC);
     assert_int_equal(machine_tally(machine)->total, 5);
@@ -431,7 +446,8 @@ static void alone_an_empty_node_is_no_substitute(void **state)
     struct machine *machine = start(bench);
     add(machine, 3);
     machine_stop(machine);
-    while (files(machine, "log-")->count > 0) hurt_file(machine, files(machine, "log-")->list[0], MISSING);
+    while (files(machine, "log-")->count > 0)
+        hurt_file(machine, files(machine, "log-")->list[0], MISSING);
     uint32_t word = refused(bench, 0);
     assert_non_null(strstr(machine->why, "the log is gone"));
     for (int life = 0; life < 2; life++) { /* also before anything new is written */

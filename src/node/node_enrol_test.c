@@ -85,8 +85,14 @@ static void enrol(struct machine *machine, uint32_t client, uint8_t first)
 
 static bool accepted(struct machine *machine, uint32_t client)
 {
-    struct header header = {.magic = HEADER_MAGIC, .version = LEVEL_NEWEST, .kind = HEADER_NODE, .type = 1,
-                            .sender = client, .incarnation = 1, .position = 1, .sequence = machine->options.cluster};
+    struct header header = {.magic = HEADER_MAGIC,
+                            .version = LEVEL_NEWEST,
+                            .kind = HEADER_NODE,
+                            .type = 1,
+                            .sender = client,
+                            .incarnation = 1,
+                            .position = 1,
+                            .sequence = machine->options.cluster};
     uint8_t bytes[HEADER_SIZE];
     struct greeting greeting;
     char why[256];

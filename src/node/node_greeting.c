@@ -1,10 +1,10 @@
-/* The greeting that a connection begins with: a header (the cluster's number in `sequence`, the level that the other must
- * speak in `position`, the newest that is spoken in `version`), the address for clients, a zero byte, and what the node
- * says of itself (node_lives.c). A build that knows the address alone passes over the rest.
+/* The greeting that a connection begins with: a header (the cluster's number in `sequence`, the level that the other
+ * must speak in `position`, the newest that is spoken in `version`), the address for clients, a zero byte, and what the
+ * node says of itself (node_lives.c). A build that knows the address alone passes over the rest.
  *
- * Who dials greets first, and names in `group` whom it looks for; who was dialled answers by its own greeting, or, when it
- * does not take the one whose number it read, by a refusal: a header alone, with the reason in `group`. The first release wrote
- * 0 there and does not read it. */
+ * Who dials greets first, and names in `group` whom it looks for; who was dialled answers by its own greeting, or, when
+ * it does not take the one whose number it read, by a refusal: a header alone, with the reason in `group`. The first
+ * release wrote 0 there and does not read it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -40,7 +40,8 @@ size_t node_greeting(const struct node *node, uint32_t to, uint8_t out[NODE_GREE
     struct greeting greeting;
     node_greeting_of(node, &greeting);
     size_t size = greeting.client_address.size < ADDRESS_MAX ? greeting.client_address.size : ADDRESS_MAX;
-    if (size > 0) memcpy(body, greeting.client_address.data, size);
+    if (size > 0)
+        memcpy(body, greeting.client_address.data, size);
     body[size++] = 0;
     size += node_card_encode(&greeting.card, body + size);
     return seal(node, to, GREETING_TYPE, to, span_of(body, size), out);
@@ -54,9 +55,11 @@ size_t node_greeting_refusal(const struct node *node, enum refusal refusal, uint
 uint32_t node_greeting_sender(struct span bytes)
 {
     struct header header;
-    if (bytes.size < HEADER_SIZE || load_u16(bytes.data + 8) != HEADER_MAGIC) return 0;
+    if (bytes.size < HEADER_SIZE || load_u16(bytes.data + 8) != HEADER_MAGIC)
+        return 0;
     header_decode(bytes.data, &header);
-    if (header.kind != HEADER_NODE || header.type != GREETING_TYPE || header.length > bytes.size - HEADER_SIZE) return 0;
+    if (header.kind != HEADER_NODE || header.type != GREETING_TYPE || header.length > bytes.size - HEADER_SIZE)
+        return 0;
     struct span body = {bytes.data + HEADER_SIZE, header.length};
     return header_crc(0, bytes.data, body, (struct span){0}) == header.crc ? header.sender : 0;
 }
@@ -78,12 +81,14 @@ static bool read_body(const struct header *header, struct span body, struct gree
     *out = (struct greeting){.node = header->sender, .incarnation = header->incarnation, .client_address = body};
     out->card = (struct node_card){.level = LEVEL_OLDEST, .birth_level = LEVEL_OLDEST, .cluster = header->sequence};
     const uint8_t *end = body.size > 0 ? memchr(body.data, 0, body.size) : NULL;
-    if (header->type == REFUSAL_TYPE || end == NULL) return true;
+    if (header->type == REFUSAL_TYPE || end == NULL)
+        return true;
     out->client_address.size = (size_t)(end - body.data);
     return node_card_decode(span_of(end + 1, body.size - out->client_address.size - 1), &out->card);
 }
 
-/* Two that know their clusters must know the same; one that looks for its cluster, or is a client, has no number yet. */
+/* Two that know their clusters must know the same; one that looks for its cluster, or is a client, has no number
+ * yet. */
 static bool same_cluster(const struct node *node, const struct node_card *card)
 {
     if (card->level < LEVEL_LIVES) {
@@ -92,16 +97,18 @@ static bool same_cluster(const struct node *node, const struct node_card *card)
     }
     struct greeting own;
     node_greeting_of(node, &own);
-    if (card->name != own.card.name) return false;
+    if (card->name != own.card.name)
+        return false;
     return card->cluster == 0 || own.card.cluster == 0 || card->cluster == own.card.cluster;
 }
 
 static int64_t refuse_level(const struct node *node, const struct header *header, char *why, size_t why_size)
 {
-    (void)snprintf(why, why_size,
-                   "there is no version of the peer protocol for both: it speaks levels up to %u and asks for %u, while this "
-                   "build speaks up to %u and its cluster is at %u; start the newer build on both", (unsigned)header->version, (unsigned)header->position, (unsigned)LEVEL_NEWEST,
-                   (unsigned)node_level(node));
+    (void)snprintf(
+        why, why_size,
+        "there is no version of the peer protocol for both: it speaks levels up to %u and asks for %u, while this "
+        "build speaks up to %u and its cluster is at %u; start the newer build on both",
+        (unsigned)header->version, (unsigned)header->position, (unsigned)LEVEL_NEWEST, (unsigned)node_level(node));
     return ERROR_VERSION;
 }
 
@@ -133,22 +140,28 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
     struct span body = {bytes.data + HEADER_SIZE, header.length};
     if (header_crc(0, bytes.data, body, (struct span){0}) != header.crc)
         return refuse(why, why_size, ERROR_CORRUPT, "its greeting is damaged");
-    if (header.position > LEVEL_NEWEST) return refuse_level(node, &header, why, why_size);
-    if (!read_body(&header, body, out)) return refuse(why, why_size, ERROR_INVALID, "its greeting makes no sense");
-    if (header.type == REFUSAL_TYPE) return refused_there(&header, out, why, why_size);
+    if (header.position > LEVEL_NEWEST)
+        return refuse_level(node, &header, why, why_size);
+    if (!read_body(&header, body, out))
+        return refuse(why, why_size, ERROR_INVALID, "its greeting makes no sense");
+    if (header.type == REFUSAL_TYPE)
+        return refused_there(&header, out, why, why_size);
     if (!same_cluster(node, &out->card))
-        return refuse(why, why_size, ERROR_WRONG_CLUSTER,
-                      "it belongs to another cluster, or its data directory does; compare --cluster-name, and give each node "
-                      "the --data that it had");
+        return refuse(
+            why, why_size, ERROR_WRONG_CLUSTER,
+            "it belongs to another cluster, or its data directory does; compare --cluster-name, and give each node "
+            "the --data that it had");
     if (header.sender == node->options->id)
-        return refuse(why, why_size, ERROR_EXISTS, "it has this node's own number: --peers gives another node an address of this one, "
+        return refuse(why, why_size, ERROR_EXISTS,
+                      "it has this node's own number: --peers gives another node an address of this one, "
                       "or two processes have the same --id");
     if (header.group != 0 && header.group != node->options->id) {
-        (void)snprintf(why, why_size, "node %u looks for node %u here, and this is node %u; compare --peers on both", (unsigned)header.sender,
-                       (unsigned)header.group, (unsigned)node->options->id);
+        (void)snprintf(why, why_size, "node %u looks for node %u here, and this is node %u; compare --peers on both",
+                       (unsigned)header.sender, (unsigned)header.group, (unsigned)node->options->id);
         return ERROR_NOT_FOUND;
     }
-    if (header.version < level_between(node, header.sender)) return refuse_level(node, &header, why, why_size);
+    if (header.version < level_between(node, header.sender))
+        return refuse_level(node, &header, why, why_size);
     const struct peer *peer = node_peer_of(node, header.sender);
     if (peer == NULL)
         return refuse(why, why_size, ERROR_WRONG_NODE, "its node id is neither in this node's list of peers nor that of an enrolled client; a gateway is "

@@ -315,8 +315,10 @@ static void hurt_note(struct machine *machine, bool missing)
     struct disk_testing_file *file = disk_testing_file(&machine->disk, "groups");
     assert_non_null(file);
     struct disk_request remove = {.op = DISK_REMOVE, .name = "groups"};
-    if (missing) assert_int_equal(machine->disk.door.now(&machine->disk.door, &remove), OK);
-    else file->seen[40] = file->stable[40] = 0xdb;
+    if (missing)
+        assert_int_equal(machine->disk.door.now(&machine->disk.door, &remove), OK);
+    else
+        file->seen[40] = file->stable[40] = 0xdb;
 }
 
 /* The groups come back with what they had, once the directory is as old as they are; those that were dropped do not. */
@@ -408,8 +410,9 @@ static void a_wiped_node_starts_amnesiac_in_old_groups(void **state)
     disk_testing_init(&wiped->disk, wiped->disk_heap, 5);
     start(wiped, false);
     for (uint32_t id = 1; id <= 3; id++)
-        if (id != wiped->id) bench_connect(bench, wiped->id, id);
-    bench_settle(bench); /* the others tell it that it was one of them */
+        if (id != wiped->id)
+            bench_connect(bench, wiped->id, id);
+    bench_settle(bench);                 /* the others tell it that it was one of them */
     create_group(wiped, "all", "a:", 3); /* it hears of the group again */
     struct node_group_status status;
     assert_true(node_group_status(wiped->node, 1, &status));

@@ -386,8 +386,8 @@ struct node {
     struct answering {
         struct lane *lane; /* NULL: the door is told nothing now */
         uint64_t number;
-        /* The bundle in which a command was looked for last, by its first number; that command's number, and its place.
-         */
+        /* The bundle in which a command was looked for last, by its first number; that command's number, and its
+         * place. */
         const struct lane *looked_lane;
         uint64_t looked_first, looked_number;
         size_t looked_at;

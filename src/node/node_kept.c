@@ -1,8 +1,8 @@
 /* What is in the node's directory, noted where it is missed when it goes (inventory.h), and what people are told of it.
  *
  * The note follows the facts by a turn or so: it is written when a group first has something durable, when a checkpoint
- * is, once for each segment of the log, and when the log has come to rest. So it costs a busy node one block for 16 MiB of
- * log, and what it says is never more than what is there. */
+ * is, once for each segment of the log, and when the log has come to rest. So it costs a busy node one block for 16 MiB
+ * of log, and what it says is never more than what is there. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -16,7 +16,8 @@ enum { REST_MS = 50, AGAIN_S = 1 };
 
 void node_find(struct node *node, const char *format, ...)
 {
-    if (node->finding_count == NODE_FINDINGS_MAX) return;
+    if (node->finding_count == NODE_FINDINGS_MAX)
+        return;
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(node->findings[node->finding_count++], REASON_SIZE, format, arguments);
@@ -33,7 +34,8 @@ const char *node_finding(const struct node *node, uint32_t place)
 static struct inventory_group *find_group(struct inventory *inventory, uint32_t group)
 {
     for (uint32_t i = 0; i < inventory->group_count; i++)
-        if (inventory->groups[i].group == group) return &inventory->groups[i];
+        if (inventory->groups[i].group == group)
+            return &inventory->groups[i];
     return NULL;
 }
 
@@ -46,8 +48,10 @@ void node_keep_group(struct node *node, const struct inventory_group *group)
 {
     struct inventory *inventory = &node->inventory;
     struct inventory_group *kept = find_group(inventory, group->group);
-    if (kept == NULL && inventory->group_count < INVENTORY_GROUPS_MAX) kept = &inventory->groups[inventory->group_count++];
-    if (kept != NULL) *kept = *group;
+    if (kept == NULL && inventory->group_count < INVENTORY_GROUPS_MAX)
+        kept = &inventory->groups[inventory->group_count++];
+    if (kept != NULL)
+        *kept = *group;
 }
 
 void node_keep_hosted(struct node *node)
@@ -55,7 +59,8 @@ void node_keep_hosted(struct node *node)
     struct inventory *inventory = &node->inventory;
     uint32_t count = 0;
     for (uint32_t i = 0; i < inventory->group_count; i++)
-        if (node_member_of(node, inventory->groups[i].group) != NULL || node_is_undecided(node, inventory->groups[i].group))
+        if (node_member_of(node, inventory->groups[i].group) != NULL ||
+            node_is_undecided(node, inventory->groups[i].group))
             inventory->groups[count++] = inventory->groups[i];
     inventory->group_count = count;
 }
@@ -64,7 +69,8 @@ void node_keep_hosted(struct node *node)
 static bool log_rests(struct node *node)
 {
     uint64_t end = wal_durable_end(node->wal);
-    if (end != node->rest_end) node->rest_at_ns = node->now_ns + REST_MS * NS_PER_MS;
+    if (end != node->rest_end)
+        node->rest_at_ns = node->now_ns + REST_MS * NS_PER_MS;
     node->rest_end = end;
     return end > node->inventory.log_end && node->now_ns >= node->rest_at_ns;
 }
@@ -86,12 +92,15 @@ static bool has_news(struct node *node)
     bool news = log_rests(node) || (end > first && node->inventory.log_end <= first);
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
-        if (member->kept && member->checkpoint_kept == member->checkpoint_index) continue;
-        if (wal_stored_position(node->wal, member->spec->group) == 0) continue;
+        if (member->kept && member->checkpoint_kept == member->checkpoint_index)
+            continue;
+        if (wal_stored_position(node->wal, member->spec->group) == 0)
+            continue;
         member->kept = true;
         member->checkpoint_kept = member->checkpoint_index;
         const struct inventory_group kept = {.group = member->spec->group, .checkpoint = member->checkpoint_index};
-        if (!member->checkpoint_awaited) node_keep_group(node, &kept);
+        if (!member->checkpoint_awaited)
+            node_keep_group(node, &kept);
         news = true;
     }
     return news;
@@ -101,7 +110,8 @@ static bool has_news(struct node *node)
 
 static bool is_whole(const struct node *node)
 {
-    if (node->undecided_count > 0 || node->first_from == FIRST_FROM_UNKNOWN) return false;
+    if (node->undecided_count > 0 || node->first_from == FIRST_FROM_UNKNOWN)
+        return false;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
         struct member_status status;
@@ -115,7 +125,8 @@ static bool is_whole(const struct node *node)
 /* A cluster of one never knows whether it has all that was in them. */
 static void remove_damaged(struct node *node)
 {
-    if (!node->has_damaged || node->options->peer_count == 0 || !is_whole(node)) return;
+    if (!node->has_damaged || node->options->peer_count == 0 || !is_whole(node))
+        return;
     node->has_damaged = false;
     if (aside_remove(node->disk) == 0)
         node_find(node, "it has everything again from the other nodes; the damaged files are removed");
@@ -132,15 +143,18 @@ void node_kept_refresh(struct node *node)
 void node_kept_complete(struct node *node, int status)
 {
     inventory_complete(&node->inventory_file);
-    if (status >= 0) return;
+    if (status >= 0)
+        return;
     node->inventory.log_end = 0; /* nothing of this was noted */
-    for (uint32_t i = 0; i < node->member_count; i++) node->members[i]->kept = false;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        node->members[i]->kept = false;
 }
 
 /* The disk was full at the start: until there is room again, what is lost would not be missed. */
 static void open_again(struct node *node)
 {
-    if (node->inventory_file.open || node->now_ns < node->inventory_again_ns) return;
+    if (node->inventory_file.open || node->now_ns < node->inventory_again_ns)
+        return;
     node->inventory_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
     node_kept_refresh(node);
     if (inventory_open(&node->inventory_file, node->disk, node->heap, &node->inventory) < 0)
@@ -151,8 +165,10 @@ void node_kept_turn(struct node *node)
 {
     remove_damaged(node);
     open_again(node);
-    if (!node->inventory_file.open || node->inventory_file.busy || !has_news(node)) return;
-    if (node->inventory.group_count == INVENTORY_GROUPS_MAX) node_keep_hosted(node);
+    if (!node->inventory_file.open || node->inventory_file.busy || !has_news(node))
+        return;
+    if (node->inventory.group_count == INVENTORY_GROUPS_MAX)
+        node_keep_hosted(node);
     node_kept_refresh(node);
     inventory_write(&node->inventory_file, &node->inventory);
 }

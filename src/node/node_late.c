@@ -1,10 +1,10 @@
-/* By how much things are late: this node's timers, answers of other nodes, writes of the disk. Who waits for signs of life
- * waits longer by that, so that a busy machine is not taken for a dead one.
+/* By how much things are late: this node's timers, answers of other nodes, writes of the disk. Who waits for signs of
+ * life waits longer by that, so that a busy machine is not taken for a dead one.
  *
- * Busy machines delay again and again; a process that was stopped for a moment, or a connection that was cut, delays once,
- * and the next death is to be seen as fast as the first. So what counts is not the worst delay of the last seconds, but the
- * NODE_DELAYS-th worst. It is forgotten little by little. What took longer than a delay may was none; a disk may take its time
- * for longer. */
+ * Busy machines delay again and again; a process that was stopped for a moment, or a connection that was cut, delays
+ * once, and the next death is to be seen as fast as the first. So what counts is not the worst delay of the last
+ * seconds, but the NODE_DELAYS-th worst. It is forgotten little by little. What took longer than a delay may was none;
+ * a disk may take its time for longer. */
 #include "base/time.h"
 #include "node/node_internal.h"
 
@@ -20,7 +20,8 @@ static struct node_delay *least(struct node *node)
 {
     struct node_delay *least = &node->delays[0];
     for (uint32_t i = 1; i < NODE_DELAYS; i++)
-        if (left_ns(node, &node->delays[i]) < left_ns(node, least)) least = &node->delays[i];
+        if (left_ns(node, &node->delays[i]) < left_ns(node, least))
+            least = &node->delays[i];
     return least;
 }
 
@@ -29,7 +30,8 @@ int64_t node_late_ns(const struct node *node)
     int64_t late_ns = INT64_MAX;
     for (uint32_t i = 0; i < NODE_DELAYS; i++) {
         int64_t left = left_ns(node, &node->delays[i]);
-        if (left < late_ns) late_ns = left;
+        if (left < late_ns)
+            late_ns = left;
     }
     return late_ns;
 }
@@ -38,15 +40,19 @@ int64_t node_late_ns(const struct node *node)
 static struct node_delay *same(struct node *node, int64_t late_ns)
 {
     for (uint32_t i = 0; i < NODE_DELAYS; i++)
-        if (node->delays[i].late_ns > 0 && node->now_ns - late_ns < node->delays[i].at_ns) return &node->delays[i];
+        if (node->delays[i].late_ns > 0 && node->now_ns - late_ns < node->delays[i].at_ns)
+            return &node->delays[i];
     return NULL;
 }
 
 void node_late(struct node *node, bool disk, int64_t late_ns)
 {
     int64_t most_ns = (disk ? DISK_MS_MAX : DELAY_MS_MAX) * NS_PER_MS;
-    if (late_ns < NOTICED_MS * NS_PER_MS || late_ns > most_ns) return;
+    if (late_ns < NOTICED_MS * NS_PER_MS || late_ns > most_ns)
+        return;
     struct node_delay *delay = same(node, late_ns);
-    if (delay == NULL) delay = least(node);
-    if (late_ns > left_ns(node, delay)) *delay = (struct node_delay){.late_ns = late_ns, .at_ns = node->now_ns};
+    if (delay == NULL)
+        delay = least(node);
+    if (late_ns > left_ns(node, delay))
+        *delay = (struct node_delay){.late_ns = late_ns, .at_ns = node->now_ns};
 }

@@ -2,8 +2,8 @@
  *
  * The member that orders proposes the next one when every member of the group is connected and speaks it, so that none
  * is older that could come back unseen; if one does all the same, its greeting is refused with the level that it lacks.
- * The command is executed here, in its place in the order, by all alike. Before this node writes anything of a new level
- * its identity says so on the disk: an older build then refuses the directory, rather than misread it.
+ * The command is executed here, in its place in the order, by all alike. Before this node writes anything of a new
+ * level its identity says so on the disk: an older build then refuses the directory, rather than misread it.
  *
  * Where lies are masked, a liar can propose too early, or a level that nobody speaks. So a member ignores one that it
  * does not speak; if others do speak it, it counts among those that fail until it is upgraded. */
@@ -26,10 +26,12 @@ uint32_t member_level_written(const struct member *member)
 
 uint32_t node_level(const struct node *node)
 {
-    if (node->arriving) return LEVEL_OLDEST; /* the others will tell */
+    if (node->arriving)
+        return LEVEL_OLDEST; /* the others will tell */
     uint32_t level = node->identity.birth_level;
     for (uint32_t i = 0; i < node->member_count; i++)
-        if (member_level(node->members[i]) > level) level = member_level(node->members[i]);
+        if (member_level(node->members[i]) > level)
+            level = member_level(node->members[i]);
     return level;
 }
 
@@ -41,10 +43,13 @@ static uint32_t spoken_by_all(const struct member *member)
     const struct member *first = member->node->members[0];
     uint32_t level = member == first ? LEVEL_NEWEST : member_level(first);
     for (uint32_t i = 0; i < spec->member_count; i++) {
-        if (spec->members[i] == spec->self) continue;
+        if (spec->members[i] == spec->self)
+            continue;
         const struct peer *peer = node_peer_of(member->node, spec->members[i]);
-        if (peer == NULL || !peer->connected) return LEVEL_OLDEST;
-        if (peer->card.level < level) level = peer->card.level;
+        if (peer == NULL || !peer->connected)
+            return LEVEL_OLDEST;
+        if (peer->card.level < level)
+            level = peer->card.level;
     }
     return level;
 }
@@ -75,20 +80,24 @@ static bool may_propose(const struct member *member)
 /* Before anything newer is written: what this directory may hold from now on. */
 static void note_level(struct node *node, uint32_t level)
 {
-    if (node->identity.level >= level || node->level_again_ns > node->now_ns) return;
+    if (node->identity.level >= level || node->level_again_ns > node->now_ns)
+        return;
     struct identity identity = node->identity;
     identity.level = level;
-    if (node_identity_write(node, &identity) != OK) node->level_again_ns = node->now_ns + NOTE_AGAIN_S * NS_PER_S;
+    if (node_identity_write(node, &identity) != OK)
+        node->level_again_ns = node->now_ns + NOTE_AGAIN_S * NS_PER_S;
 }
 
 void member_level_turn(struct member *member)
 {
     struct node *node = member->node;
     note_level(node, member_level(member));
-    if (!may_propose(member) || member->level_again_ns > node->now_ns) return;
+    if (!may_propose(member) || member->level_again_ns > node->now_ns)
+        return;
     member->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
     uint32_t level = spoken_by_all(member);
-    if (level > member->sessions.level && node_request_room(node, member->spec->group, false)) propose(member, level);
+    if (level > member->sessions.level && node_request_room(node, member->spec->group, false))
+        propose(member, level);
 }
 
 int64_t member_level_next_ns(const struct member *member)
@@ -99,13 +108,18 @@ int64_t member_level_next_ns(const struct member *member)
 void member_level_raise(struct member *member, const struct command *command)
 {
     struct span rest = command->arguments, argument;
-    if (!argument_next(&rest, &argument) || argument.size != 4) return;
+    if (!argument_next(&rest, &argument) || argument.size != 4)
+        return;
     uint32_t level = load_u32(argument.data);
-    if (level <= member->sessions.level) return;
-    if (level > LEVEL_NEWEST && spec_proven(member->spec)) return;
+    if (level <= member->sessions.level)
+        return;
+    if (level > LEVEL_NEWEST && spec_proven(member->spec))
+        return;
     if (level > LEVEL_NEWEST) {
-        node_fail(member->node, "the group has agreed on a level that this build does not speak; start the build that the "
-                  "other nodes run: %s (%s)", "level", ERROR_VERSION);
+        node_fail(member->node,
+                  "the group has agreed on a level that this build does not speak; start the build that the "
+                  "other nodes run: %s (%s)",
+                  "level", ERROR_VERSION);
         return;
     }
     member->sessions.level = level;

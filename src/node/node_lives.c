@@ -8,13 +8,13 @@
  *   - Who hears of a new life (from the node itself, or from another) stores it before it hands in any message of that
  *     node, tells its own members (PEER_ANEW), and tells it on to all others.
  *   - Messages between members bear a digest of the lives that their sender knows, and are handed in only where the
- * same lives are known; else both tell each other, and the message is lost. So whatever a node says later, a vote above
- *     all, counts only where the lives are known that it knew.
+ *     same lives are known; else both tell each other, and the message is lost. So whatever a node says later, a vote
+ *     above all, counts only where the lives are known that it knew.
  *   - Messages of an earlier start than the present life's first are void.
  *   - A greeting names the starts that this one goes on from. If others know one that is not among them, its directory
- * went back in time: it has forgotten, and begins a new life. Until then nothing that it says counts with those that
- * know. So each node keeps the others' latest starts on its disk. (A copy of the latest start's directory cannot be
- * recognised; nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.)
+ *     went back in time: it has forgotten, and begins a new life. Until then nothing that it says counts with those
+ *     that know. So each node keeps the others' latest starts on its disk. (A copy of the latest start's directory
+ *     cannot be recognised; nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.)
  *
  * Where lies are masked, nobody believes one node's word: lives are not told there, since the protocol has its own way
  * of living with members that forgot, and what others know of this node's starts counts when k+1 of them say it. */
@@ -367,8 +367,8 @@ void node_lives_greeted(struct node *node, struct peer *peer)
     struct past past = past_of(node, peer);
     uint64_t since = peer->since;
     peer->missed = member ? past.missed : 0;
-    /* A start that lacks others is not noted: it would hide them, should the node hear of them too late for this one.
-     */
+    /* A start that lacks others is not noted: it would hide them, should the node hear of them too late for this
+     * one. */
     bool started = peer->missed == 0 && peer->incarnation > peer->known;
     if (started)
         peer->known = peer->incarnation;

@@ -15,17 +15,20 @@
 
 enum { SEGMENT = 1 << 16, LOG = 16 * SEGMENT, MUCH = 12 * SEGMENT };
 
-static bool obedient; /* the members write the checkpoints that they are asked for */
+static bool obedient;             /* the members write the checkpoints that they are asked for */
 static uint64_t asked, cut, room; /* as told last */
 
 static void hears(struct puppet *puppet, const struct event *event, struct effects *out)
 {
     (void)puppet;
-    if (event->kind == EVENT_STORED) room = event->stored.room_bytes;
-    if (event->kind != EVENT_STORED || event->stored.cut == 0) return;
+    if (event->kind == EVENT_STORED)
+        room = event->stored.room_bytes;
+    if (event->kind != EVENT_STORED || event->stored.cut == 0)
+        return;
     asked++;
     cut = event->stored.cut;
-    if (obedient) effect_checkpoint(out, cut, span_string("own part"));
+    if (obedient)
+        effect_checkpoint(out, cut, span_string("own part"));
 }
 
 static struct machine *start(struct bench *bench, uint32_t id)
@@ -90,7 +93,8 @@ static size_t log_bytes(const struct machine *machine)
 {
     size_t bytes = 0;
     for (uint32_t i = 0; i < DISK_TESTING_FILES_MAX; i++)
-        if (memcmp(machine->disk.files[i].name, "log-", 4) == 0) bytes += machine->disk.files[i].size;
+        if (memcmp(machine->disk.files[i].name, "log-", 4) == 0)
+            bytes += machine->disk.files[i].size;
     return bytes;
 }
 
@@ -113,7 +117,8 @@ static void a_member_is_not_pestered(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
     obedient = false;
-    while (asked == 0) assert_true(add(machine));
+    while (asked == 0)
+        assert_true(add(machine));
     let_pass(machine, 9000);
     assert_int_equal(asked, 1);
     let_pass(machine, 2000);
@@ -125,9 +130,11 @@ static void much_data_has_a_longer_log(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
     grow(machine, 2 * LOG);
-    while (log_bytes(machine) <= 2 * LOG) assert_true(add(machine));
+    while (log_bytes(machine) <= 2 * LOG)
+        assert_true(add(machine));
     assert_int_equal(asked, 0);
-    for (int i = 0; i < 60; i++) assert_true(add(machine));
+    for (int i = 0; i < 60; i++)
+        assert_true(add(machine));
     assert_int_equal(asked, 1);
 }
 
@@ -136,7 +143,8 @@ static void a_full_disk_is_made_room_on(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
     machine->disk.capacity = disk_testing_bytes(&machine->disk) + SEGMENT / 2;
-    for (int i = 0; i < 500; i++) assert_true(add(machine));
+    for (int i = 0; i < 500; i++)
+        assert_true(add(machine));
     assert_true(asked > 5);
     assert_null(node_failure(machine->node));
 }
@@ -147,7 +155,8 @@ static void a_checkpoint_without_room_is_tried_again(void **state)
     struct machine *machine = bench_machine(*state, 1);
     grow(machine, SEGMENT / 4);
     machine->disk.capacity = disk_testing_bytes(&machine->disk);
-    while (room > 0) assert_true(add(machine));
+    while (room > 0)
+        assert_true(add(machine));
     assert_true(node_counters(machine->node)->checkpoints_failed > 0);
     uint64_t failed = node_counters(machine->node)->checkpoints_failed;
     let_pass(machine, 9000);
@@ -155,7 +164,8 @@ static void a_checkpoint_without_room_is_tried_again(void **state)
     machine->disk.capacity += SEGMENT / 2;
     let_pass(machine, 600);
     assert_true(room > 0);
-    for (int i = 0; i < 100; i++) assert_true(add(machine));
+    for (int i = 0; i < 100; i++)
+        assert_true(add(machine));
 }
 
 /* Two are kept, and a third is written before one goes: unless there is no room for it. */
@@ -163,10 +173,12 @@ static void a_checkpoint_takes_the_place_of_an_old_one(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
     grow(machine, 2 * SEGMENT);
-    while (node_counters(machine->node)->checkpoints < 2) assert_true(add(machine));
+    while (node_counters(machine->node)->checkpoints < 2)
+        assert_true(add(machine));
     machine->disk.capacity = disk_testing_bytes(&machine->disk);
     uint64_t written = node_counters(machine->node)->checkpoints;
-    for (int i = 0; i < 20000 && node_counters(machine->node)->checkpoints < written + 3; i++) (void)add(machine);
+    for (int i = 0; i < 20000 && node_counters(machine->node)->checkpoints < written + 3; i++)
+        (void)add(machine);
     assert_int_equal(node_counters(machine->node)->checkpoints, written + 3);
     assert_null(node_failure(machine->node));
 }
@@ -178,9 +190,11 @@ static void nothing_ends_a_node_without_room(void **state)
     obedient = false;
     machine->disk.capacity = disk_testing_bytes(&machine->disk);
     int done = 0;
-    while (add(machine)) done++;
+    while (add(machine))
+        done++;
     assert_true(done > 30);
-    for (int i = 0; i < 10; i++) assert_false(add(machine));
+    for (int i = 0; i < 10; i++)
+        assert_false(add(machine));
     assert_null(node_failure(machine->node));
     machine->disk.capacity = SIZE_MAX;
     let_pass(machine, 500);
@@ -194,7 +208,8 @@ static void a_start_on_a_full_disk_is_told(void **state)
     struct machine *machine = bench_machine(*state, 1);
     obedient = false;
     machine->disk.capacity = disk_testing_bytes(&machine->disk);
-    while (room > 0) assert_true(add(machine));
+    while (room > 0)
+        assert_true(add(machine));
     machine_stop(machine);
     assert_int_equal(machine_start(machine, false), 0);
     machine_settle(machine);
@@ -210,7 +225,8 @@ static uint64_t adopt_index;
 static void adopts(struct puppet *puppet, const struct event *event, struct effects *out)
 {
     static const uint32_t holder = 2;
-    if (event->kind != EVENT_REQUEST || event->request.kind != REQUEST_READ) return;
+    if (event->kind != EVENT_REQUEST || event->request.kind != REQUEST_READ)
+        return;
     (void)puppet_mark(out, 77);
     puppet->adopting = true;
     effect_adopt(out, &holder, 1, adopt_index, 0);
@@ -222,7 +238,8 @@ static void an_adoption_without_room_rests(void **state)
     struct bench *bench = *state;
     struct machine *machine = bench_machine(bench, 1), *holder = start(bench, 2);
     grow(holder, MUCH);
-    while (node_counters(holder->node)->checkpoints == 0) assert_true(add(holder));
+    while (node_counters(holder->node)->checkpoints == 0)
+        assert_true(add(holder));
     struct node_group_status status;
     assert_true(node_group_status(holder->node, BENCH_GROUP, &status));
     adopt_index = status.checkpoint_index;

@@ -252,7 +252,8 @@ static void deadline_of_what_was_always_given_back(void **state)
     assert_true(puppet_count(machine_puppet(machine), EVENT_REQUEST, 0) > 100);
 }
 
-/* Of three nodes the others are down: as soon as they have had the time to come back, it is known that nobody orders. */
+/* Of three nodes the others are down: as soon as they have had the time to come back, it is known that nobody
+ * orders. */
 static void what_nobody_can_order_is_refused_at_once(void **state)
 {
     static struct protocol majority;
@@ -295,7 +296,8 @@ static void who_sees_progress_has_patience(void **state)
     int64_t patience_ns = machine->options.request_timeout_ns;
     puppet->reads = PUPPET_KEEP;
     puppet->script = answers_the_first_read;
-    for (uint64_t cookie = 1; cookie <= 2; cookie++) machine_request(machine, true, TALLY_GET, 0, cookie);
+    for (uint64_t cookie = 1; cookie <= 2; cookie++)
+        machine_request(machine, true, TALLY_GET, 0, cookie);
     bench_advance(machine->bench, patience_ns - 1);
     machine_request(machine, false, TALLY_ADD, 1, 3);
     machine_settle(machine);
@@ -564,7 +566,8 @@ static void an_answer_comes_with_its_command_and_times(void **state)
     struct command command;
     assert_false(node_answered_command(machine->node, &command));
     node_set_door(machine->node, &(struct node_door){.context = &told, .answer = tells_its_command});
-    for (int64_t i = 0; i < 4; i++) machine_request(machine, false, TALLY_ADD, 100 + i, (uint64_t)i + 1);
+    for (int64_t i = 0; i < 4; i++)
+        machine_request(machine, false, TALLY_ADD, 100 + i, (uint64_t)i + 1);
     machine_settle(machine);
     assert_int_equal(told.count, 4);
     for (uint32_t i = 0; i < 4; i++) {

@@ -11,14 +11,14 @@
  *   - everything, of a group that had something here and has nothing.
  *
  * When just the last write is damaged, and the machine has not stopped since, that is missing too. After a boot of the
- * machine such a write counts as one that was cut, and was never acknowledged: this trusts the disk's flush. A log at rest
- * is noted in the inventory, so that only what was written in the last moments can be in doubt.
+ * machine such a write counts as one that was cut, and was never acknowledged: this trusts the disk's flush. A log at
+ * rest is noted in the inventory, so that only what was written in the last moments can be in doubt.
  *
- * ALONE. A cluster of one has nobody to be filled from, and never adopted a checkpoint. So an older checkpoint is as good
- * as the lost one if the log goes on from there without a gap. If there is a gap, members are told nothing that follows
- * it: what they then have is the state of an earlier moment. The node refuses to go on from it until the operator accepts
- * the loss, by a word that stands for this loss and no other, so that an option that is left in place accepts nothing
- * later. The positions that were given up are noted in the inventory, and passed over from then on. */
+ * ALONE. A cluster of one has nobody to be filled from, and never adopted a checkpoint. So an older checkpoint is as
+ * good as the lost one if the log goes on from there without a gap. If there is a gap, members are told nothing that
+ * follows it: what they then have is the state of an earlier moment. The node refuses to go on from it until the
+ * operator accepts the loss, by a word that stands for this loss and no other, so that an option that is left in place
+ * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on. */
 #include <stdio.h>
 
 #include "base/hash.h"
@@ -31,7 +31,8 @@
 static bool has_losses(const struct node *node, uint32_t group)
 {
     for (uint32_t i = 0; i < node->inventory.loss_count; i++)
-        if (node->inventory.losses[i].group == group) return true;
+        if (node->inventory.losses[i].group == group)
+            return true;
     return false;
 }
 
@@ -40,14 +41,18 @@ static uint64_t after_losses(const struct node *node, uint32_t group, uint64_t p
     const struct inventory *inventory = &node->inventory;
     for (uint32_t i = 0; i < inventory->loss_count; i++) { /* ascending */
         const struct inventory_loss *loss = &inventory->losses[i];
-        if (loss->group == group && loss->first <= position && position < loss->end) position = loss->end;
+        if (loss->group == group && loss->first <= position && position < loss->end)
+            position = loss->end;
     }
     return position;
 }
 
 /* ---- one member ---- */
 
-static bool is_alone(const struct member *member) { return member->node->options->peer_count == 0; }
+static bool is_alone(const struct member *member)
+{
+    return member->node->options->peer_count == 0;
+}
 
 static void restore_step(struct member *member, struct event *event)
 {
@@ -57,11 +62,14 @@ static void restore_step(struct member *member, struct event *event)
 
 static void restore_gap(struct restoring *restoring, uint64_t position)
 {
-    if (position == POSITION_ANY) return;
+    if (position == POSITION_ANY)
+        return;
     restoring->next_position = POSITION_ANY;
-    if (!restoring->damaged) restoring->lost_from = position;
+    if (!restoring->damaged)
+        restoring->lost_from = position;
     restoring->damaged = true;
-    if (is_alone(restoring->member)) return;
+    if (is_alone(restoring->member))
+        return;
     struct event event = {.kind = EVENT_RESTORE};
     event.restore = (struct event_restore){.kind = RESTORE_GAP, .position = position};
     restore_step(restoring->member, &event);
@@ -70,7 +78,8 @@ static void restore_gap(struct restoring *restoring, uint64_t position)
 static void tell_progress(const struct node *node, const char *what, uint64_t done_bytes, uint64_t bytes)
 {
     const struct node_options *options = node->options;
-    if (options->progress != NULL) options->progress(options->progress_context, what, done_bytes, bytes);
+    if (options->progress != NULL)
+        options->progress(options->progress_context, what, done_bytes, bytes);
 }
 
 static void miss_checkpoint(struct restoring *restoring, uint64_t position)
@@ -92,10 +101,13 @@ static int load_checkpoint(struct restoring *restoring, struct checkpoint_head *
         }
         checkpoint_reader_free(reader);
     }
-    if (done > 0) return 0;
-    snprintf(why, why_size,
-             "the checkpoint of group %s at index %llu is whole, and this build cannot load it (%s); start the build that "
-             "wrote it", member->spec->name, (unsigned long long)head->index, error_text(done));
+    if (done > 0)
+        return 0;
+    snprintf(
+        why, why_size,
+        "the checkpoint of group %s at index %llu is whole, and this build cannot load it (%s); start the build that "
+        "wrote it",
+        member->spec->name, (unsigned long long)head->index, error_text(done));
     return done;
 }
 
@@ -127,13 +139,18 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
     struct checkpoint_head head = {0};
     int error = checkpoint_latest(node->heap, node->disk, node->options->cluster, member->spec->group, &head, why,
                                   why_size);
-    if (error < 0 && error != ERROR_NOT_FOUND && error != ERROR_CORRUPT) return error;
+    if (error < 0 && error != ERROR_NOT_FOUND && error != ERROR_CORRUPT)
+        return error;
     bool found = error == 0, damaged = why[0] != '\0';
-    if (damaged) node_find(node, "%s", why);
+    if (damaged)
+        node_find(node, "%s", why);
     why[0] = '\0';
-    if (found) error = load_checkpoint(restoring, &head, why, why_size);
-    if (found && error < 0) return error;
-    if (found) restore_part(restoring, &head);
+    if (found)
+        error = load_checkpoint(restoring, &head, why, why_size);
+    if (found && error < 0)
+        return error;
+    if (found)
+        restore_part(restoring, &head);
     restoring->next_position = found && head.keep_from > 0 ? head.keep_from : 1;
     bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0);
     if (gone && !damaged)
@@ -143,25 +160,29 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
     return 0;
 }
 
-/* A record or a gap, as the log tells them. What is below the checkpoint's keep_from was released; from there on nothing
- * may be missing. */
+/* A record or a gap, as the log tells them. What is below the checkpoint's keep_from was released; from there on
+ * nothing may be missing. */
 static void restore_found(struct restoring *restoring, const struct wal_found *record)
 {
     struct member *member = restoring->member;
     restoring->has_state = true;
-    if (record->position < restoring->keep_from) return;
+    if (record->position < restoring->keep_from)
+        return;
     if (is_alone(member)) {
-        if (restoring->damaged || after_losses(member->node, record->group, record->position) != record->position) return;
+        if (restoring->damaged || after_losses(member->node, record->group, record->position) != record->position)
+            return;
         restoring->next_position = after_losses(member->node, record->group, restoring->next_position);
     }
-    if (!record->gap && record->position > restoring->next_position) restore_gap(restoring, restoring->next_position);
+    if (!record->gap && record->position > restoring->next_position)
+        restore_gap(restoring, restoring->next_position);
     const struct message_table *table = &member->protocol->records;
     bool known = record->type < table->count && table->types[record->type].name != NULL;
     if (record->gap || !known || !message_decode(&table->types[record->type], record->body, member->decoded)) {
         restore_gap(restoring, record->position);
         return;
     }
-    if (restoring->damaged && is_alone(member)) return;
+    if (restoring->damaged && is_alone(member))
+        return;
     restoring->next_position = record->position + 1;
     restoring->told = true;
     struct event event = {.kind = EVENT_RESTORE};
@@ -174,15 +195,16 @@ static void restore_found(struct restoring *restoring, const struct wal_found *r
     restore_step(member, &event);
 }
 
-/* Where a member that lacks its youngest checkpoint is told so: behind all that it had when that was found first. Then what
- * it stored since follows, if it still has the checkpoint that it went on from. */
+/* Where a member that lacks its youngest checkpoint is told so: behind all that it had when that was found first. Then
+ * what it stored since follows, if it still has the checkpoint that it went on from. */
 static uint64_t missed_from(const struct restoring *restoring, const struct wal *wal)
 {
     uint32_t group = restoring->member->spec->group;
     const struct inventory_group *kept = node_kept_group(restoring->member->node, group);
     uint64_t next = wal_next_position(wal, group);
     uint64_t end = next > restoring->keep_from ? next : restoring->keep_from; /* where the member goes on */
-    bool again = kept != NULL && kept->found == restoring->checkpoint && kept->missed_from > 0 && kept->missed_from <= next;
+    bool again = kept != NULL && kept->found == restoring->checkpoint && kept->missed_from > 0 &&
+                 kept->missed_from <= next;
     return again ? kept->missed_from : end;
 }
 
@@ -192,23 +214,26 @@ static void replay(struct restoring *restoring, struct wal *wal)
 {
     uint32_t group = restoring->member->spec->group;
     uint64_t end = wal_next_position(wal, group);
-    if (restoring->checkpoint_lost && !is_alone(restoring->member)) restoring->missed_from = missed_from(restoring, wal);
+    if (restoring->checkpoint_lost && !is_alone(restoring->member))
+        restoring->missed_from = missed_from(restoring, wal);
     for (uint64_t position = wal_first_position(wal, group); position <= end; position++) {
         if (restoring->missed_from > 0 && !restoring->missed && (position >= restoring->missed_from || position == end))
             miss_checkpoint(restoring, position);
-        if (position == end) return;
+        if (position == end)
+            return;
         struct wal_found record = {.group = group, .position = position};
         record.gap = wal_read(wal, group, position, &record.slot, &record.type, &record.body) < 0;
         restore_found(restoring, &record);
     }
 }
 
-/* The log may be rid of all records of a group, but only of those that a checkpoint stands for. Without an inventory nobody
- * knows whether it had others; one that is alone then trusts the log. */
+/* The log may be rid of all records of a group, but only of those that a checkpoint stands for. Without an inventory
+ * nobody knows whether it had others; one that is alone then trusts the log. */
 static bool is_short(const struct restoring *restoring, uint64_t next)
 {
     const struct inventory_group *kept = node_kept_group(restoring->member->node, restoring->member->spec->group);
-    if (kept == NULL) return restoring->keep_from > next && !is_alone(restoring->member);
+    if (kept == NULL)
+        return restoring->keep_from > next && !is_alone(restoring->member);
     return next <= kept->stored && kept->stored >= restoring->keep_from;
 }
 
@@ -237,9 +262,11 @@ static void forget_losses(const struct restoring *restoring)
 {
     struct inventory *inventory = &restoring->member->node->inventory;
     uint32_t kept = 0;
-    if (restoring->checkpoint_lost) return;
+    if (restoring->checkpoint_lost)
+        return;
     for (uint32_t i = 0; i < inventory->loss_count; i++)
-        if (inventory->losses[i].group != restoring->member->spec->group || inventory->losses[i].end > restoring->keep_from)
+        if (inventory->losses[i].group != restoring->member->spec->group ||
+            inventory->losses[i].end > restoring->keep_from)
             inventory->losses[kept++] = inventory->losses[i];
     inventory->loss_count = kept;
 }
@@ -250,8 +277,10 @@ static void go_on(struct restoring *restoring)
     struct member *member = restoring->member;
     struct wal *wal = member->node->wal;
     uint32_t group = member->spec->group;
-    if (restoring->keep_from > wal_next_position(wal, group)) wal_set_next_position(wal, group, restoring->keep_from);
-    if (restoring->keep_from > 0) wal_release(wal, group, restoring->keep_from);
+    if (restoring->keep_from > wal_next_position(wal, group))
+        wal_set_next_position(wal, group, restoring->keep_from);
+    if (restoring->keep_from > 0)
+        wal_release(wal, group, restoring->keep_from);
     member->stored_told = wal_stored_position(wal, group);
     member->room_told = wal_room(wal);
     member->kept = restoring->has_state;
@@ -284,9 +313,12 @@ static bool accept_loss(const struct opening *opening, const struct wal *wal)
         const struct restoring *restoring = &opening->restoring[i];
         uint32_t group = restoring->member->spec->group;
         uint64_t end = wal_next_position(wal, group);
-        if (!restoring->damaged) continue;
-        if (end < restoring->lost_from) end = restoring->lost_from;
-        if (inventory->loss_count == INVENTORY_LOSSES_MAX) return false;
+        if (!restoring->damaged)
+            continue;
+        if (end < restoring->lost_from)
+            end = restoring->lost_from;
+        if (inventory->loss_count == INVENTORY_LOSSES_MAX)
+            return false;
         inventory->losses[inventory->loss_count++] = (struct inventory_loss){group, restoring->lost_from, end};
     }
     return true;
@@ -297,18 +329,22 @@ static int judge_alone(struct opening *opening, const struct wal *wal)
 {
     struct node *node = opening->node;
     bool damaged = false;
-    for (uint32_t i = 0; i < node->member_count; i++) damaged = damaged || opening->restoring[i].damaged;
-    if (!damaged) return 0;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        damaged = damaged || opening->restoring[i].damaged;
+    if (!damaged)
+        return 0;
     uint32_t word = word_of_loss(opening);
     if (node->options->accept_loss == word && accept_loss(opening, wal)) {
         node_find(node, "what was written after the damage is given up, as accepted by --accept-loss %08x", word);
         return 0;
     }
     const char *what = node_finding(node, opening->first_finding);
-    snprintf(opening->why, opening->why_size,
-             "%s, and a cluster of one has nobody to fetch it from. Put the file back from a copy of the directory; or "
-             "start once with --accept-loss %08x: the node then goes on as it was before the damage, and what was written "
-             "later is lost", what != NULL ? what : "data is missing", word);
+    snprintf(
+        opening->why, opening->why_size,
+        "%s, and a cluster of one has nobody to fetch it from. Put the file back from a copy of the directory; or "
+        "start once with --accept-loss %08x: the node then goes on as it was before the damage, and what was written "
+        "later is lost",
+        what != NULL ? what : "data is missing", word);
     return ERROR_CORRUPT;
 }
 
@@ -317,7 +353,8 @@ static int judge_alone(struct opening *opening, const struct wal *wal)
 static struct restoring *restoring_of(struct opening *opening, uint32_t group)
 {
     for (uint32_t i = 0; i < opening->node->member_count; i++)
-        if (opening->restoring[i].member->spec->group == group) return &opening->restoring[i];
+        if (opening->restoring[i].member->spec->group == group)
+            return &opening->restoring[i];
     return NULL;
 }
 
@@ -325,16 +362,20 @@ static struct restoring *restoring_of(struct opening *opening, uint32_t group)
 static void note_stranger(struct opening *opening, uint32_t group)
 {
     for (uint32_t i = 0; i < opening->stranger_count; i++)
-        if (opening->strangers[i] == group) return;
-    if (opening->stranger_count < NODE_MEMBERS_MAX) opening->strangers[opening->stranger_count++] = group;
+        if (opening->strangers[i] == group)
+            return;
+    if (opening->stranger_count < NODE_MEMBERS_MAX)
+        opening->strangers[opening->stranger_count++] = group;
 }
 
 static void found(void *context, const struct wal_found *record)
 {
     struct opening *opening = context;
     struct restoring *restoring = restoring_of(opening, record->group);
-    if (restoring == NULL) note_stranger(opening, record->group);
-    else if (!restoring->checkpoint_lost) restore_found(restoring, record);
+    if (restoring == NULL)
+        note_stranger(opening, record->group);
+    else if (!restoring->checkpoint_lost)
+        restore_found(restoring, record);
 }
 
 static int judge_log(void *context, struct wal *wal, enum wal_condition condition)
@@ -342,13 +383,17 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
     struct opening *opening = context;
     struct node *node = opening->node;
     opening->condition = condition;
-    if (condition == WAL_DAMAGED) node_find(node, "%s", wal_damage(wal));
+    if (condition == WAL_DAMAGED)
+        node_find(node, "%s", wal_damage(wal));
     if (wal_is_torn(wal))
-        node_find(node, "the log's last write is cut off: its end is damaged, or was not complete when the machine stopped");
-    if (condition == WAL_NEW && !opening->fresh) node_find(node, "the log is gone: there are no files log-...");
+        node_find(node,
+                  "the log's last write is cut off: its end is damaged, or was not complete when the machine stopped");
+    if (condition == WAL_NEW && !opening->fresh)
+        node_find(node, "the log is gone: there are no files log-...");
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct restoring *restoring = &opening->restoring[i];
-        if (restoring->checkpoint_lost) replay(restoring, wal);
+        if (restoring->checkpoint_lost)
+            replay(restoring, wal);
         look_for_end(opening, restoring, wal);
         if (restoring->damaged && !restoring->checkpoint_lost)
             node_find(node, "the log lacks records of group %s from number %llu on", restoring->member->spec->name,
@@ -373,7 +418,8 @@ static int open_log(struct opening *opening)
                     !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
     wal.judge = judge_log;
     wal.progress = tell_log;
-    return wal_open(&node->wal, node->heap, node->disk, &wal, &condition, found, opening, opening->why, opening->why_size);
+    return wal_open(&node->wal, node->heap, node->disk, &wal, &condition, found, opening, opening->why,
+                    opening->why_size);
 }
 
 /* Files that were found damaged get out of the way of later ones. */
@@ -383,7 +429,8 @@ static int set_aside(struct restoring *restoring)
     uint32_t group = member->spec->group;
     const struct inventory_group *kept = node_kept_group(member->node, group);
     uint64_t lost = kept != NULL ? kept->checkpoint : 0, youngest = 0;
-    if (!restoring->checkpoint_lost) return 0;
+    if (!restoring->checkpoint_lost)
+        return 0;
     int error = checkpoint_set_aside(member->node->disk, group, restoring->checkpoint, &youngest);
     const struct inventory_group missed = {.group = group, /* until there is another one */
                                            .checkpoint = youngest > lost ? youngest : lost,
@@ -400,13 +447,17 @@ int node_restore(struct opening *opening)
     for (uint32_t i = 0; i < node->member_count; i++) {
         opening->restoring[i] = (struct restoring){.member = node->members[i]};
         int error = restore_checkpoint(&opening->restoring[i], opening->why, opening->why_size);
-        if (error < 0) return error;
+        if (error < 0)
+            return error;
     }
     int error = open_log(opening);
-    for (uint32_t i = 0; error == 0 && i < node->member_count; i++) error = set_aside(&opening->restoring[i]);
-    if (error < 0) return error;
+    for (uint32_t i = 0; error == 0 && i < node->member_count; i++)
+        error = set_aside(&opening->restoring[i]);
+    if (error < 0)
+        return error;
     node->incarnation = wal_incarnation(node->wal);
-    for (uint32_t i = 0; i < node->member_count; i++) go_on(&opening->restoring[i]);
+    for (uint32_t i = 0; i < node->member_count; i++)
+        go_on(&opening->restoring[i]);
     return 0;
 }
 
@@ -418,11 +469,14 @@ enum start_kind node_restore_late(struct node *node, struct member *member)
     struct wal *wal = node->wal;
     char why[REASON_SIZE] = "";
     uint32_t group = member->spec->group;
-    if (restore_checkpoint(&restoring, why, sizeof why) < 0) restore_gap(&restoring, 1);
+    if (restore_checkpoint(&restoring, why, sizeof why) < 0)
+        restore_gap(&restoring, 1);
     replay(&restoring, wal);
-    if (is_short(&restoring, wal_next_position(wal, group))) restore_gap(&restoring, restoring.next_position);
+    if (is_short(&restoring, wal_next_position(wal, group)))
+        restore_gap(&restoring, restoring.next_position);
     (void)set_aside(&restoring);
     go_on(&restoring);
-    if (!restoring.has_state && !restoring.damaged) return START_AMNESIAC;
+    if (!restoring.has_state && !restoring.damaged)
+        return START_AMNESIAC;
     return restoring.damaged && is_alone(member) ? START_AMNESIAC : START_RESTARTED;
 }

@@ -32,9 +32,10 @@ enum asker_flag {
 
 /* A *word* is a command of node/ itself, with two arguments: u32 who and u64 number; the bytes.
  *     OP_FROM     a command (bytes) of a connection (number) that may be held
- *     OP_ENDED    connections of the speaker have ended (bytes: u64 each); without any it says that the speaker is
- * there OP_GONE     a node (who) that is in the view since an index (number) is given up OP_CALL     a group (who) asks
- * (bytes), under its number OP_ANSWER   a group or connector (who) answers (bytes) the call with that number */
+ *     OP_ENDED    connections of the speaker have ended (bytes: u64 each); without any: the speaker is there
+ *     OP_GONE     a node (who) that is in the view since an index (number) is given up
+ *     OP_CALL     a group (who) asks (bytes), under its number
+ *     OP_ANSWER   a group or connector (who) answers (bytes) the call with that number */
 struct word {
     uint16_t op;
     uint32_t who;

@@ -61,7 +61,8 @@ static void find_unborn(struct opening *opening)
     const struct identity found = opening->identity;
     opening->unborn = opening->fresh = true;
     opening->identity = new_identity(opening->node->options);
-    if (found.node != opening->identity.node) return;
+    if (found.node != opening->identity.node)
+        return;
     opening->identity.incarnation = found.incarnation;
     opening->identity.life_count = found.life_count;
     memcpy(opening->identity.lives, found.lives, sizeof found.lives);
@@ -75,12 +76,14 @@ static int check_identity(struct opening *opening)
     if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT) {
         opening->fresh = error == ERROR_NOT_FOUND;
         opening->identity = new_identity(options);
-        if (error == ERROR_CORRUPT) node_find(opening->node, "the file identity is damaged; it is made again");
+        if (error == ERROR_CORRUPT)
+            node_find(opening->node, "the file identity is damaged; it is made again");
         return 0;
     }
     if (error == ERROR_VERSION)
-        return refuse(opening, error, "the data directory was written by a newer build, whose format this one does not read; "
-                                      "start that build");
+        return refuse(opening, error,
+                      "the data directory was written by a newer build, whose format this one does not read; "
+                      "start that build");
     if (error < 0) {
         snprintf(opening->why, opening->why_size, "the file identity cannot be read: %s", error_text(error));
         return error;
@@ -96,9 +99,11 @@ static int check_identity(struct opening *opening)
         return ERROR_WRONG_CLUSTER;
     }
     if (!is_noted(opening->identity.protocol, node_protocol_name(options))) {
-        snprintf(opening->why, opening->why_size,
-                 "the data directory was written with the protocol %s, and this node is started with %s; give the right "
-                 "--data or --protocol", opening->identity.protocol, node_protocol_name(options));
+        snprintf(
+            opening->why, opening->why_size,
+            "the data directory was written with the protocol %s, and this node is started with %s; give the right "
+            "--data or --protocol",
+            opening->identity.protocol, node_protocol_name(options));
         return ERROR_WRONG_CLUSTER;
     }
     if (opening->identity.node != options->id) {
@@ -127,12 +132,16 @@ static enum start_kind judge(const struct opening *opening)
 {
     const struct node_options *options = opening->node->options;
     if (options->groups[0].served_by != NULL) return START_FIRST; /* a client: it stores nothing and promises nothing */
-    if (opening->identity.forgot) return START_AMNESIAC;
+    if (opening->identity.forgot)
+        return START_AMNESIAC;
     if (opening->restoring[0].has_state) return START_RESTARTED;
-    if (opening->alone) return START_FIRST; /* nothing was there, or it was accepted that nothing is left */
-    if (opening->fresh) return START_FIRST; /* or the node asks the others first */
+    if (opening->alone)
+        return START_FIRST; /* nothing was there, or it was accepted that nothing is left */
+    if (opening->fresh)
+        return START_FIRST; /* or the node asks the others first */
     /* It was here before and nothing is left: unless nothing was ever written, that is lost. */
-    if (opening->condition == WAL_NEW) return START_AMNESIAC;
+    if (opening->condition == WAL_NEW)
+        return START_AMNESIAC;
     return opening->identity.initialised ? START_RESTARTED : START_AMNESIAC;
 }
 
@@ -140,7 +149,8 @@ static enum start_kind judge(const struct opening *opening)
  * promised nothing, unless what it stored is lost. */
 static enum start_kind judge_noted(const struct opening *opening, const struct restoring *restoring)
 {
-    if (opening->identity.forgot) return START_AMNESIAC;
+    if (opening->identity.forgot)
+        return START_AMNESIAC;
     if (restoring->has_state || restoring->damaged) return START_RESTARTED;
     bool log_lost = opening->condition == WAL_NEW && !opening->fresh;
     if (log_lost || node_group_was_lost(opening->node, restoring->member->spec->group)) return START_AMNESIAC;
@@ -177,7 +187,10 @@ static int read_note(struct opening *opening)
     return 0;
 }
 
-static bool is_hosted(const struct node *node, uint32_t group) { return node_member_of(node, group) != NULL; }
+static bool is_hosted(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group) != NULL;
+}
 
 /* Groups that have something on this disk and no member here: those that were dropped right before the end; or all, if
  * their note is lost. */
@@ -187,7 +200,8 @@ static int decide_strangers(struct opening *opening)
     if (!node_has_directory(node)) return 0;
     uint32_t groups[NODE_MEMBERS_MAX], count;
     int error = checkpoint_groups(node->disk, groups, NODE_MEMBERS_MAX, &count);
-    if (error < 0) return refuse(opening, error, "the files of the data directory cannot be listed");
+    if (error < 0)
+        return refuse(opening, error, "the files of the data directory cannot be listed");
     bool existed = !opening->fresh || opening->stranger_count > 0 || opening->restoring[0].has_state;
     if (!opening->noted && existed) {
         if (!opening->note_damaged)
@@ -198,9 +212,11 @@ static int decide_strangers(struct opening *opening)
         node_groups_lost(node, groups, count);
         return 0;
     }
-    for (uint32_t i = 0; i < opening->stranger_count; i++) wal_forget(node->wal, opening->strangers[i]);
+    for (uint32_t i = 0; i < opening->stranger_count; i++)
+        wal_forget(node->wal, opening->strangers[i]);
     for (uint32_t i = 0; error == 0 && i < count; i++)
-        if (!is_hosted(node, groups[i])) error = checkpoint_remove_all(node->disk, groups[i]);
+        if (!is_hosted(node, groups[i]))
+            error = checkpoint_remove_all(node->disk, groups[i]);
     return error < 0 ? refuse(opening, error, "checkpoints of groups that were dropped cannot be removed") : 0;
 }
 
@@ -208,7 +224,8 @@ static int decide_strangers(struct opening *opening)
 static int write_note(struct opening *opening)
 {
     struct node *node = opening->node;
-    if (!node_has_directory(node) || node->undecided_count > 0) return 0;
+    if (!node_has_directory(node) || node->undecided_count > 0)
+        return 0;
     bool amnesiac = node->arriving || node->members[0]->start.kind == START_AMNESIAC ||
                     node->first_from == FIRST_FROM_UNKNOWN;
     if (opening->noted && (!amnesiac || node->first_from == FIRST_FROM_UNKNOWN)) return 0;
@@ -233,12 +250,13 @@ static void judge_members(struct opening *opening)
 static bool arrives(const struct opening *opening)
 {
     const struct node_options *options = opening->node->options;
-    if (options->groups[0].served_by != NULL || opening->identity.standing == STANDING_MEMBER) return false;
+    if (options->groups[0].served_by != NULL || opening->identity.standing == STANDING_MEMBER)
+        return false;
     return opening->identity.standing == STANDING_BORN || !(options->init || options->peer_count == 0);
 }
 
-/* What the identity says from now on. A member that may have forgotten promises begins a new life: before anybody hears of
- * it, since the old promises must not be counted beside the new ones. */
+/* What the identity says from now on. A member that may have forgotten promises begins a new life: before anybody hears
+ * of it, since the old promises must not be counted beside the new ones. */
 static void renew_identity(struct opening *opening)
 {
     struct node *node = opening->node;
@@ -251,11 +269,13 @@ static void renew_identity(struct opening *opening)
         forgot_all = forgot_all && amnesiac;
     }
     identity->incarnation = node->incarnation;
-    if (forgot_all) node_forget_starts(identity);
+    if (forgot_all)
+        node_forget_starts(identity);
     if (identity->standing != STANDING_MEMBER) { /* certainly new */
         identity->standing = options->groups[0].served_by != NULL ? STANDING_NEW : STANDING_MEMBER;
         identity->cluster = options->groups[0].served_by != NULL ? 0 : options->cluster;
-        if (options->peer_count == 0) identity->cluster = hash_mix(options->seed, options->cluster) | 1;
+        if (options->peer_count == 0)
+            identity->cluster = hash_mix(options->seed, options->cluster) | 1;
         identity->initialised = true;
         identity->life_count = 0;
     }
@@ -265,8 +285,8 @@ static void renew_identity(struct opening *opening)
     }
 }
 
-/* The start of a node that has yet to become a member, so that one which stops meanwhile is known to have forgotten nothing.
- * Data without an identity stays so: the next start has to ask about it, too. */
+/* The start of a node that has yet to become a member, so that one which stops meanwhile is known to have forgotten
+ * nothing. Data without an identity stays so: the next start has to ask about it, too. */
 static int note_arrival(struct opening *opening)
 {
     struct node *node = opening->node;
@@ -274,10 +294,12 @@ static int note_arrival(struct opening *opening)
     bool empty = opening->fresh && opening->stranger_count == 0 && !opening->note_lost;
     for (uint32_t i = 0; i < node->member_count; i++)
         empty = empty && !opening->restoring[i].has_state && !opening->restoring[i].damaged;
-    if (identity.standing == STANDING_NEW && !empty) return 0;
+    if (identity.standing == STANDING_NEW && !empty)
+        return 0;
     identity.incarnation = node->incarnation;
     if (identity.life_count == 0) /* as in a cluster's first list */
-        identity.lives[identity.life_count++] = (struct identity_life){.node = node->options->id, .since = node->incarnation};
+        identity.lives[identity.life_count++] = (struct identity_life){.node = node->options->id,
+                                                                       .since = node->incarnation};
     return node_identity_write(node, &identity);
 }
 
@@ -291,14 +313,16 @@ int node_stored_tag(struct disk *disk, struct heap *heap, uint64_t *tag)
 {
     struct identity identity;
     int error = identity_read(disk, heap, &identity);
-    if (error == OK) *tag = identity.tag;
+    if (error == OK)
+        *tag = identity.tag;
     return error == ERROR_NOT_FOUND || error == ERROR_CORRUPT ? wal_stored_cluster(disk, heap, tag) : error;
 }
 
 /* This start goes on from the last one, which the identity names apart. */
 static void note_last_start(struct identity *identity)
 {
-    if (identity->incarnation == identity->starts[0]) return;
+    if (identity->incarnation == identity->starts[0])
+        return;
     memmove(identity->starts + 1, identity->starts, sizeof identity->starts - sizeof identity->starts[0]);
     identity->starts[0] = identity->incarnation;
 }
@@ -311,11 +335,13 @@ static void take_lives(struct opening *opening)
     node->identity = opening->identity;
     for (uint32_t i = 0; i < node->identity.life_count && node->identity.standing == STANDING_MEMBER; i++) {
         struct peer *peer = node_peer_of(node, node->identity.lives[i].node);
-        if (peer == NULL) continue;
+        if (peer == NULL)
+            continue;
         peer->since = node->identity.lives[i].since;
         peer->known = node->identity.lives[i].latest;
     }
-    for (uint32_t i = 0; i < node->member_count; i++) node->members[i]->sessions.level = node->identity.birth_level;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        node->members[i]->sessions.level = node->identity.birth_level;
 }
 
 /* What must be there at the next start. A full disk may keep it from being noted: then less is missed. */
@@ -331,7 +357,8 @@ static int write_inventory(struct opening *opening)
     node_keep_hosted(node);
     node_kept_refresh(node);
     int error = inventory_open(&node->inventory_file, node->disk, node->heap, &node->inventory);
-    if (error < 0) inventory_close(&node->inventory_file); /* node_kept.c tries again */
+    if (error < 0)
+        inventory_close(&node->inventory_file); /* node_kept.c tries again */
     return node->inventory.loss_count > 0 ? error : 0;
 }
 
@@ -351,23 +378,30 @@ int node_open_directory(struct opening *opening)
     struct node *node = opening->node;
     opening->alone = node->options->peer_count == 0;
     int error = check_identity(opening);
-    if (error == 0 && opening->unborn) error = aside_begin_anew(node->disk);
-    if (error == 0) error = inventory_read(node->disk, node->heap, &node->inventory);
+    if (error == 0 && opening->unborn)
+        error = aside_begin_anew(node->disk);
+    if (error == 0)
+        error = inventory_read(node->disk, node->heap, &node->inventory);
     if (error < 0) return error;
     take_lives(opening);
     node->incarnation = next_incarnation(opening);
     error = read_note(opening);
-    if (error == 0) error = node_restore(opening);
-    if (error == 0) error = decide_strangers(opening);
+    if (error == 0)
+        error = node_restore(opening);
+    if (error == 0)
+        error = decide_strangers(opening);
     if (error < 0) return error;
-    if (opening->fresh && opening->restoring[0].has_state) node_find(node, "the file identity is missing; it is made again");
+    if (opening->fresh && opening->restoring[0].has_state)
+        node_find(node, "the file identity is missing; it is made again");
     judge_members(opening);
     node->arriving = arrives(opening);
     error = write_note(opening);
-    if (error == 0) error = write_inventory(opening);
+    if (error == 0)
+        error = write_inventory(opening);
     if (error < 0) return error;
     count_damaged(opening);
-    if (!node->arriving) renew_identity(opening); /* else the others will tell what it is */
+    if (!node->arriving)
+        renew_identity(opening); /* else the others will tell what it is */
     error = node->arriving ? note_arrival(opening) : node_identity_write(node, &opening->identity);
     if (error < 0) return refuse(opening, error, "the identity file cannot be written: is the disk full or read-only?");
     return 0;

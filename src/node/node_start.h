@@ -24,13 +24,13 @@ struct restoring {
 struct opening {
     struct node *node;
     struct identity identity; /* as it was found */
-    bool alone;        /* nobody else has what is here: what is lost cannot be fetched */
-    bool fresh;        /* there was no identity file, */
-    bool unborn;       /* or one that says that its node never had a part in a cluster (node_arrive.c) */
+    bool alone;               /* nobody else has what is here: what is lost cannot be fetched */
+    bool fresh;               /* there was no identity file, */
+    bool unborn;              /* or one that says that its node never had a part in a cluster (node_arrive.c) */
     bool noted;        /* there was a note of groups */
     bool note_damaged, note_lost;
     enum wal_condition condition;
-    uint32_t first_finding; /* of those about what members lack */
+    uint32_t first_finding;                       /* of those about what members lack */
     struct restoring restoring[NODE_MEMBERS_MAX]; /* at the places of the node's members */
     uint32_t strangers[NODE_MEMBERS_MAX]; /* groups of records for which there is no member */
     uint32_t stranger_count;
@@ -46,8 +46,8 @@ struct wal_options node_wal_options(const struct node_options *options);
 
 /* ---- node_restore.c ---- */
 
-/* Restores all members from checkpoints and log. 0; or a negative error with a sentence in `why`, and nothing on the disk
- * that tells anything was changed. */
+/* Restores all members from checkpoints and log. 0; or a negative error with a sentence in `why`, and nothing on the
+ * disk that tells anything was changed. */
 int node_restore(struct opening *opening);
 
 #endif

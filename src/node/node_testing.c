@@ -251,12 +251,26 @@ static const char *const no_ablations[] = {NULL};
 static const struct timer_kind timers[] = {{"puppet", 1, false}, {0}};
 
 const struct protocol puppet_protocol = {
-    .name = "puppet", .question = "consensus", .summary = "does as a test tells it",
-    .order = ORDER_TOTAL, .atomic = true, .durable = true, .masks = MASKS_CRASH,
-    .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,
-    .messages = {message_types, 1}, .records = {record_types, 2}, .timers = timers, .ablations = no_ablations,
-    .heap_size = puppet_heap_size, .effects_max = puppet_effects_max, .scratch_max = puppet_scratch_max,
-    .create = puppet_create, .step = puppet_step, .check = puppet_check, .status = puppet_status,
+    .name = "puppet",
+    .question = "consensus",
+    .summary = "does as a test tells it",
+    .order = ORDER_TOTAL,
+    .atomic = true,
+    .durable = true,
+    .masks = MASKS_CRASH,
+    .members_for_k = MEMBERS_ANY,
+    .maturity = MATURITY_LAB,
+    .messages = {message_types, 1},
+    .records = {record_types, 2},
+    .timers = timers,
+    .ablations = no_ablations,
+    .heap_size = puppet_heap_size,
+    .effects_max = puppet_effects_max,
+    .scratch_max = puppet_scratch_max,
+    .create = puppet_create,
+    .step = puppet_step,
+    .check = puppet_check,
+    .status = puppet_status,
 };
 
 /* ---- the service ---- */
@@ -501,8 +515,10 @@ void bench_connect(struct bench *bench, uint32_t a, uint32_t b)
 {
     struct machine *ends[2] = {bench_machine(bench, a), bench_machine(bench, b)};
     struct greeting greetings[2];
-    for (int i = 0; i < 2; i++) node_greeting_of(ends[i]->node, &greetings[i]);
-    for (int i = 0; i < 2; i++) node_peer_connected(ends[i]->node, &greetings[!i]);
+    for (int i = 0; i < 2; i++)
+        node_greeting_of(ends[i]->node, &greetings[i]);
+    for (int i = 0; i < 2; i++)
+        node_peer_connected(ends[i]->node, &greetings[!i]);
 }
 
 void machine_turn(struct machine *machine)

@@ -98,8 +98,8 @@ void member_view_turn(struct member *member)
     struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count; i++) {
         struct word word = {.op = OP_GONE, .who = rows[i].who, .number = rows[i].index};
-        if (rows[i].index != 0 && seems_gone(member, node_peer_of(member->node, word.who)) && member_repeats(member, &rows[i].again_ns) &&
-            !member_has_said(member, &word))
+        if (rows[i].index != 0 && seems_gone(member, node_peer_of(member->node, word.who)) &&
+            member_repeats(member, &rows[i].again_ns) && !member_has_said(member, &word))
             (void)member_say(member, &word, NODE_COOKIE_OWN);
     }
 }

@@ -195,7 +195,8 @@ static void put_event(struct recorder *recorder, const struct protocol *protocol
         put_u64(recorder, event->stored.position);
         put_u64(recorder, event->stored.room_bytes);
         put_i64(recorder, event->stored.latency_ns);
-        if (event->stored.cut != 0) put_u64(recorder, event->stored.cut);
+        if (event->stored.cut != 0)
+            put_u64(recorder, event->stored.cut);
         break;
     case EVENT_RESULT:
         put_u64(recorder, event->result.tag);
@@ -253,7 +254,8 @@ static void on_event(void *context, uint32_t group, const struct event *event)
     put_i64(recorder, event->wall_error_ns);
     put_u8(recorder, (uint8_t)event->kind | RECORDING_LEVEL | (event->late_ns != 0 ? RECORDING_LATE : 0));
     put_u8(recorder, (uint8_t)(event->level == 0 ? LEVEL_NEWEST : event->level));
-    if (event->late_ns != 0) put_i64(recorder, event->late_ns);
+    if (event->late_ns != 0)
+        put_i64(recorder, event->late_ns);
     put_event(recorder, spec->protocol, event);
 }
 

@@ -1,5 +1,6 @@
-/* The protocols of this build, one line each. X(name): there are `name_protocol`, in src/protocol, and for the laboratory
- * `name_exhibit`, in src/lab/exhibit. Without the line a protocol is not there; without the exhibit nothing links. */
+/* The protocols of this build, one line each. X(name): there are `name_protocol`, in src/protocol, and for the
+ * laboratory `name_exhibit`, in src/lab/exhibit. Without the line a protocol is not there; without the exhibit nothing
+ * links. */
 #ifndef LOCKSTEP_PROTOCOL_LIST_H
 #define LOCKSTEP_PROTOCOL_LIST_H
 

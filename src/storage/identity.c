@@ -73,7 +73,8 @@ static void copy_encode(const struct identity *identity, uint64_t number, uint8_
         store_u64(out + AT_LIVES + i * LIFE_SIZE + 4, identity->lives[i].since);
         store_u64(out + AT_LATEST + i * 8, identity->lives[i].latest);
     }
-    for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++) store_u64(out + AT_STARTS + i * 8, identity->starts[i]);
+    for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
+        store_u64(out + AT_STARTS + i * 8, identity->starts[i]);
     store_u32(out, crc32c(0, out + 4, COPY_SIZE - 4));
 }
 
@@ -109,7 +110,8 @@ static void copy_decode(const uint8_t *in, struct copy *out)
         identity->lives[i] = (struct identity_life){.node = load_u32(in + AT_LIVES + i * LIFE_SIZE),
                                                     .since = load_u64(in + AT_LIVES + i * LIFE_SIZE + 4),
                                                     .latest = load_u64(in + AT_LATEST + i * 8)};
-    for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++) identity->starts[i] = load_u64(in + AT_STARTS + i * 8);
+    for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
+        identity->starts[i] = load_u64(in + AT_STARTS + i * 8);
 }
 
 static void copy_read(struct disk *disk, uint32_t handle, unsigned which, uint8_t *block, struct copy *out)

@@ -27,9 +27,9 @@ enum identity_standing {
 };
 
 struct identity {
-    uint64_t cluster;     /* the cluster's number; in directories of level 1 it is the tag. 0: not known */
-    uint64_t tag;         /* in the heads of the directory's other files, so that none of another directory is taken for
-                             one of this: a hash of the cluster's name and first members, never changed */
+    uint64_t cluster; /* the cluster's number; in directories of level 1 it is the tag. 0: not known */
+    uint64_t tag;     /* in the heads of the directory's other files, so that none of another directory is taken for
+                         one of this: a hash of the cluster's name and first members, never changed */
     uint32_t node;
     uint64_t incarnation; /* of the last start */
     uint64_t starts[IDENTITY_STARTS_MAX]; /* the last ones before it, the latest first; 0 ends them */
@@ -43,7 +43,8 @@ struct identity {
     char name[IDENTITY_TEXT_MAX], protocol[IDENTITY_TEXT_MAX]; /* of the cluster; empty: not noted */
     uint32_t life_count;
     struct identity_life lives[IDENTITY_LIVES_MAX]; /* of the others, as far as they are known; before a node has
-                                                       a part in a cluster, of itself: its first start with this directory */
+                                                       a part in a cluster, of itself: its first start with this
+                                                       directory */
 };
 
 /* 0, ERROR_NOT_FOUND (a new directory), ERROR_CORRUPT (neither copy is good), ERROR_VERSION. */

@@ -17,7 +17,8 @@
 
 static struct heap *heap;
 static struct disk_testing disk;
-static const struct identity sample = {.cluster = 0x1234567890abcdef, .node = 3, .incarnation = 7, .starts = {6, 5}, .initialised = true};
+static const struct identity sample = {
+    .cluster = 0x1234567890abcdef, .node = 3, .incarnation = 7, .starts = {6, 5}, .initialised = true};
 
 static int setup(void **state)
 {

@@ -17,7 +17,14 @@
 
 #define COPY_MAGIC UINT64_C(0x544e45564e494b4c)
 
-enum { COPY_COUNT = 2, COPY_SIZE = DISK_ALIGNMENT, COPY_VERSION = 1, LISTS_OFFSET = 64, GROUP_SIZE = 40, LOSS_SIZE = 24 };
+enum {
+    COPY_COUNT = 2,
+    COPY_SIZE = DISK_ALIGNMENT,
+    COPY_VERSION = 1,
+    LISTS_OFFSET = 64,
+    GROUP_SIZE = 40,
+    LOSS_SIZE = 24
+};
 
 _Static_assert(LISTS_OFFSET + INVENTORY_GROUPS_MAX * GROUP_SIZE + INVENTORY_LOSSES_MAX * LOSS_SIZE <= COPY_SIZE,
                "the longest lists fit");
@@ -60,7 +67,7 @@ static bool copy_decode(const uint8_t *in, uint64_t *number, struct inventory *o
     const uint8_t *at = in + LISTS_OFFSET;
     for (uint32_t i = 0; i < groups; i++, at += GROUP_SIZE)
         out->groups[i] = (struct inventory_group){load_u32(at), load_u64(at + 8), load_u64(at + 16), load_u64(at + 24),
-                                                   load_u64(at + 32)};
+                                                  load_u64(at + 32)};
     for (uint32_t i = 0; i < losses; i++, at += LOSS_SIZE)
         out->losses[i] = (struct inventory_loss){load_u32(at), load_u64(at + 8), load_u64(at + 16)};
     return true;

@@ -2,8 +2,8 @@
  *
  * A file that is gone leaves nothing behind that could be missed: a log without its last segment looks whole, and an
  * older checkpoint like the youngest. So it is noted how far the log reached, which groups had anything, and their
- * youngest checkpoints. All of this is written after the fact: a directory that holds more is whole. If the inventory itself is
- * lost, less is missed until it is written again (node/node_restore.c has what is judged without it).
+ * youngest checkpoints. All of this is written after the fact: a directory that holds more is whole. If the inventory
+ * itself is lost, less is missed until it is written again (node/node_restore.c has what is judged without it).
  *
  * A disk may be so full that not even this file finds room; until it does, a second file that goes is not missed.
  *
@@ -56,8 +56,8 @@ struct inventory_file {
 int inventory_read(struct disk *disk, struct heap *heap, struct inventory *out);
 /* Writes it, durably, and keeps the file open. 0 or a negative error. */
 int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *heap, const struct inventory *inventory);
-/* Begins another writing, none being under way; its token has the owner DISK_TOKEN_INVENTORY. What fails is made good by
- * the next one: what was written before still holds. */
+/* Begins another writing, none being under way; its token has the owner DISK_TOKEN_INVENTORY. What fails is made good
+ * by the next one: what was written before still holds. */
 void inventory_write(struct inventory_file *file, const struct inventory *inventory);
 void inventory_complete(struct inventory_file *file);
 /* The disk must have done with its memory, or be gone. */

@@ -42,9 +42,10 @@
  *     before the one that is missing, are dropped: a log survives a crash as a prefix. They are overwritten durably
  *     before the log is opened, and segments behind are renamed, so that they cannot come to life later, when the hole
  *     is filled with other records of the same sequences.
- * After a crash of the machine, whatever is behind the last valid item and behind durable_end cannot be told from a write
- * that was cut, even if it was damaged later: so damage of the very last writes is cut then, unless the blocks cannot be
- * read. (No log can do better without writing something more after each write; a log at rest has that, in durable_end.) A hole that was durable in part counts as damage as a whole.
+ * After a crash of the machine, whatever is behind the last valid item and behind durable_end cannot be told from a
+ * write that was cut, even if it was damaged later: so damage of the very last writes is cut then, unless the blocks
+ * cannot be read. (No log can do better without writing something more after each write; a log at rest has that, in
+ * durable_end.) A hole that was durable in part counts as damage as a whole.
  *
  * Damage is told as gaps of positions. How many records are missing is known from the sequences, whose they were from
  * the positions around: a group whose positions go on has lost none; one whose positions jump has lost those between;
@@ -56,12 +57,13 @@
  *
  * FULL DISK (wal_room.c). Segments are allocated ahead; when that fails, what is left in the allocated ones is the
  * room, less a reserve for small records. Opening allocates nothing when there is a log. If a burst outruns what was
- * allocated ahead, and for a record that needs a segment of its own, one is allocated at once (disk->now), which blocks;
- * when there is no room for it either, it stays in memory until there is.
+ * allocated ahead, and for a record that needs a segment of its own, one is allocated at once (disk->now), which
+ * blocks; when there is no room for it either, it stays in memory until there is.
  *
  * INVARIANTS. A block that was handed to the disk is never written again (but for the clearing at opening, and with the
- * same bytes when the disk had no room for them). At most one segment, the last, takes records. Sequences rise by one, without a hole but for released ranges and damage. An
- * index entry's segment is held. The first failure of the disk is the last thing that the log does.
+ * same bytes when the disk had no room for them). At most one segment, the last, takes records. Sequences rise by one,
+ * without a hole but for released ranges and damage. An index entry's segment is held. The first failure of the disk is
+ * the last thing that the log does.
  *
  * LIMITS. A record's body has at most 1 GiB. At most 240 separate released ranges. A client who knows cluster, node
  * and segment number could hide a forged record in a value, where the walk would find it if the block before were

@@ -29,20 +29,20 @@ struct wal_options {
     uint64_t cluster;            /* identity; a log of another cluster or node is refused */
     uint64_t segment_bytes;      /* of a normal segment; a larger record gets a segment of its own size */
     uint32_t segments_ahead;     /* allocated and zeroed before they are needed */
-    uint64_t bytes_max;          /* of all segments, used or not, up to which those that nobody needs are kept for reuse;
-                                    a few are in any case */
+    uint64_t bytes_max; /* of all segments, used or not, up to which those that nobody needs are kept for reuse;
+                           a few are in any case */
     uint64_t reserve_bytes;      /* of room kept for small records (votes) when the disk is full */
     uint32_t writes_inflight_max; /* durable writes begun and not complete */
     uint32_t groups_max;
     bool report_before_sync;     /* ablation: positions count as stored once appended */
-    uint64_t durable_end;        /* records with a lower sequence were durable, as the caller knows: they are not taken for
-                                    a torn tail when they are missing. 0: the log itself must tell */
-    bool same_boot;              /* the machine has run on since the last write: a block of it is there or is not, and
-                                    one that is half there was damaged */
+    uint64_t durable_end; /* records with a lower sequence were durable, as the caller knows: they are not taken for
+                             a torn tail when they are missing. 0: the log itself must tell */
+    bool same_boot;       /* the machine has run on since the last write: a block of it is there or is not, and
+                             one that is half there was damaged */
     /* Told, with the context of `found`, before each piece of the log is read at opening. May be NULL. */
     void (*progress)(void *context, uint64_t done_bytes, uint64_t bytes);
-    /* Asked, with the context of `found`, when all that there is has been told and nothing on the disk was changed yet: 0
-     * to go on, or the error that wal_open returns then. Positions can be asked for. May be NULL. */
+    /* Asked, with the context of `found`, when all that there is has been told and nothing on the disk was changed yet:
+     * 0 to go on, or the error that wal_open returns then. Positions can be asked for. May be NULL. */
     int (*judge)(void *context, struct wal *wal, enum wal_condition condition);
 };
 
@@ -79,15 +79,15 @@ uint64_t wal_stored_position(const struct wal *wal, uint32_t group);
 void wal_set_next_position(struct wal *wal, uint32_t group, uint64_t position);
 /* What is appended from now on is of that start of the node, which is later than all before. */
 void wal_set_incarnation(struct wal *wal, uint64_t incarnation);
-/* The last sequence below which all is durable, and the first one of the segment that takes records now: the beginning of
- * what is worth noting elsewhere (wal_options.durable_end). */
+/* The last sequence below which all is durable, and the first one of the segment that takes records now: the beginning
+ * of what is worth noting elsewhere (wal_options.durable_end). */
 uint64_t wal_durable_end(const struct wal *wal);
 uint64_t wal_segment_first(const struct wal *wal);
 /* Higher than those of all records that were found, and not lower than asked for: what an older life is said to have
  * written would not count at the next opening. */
 uint64_t wal_incarnation(const struct wal *wal);
-/* The last write was found cut within a block, by a crash of the machine if it had one, and nothing is durable behind it
- * yet. The block stays as it is: opened again with same_boot, such a log would count as damaged. */
+/* The last write was found cut within a block, by a crash of the machine if it had one, and nothing is durable behind
+ * it yet. The block stays as it is: opened again with same_boot, such a log would count as damaged. */
 bool wal_is_torn(const struct wal *wal);
 /* Where records are missing, for people, as "log-0000000007 is damaged"; empty: nowhere. */
 const char *wal_damage(const struct wal *wal);
@@ -134,8 +134,8 @@ uint64_t wal_room(const struct wal *wal);
 bool wal_is_short(const struct wal *wal);
 /* So much of the disk's room is not for the log but for the checkpoint that lets it be cut. 0 at first. */
 void wal_leave_room(struct wal *wal, uint64_t bytes);
-/* When the segments from the group's first record on take more than `bytes_max` on the disk: the first position that may
- * be kept so that they take `bytes_kept` at most, or one segment. 0: they do not, or nothing would be gained. */
+/* When the segments from the group's first record on take more than `bytes_max` on the disk: the first position that
+ * may be kept so that they take `bytes_kept` at most, or one segment. 0: they do not, or nothing would be gained. */
 uint64_t wal_cut(const struct wal *wal, uint32_t group, uint64_t bytes_max, uint64_t bytes_kept);
 
 struct wal_counters {

@@ -1,7 +1,7 @@
-/* Crashes at random moments, and disks that fill up and get room again, many lives in a row, against a naive model of the
- * log: after each recovery every record that was reported as stored is there with its content, what is there is a prefix
- * of what was appended, and nothing that was cut comes back, even after further appends and crashes. Nothing is ever
- * refused for want of room, and with room again all of it becomes durable. */
+/* Crashes at random moments, and disks that fill up and get room again, many lives in a row, against a naive model of
+ * the log: after each recovery every record that was reported as stored is there with its content, what is there is a
+ * prefix of what was appended, and nothing that was cut comes back, even after further appends and crashes. Nothing is
+ * ever refused for want of room, and with room again all of it becomes durable. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* Damage of every kind in synced data: what is missing is told as a gap, exactly where it is known; nothing is missing
- * silently but what only the very last write held, and not that either if the caller knows how much was durable; nothing
- * false is told; and the same is told at the next opening. */
+ * silently but what only the very last write held, and not that either if the caller knows how much was durable;
+ * nothing false is told; and the same is told at the next opening. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

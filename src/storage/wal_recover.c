@@ -121,8 +121,8 @@ static bool position_reach(struct wal_recovery *r, struct wal_group *group, uint
     uint64_t missing = may_have_lost(r, group);
     if (between == 0 || missing == 0)
         return lost_push(r, group, position, 0); /* what is missing was released */
-    /* Behind what was seen all may be lost, also more than is missing here: of earlier losses ends_tell left distances.
-     */
+    /* Behind what was seen all may be lost, also more than is missing here: of earlier losses ends_tell left
+     * distances. */
     uint64_t count = group->seen || between <= missing + 1 ? between : missing;
     gap_tell(r, group, group->seen ? group->next : position - count);
     loss_explain(r, group, sequence, between);

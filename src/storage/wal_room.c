@@ -6,8 +6,9 @@
  * then on nothing becomes durable, as with a disk that hangs, and wal_tick tries again until there is room. So a full
  * disk costs time and never a record, and the memory for it is bounded by what members send without being answered.
  *
- * A write is repeated with the same bytes from the image, which nothing changes before it is complete; it was never said
- * to be durable. (A sync that failed is another matter: what the disk dropped then nobody knows, so that stays final.)
+ * A write is repeated with the same bytes from the image, which nothing changes before it is complete; it was never
+ * said to be durable. (A sync that failed is another matter: what the disk dropped then nobody knows, so that stays
+ * final.)
  *
  * The log grows until its groups have checkpoints that make the oldest records superfluous. Whole segments are what the
  * disk gets back, so it is they that are counted, not the bytes of records: a small write takes a block. */

@@ -306,7 +306,7 @@ static void test_a_log_that_takes_too_much_names_where_to_cut(void **state)
     assert_int_equal(wal_counters(f.wal)->segments, 6);
     assert_int_equal(wal_cut(f.wal, GROUP, 6 * SEGMENT, SEGMENT), 0);
     assert_int_equal(wal_cut(f.wal, GROUP, 5 * SEGMENT, 3 * SEGMENT), 3 * 15 + 1);
-    assert_int_equal(wal_cut(f.wal, GROUP, 5 * SEGMENT, 0), 5 * 15 + 1); /* the current segment stays */
+    assert_int_equal(wal_cut(f.wal, GROUP, 5 * SEGMENT, 0), 5 * 15 + 1);  /* the current segment stays */
     assert_int_equal(wal_cut(f.wal, GROUP + 1, 5 * SEGMENT, SEGMENT), 0); /* it is not to blame */
     wal_release(f.wal, GROUP, 3 * 15 + 1);
     assert_int_equal(wal_counters(f.wal)->segments, 3);

@@ -172,16 +172,16 @@ int wal_spare_complete(struct wal *wal, struct wal_request *request, int status)
     return remove_complete(wal, &done, status);
 }
 
-/* At least one is kept even when none is allocated ahead: recycling costs nothing, and to allocate one means to write all
- * of it. More are not where others need the room. */
+/* At least one is kept even when none is allocated ahead: recycling costs nothing, and to allocate one means to write
+ * all of it. More are not where others need the room. */
 static bool spares_enough(const struct wal *wal)
 {
     uint32_t count = wal->spare_count + wal->spares_coming;
     if (count > 0 && wal->leave_bytes > 0 && wal_disk_room(wal) == 0)
         return true;
     uint64_t files = wal->segment_count + count;
-    return count >= WAL_SPARES_MAX || (count >= wal->options.segments_ahead + 2 &&
-                                       files * wal->options.segment_bytes >= wal->options.bytes_max);
+    return count >= WAL_SPARES_MAX ||
+           (count >= wal->options.segments_ahead + 2 && files * wal->options.segment_bytes >= wal->options.bytes_max);
 }
 
 int wal_spare_recycle(struct wal *wal, uint32_t number, uint32_t handle, uint64_t size)

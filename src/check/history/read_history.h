@@ -18,9 +18,9 @@
  * A history without invocations is a list of operations, each of which is known by its end (record->untimed).
  *
  * JSON Lines hold one map a line; the last line may be cut, as a recorder that is killed leaves it, and so may the last
- * of bare EDN maps. EDN is a sequence of maps, bare or in one vector or list, as Jepsen's history.edn; keywords, symbols
- * and characters become texts, sets become lists in the order of their values' ids, and of a tagged literal the tag is
- * dropped, as in #jepsen.history.Op{...}.
+ * of bare EDN maps. EDN is a sequence of maps, bare or in one vector or list, as Jepsen's history.edn; keywords,
+ * symbols and characters become texts, sets become lists in the order of their values' ids, and of a tagged literal the
+ * tag is dropped, as in #jepsen.history.Op{...}.
  *
  * Jepsen's "independent" tests put the key into the value: [key value]. That is recognised where no event has a key,
  * every invocation's value is such a pair, and one of them has no value beside its key, as a read's [key nil].

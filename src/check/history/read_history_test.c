@@ -102,7 +102,8 @@ static void errors_are_notes(void **state)
 static void transactions_need_no_function(void **state)
 {
     (void)state;
-    reads("{:process 0 :type :invoke :value [[:append x 1] [:r y]]}\n{:process 0 :type :ok :value [[:append x 1] [:r y []]]}");
+    reads(
+        "{:process 0 :type :invoke :value [[:append x 1] [:r y]]}\n{:process 0 :type :ok :value [[:append x 1] [:r y []]]}");
     shows(0, "process 0: txn [[\"append\", \"x\", 1], [\"r\", \"y\"]] -> [[\"append\", \"x\", 1], [\"r\", \"y\", []]]");
     assert_false(read_as("{:process 0 :type :invoke :value [[3 x 1]]}", READ_GUESS, READ_KEYS_GUESS));
 }

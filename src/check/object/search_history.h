@@ -1,6 +1,6 @@
-/* A history in the form that the search for an order wants: commands of a key-value store, on bytes. object_load.c makes
- * one of the operations of an object in a record (check/history/record.h), whatever its type; who judges many runs fills
- * it directly.
+/* A history in the form that the search for an order wants: commands of a key-value store, on bytes. object_load.c
+ * makes one of the operations of an object in a record (check/history/record.h), whatever its type; who judges many
+ * runs fills it directly.
  *
  * What orders events is the order in which they were recorded. Times are kept for people: in a simulated world many
  * events share one instant. Where only times are known, history_order() makes an order of them.

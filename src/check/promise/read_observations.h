@@ -5,8 +5,8 @@
  *   type     what happened: OBSERVED in promise.h
  *   time     nanoseconds, where that is known
  *
- * and the numbers that belong to the type, by their names. A `to` that is left out is the group; `members` is a list. A map
- * with the only member `processes`, a list, names those that belong to the run, also if they did nothing. */
+ * and the numbers that belong to the type, by their names. A `to` that is left out is the group; `members` is a list. A
+ * map with the only member `processes`, a list, names those that belong to the run, also if they did nothing. */
 #ifndef LOCKSTEP_CHECK_READ_OBSERVATIONS_H
 #define LOCKSTEP_CHECK_READ_OBSERVATIONS_H
 

@@ -121,8 +121,8 @@ struct explore_property {
     /* One of the two: all that a member states while it is up; or the same from all that is seen of it. */
     void (*tell)(const void *self, struct fact_rows *out);
     void (*look)(const struct explore_view *view, struct fact_rows *out);
-    /* A tag: a run goes on until that breaks, and says what else broke only at its end. NULL: the first thing ends it.
-     */
+    /* A tag: a run goes on until that breaks, and says what else broke only at its end. NULL: the first thing ends
+     * it. */
     const char *runs_until;
     /* For progress: from each state a state must be reachable in which this holds of the facts, which are by place and
      * read with explore_rows(). NULL: in which no fact is missing. */

@@ -34,7 +34,7 @@ struct client {
     bool paused;  /* front/ does not want its bytes now */
     bool over;    /* it sends no more, and its answers are on the way */
     bool closed;
-    bool heard;   /* it has sent something */
+    bool heard; /* it has sent something */
 };
 
 struct clients {
@@ -139,8 +139,10 @@ static bool refuse_node(struct client *client, struct span first)
     size_t size = node_greeting_refusal(clients->node, REFUSAL_FOR_CLIENTS, answer);
     (void)send(client->fd, answer, size, MSG_NOSIGNAL | MSG_DONTWAIT);
     if (due(&clients->node_complained_ns))
-        report(clients->report, REPORT_WARNING, "node %u connects to the port for clients of node %u: its --peers must give this node "
-               "the port for nodes (--peer-listen)", sender, node_id(clients->node));
+        report(clients->report, REPORT_WARNING,
+               "node %u connects to the port for clients of node %u: its --peers must give this node "
+               "the port for nodes (--peer-listen)",
+               sender, node_id(clients->node));
     client_close(client);
     return true;
 }
@@ -242,8 +244,9 @@ static bool is_stranger(const struct clients *clients, const struct socket_addre
 
 static void deny(struct clients *clients, int fd)
 {
-    static const char error[] = "-DENIED this node is in protected mode: no password is set, so only clients of its own machine are "
-                                "served. Set one (CONFIG SET requirepass), or start it with --protected-mode no\r\n";
+    static const char error[] =
+        "-DENIED this node is in protected mode: no password is set, so only clients of its own machine are "
+        "served. Set one (CONFIG SET requirepass), or start it with --protected-mode no\r\n";
     complain(clients, "refused a client of another machine: there is no password (CONFIG SET requirepass)");
     (void)send(fd, error, sizeof error - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
     close(fd);

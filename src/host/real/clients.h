@@ -20,8 +20,8 @@ struct client_door {
 
 struct clients;
 
-/* Listens on "host:port". `protected`: while there is no password only this machine is served. 0, or a negative error with a
- * sentence in `why`. */
+/* Listens on "host:port". `protected`: while there is no password only this machine is served. 0, or a negative error
+ * with a sentence in `why`. */
 int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct front *front,
                    struct report *report, const char *listen, bool protected, char *why, size_t why_size);
 /* Sends what is ready and reads again what was refused: once a turn. */

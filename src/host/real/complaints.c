@@ -1,5 +1,5 @@
-/* What the log is told of others: who gave wrong answers to a gateway, whose proofs are not theirs, and who is connected
- * with a gateway and silent; that browsers speak to this node; and that the own disk is full.
+/* What the log is told of others: who gave wrong answers to a gateway, whose proofs are not theirs, and who is
+ * connected with a gateway and silent; that browsers speak to this node; and that the own disk is full.
  *
  * All of it may come many times a second from one liar, so a sentence about the same comes every ten seconds at most,
  * with the number so far. */
@@ -74,9 +74,10 @@ static void wrong_clock(struct real_host *host, struct complaint *complaint, uin
         report(&host->report, REPORT_NOTICE, "node %" PRIu32 "'s clock agrees with the others' again", node);
     else
         report(&host->report, REPORT_WARNING,
-               "node %" PRIu32 "'s clock is %.1f s %s the others': keys and locks end by the time that a majority's clocks say; "
-               "let the machine's clock follow a time server", node, (double)(error_ns < 0 ? -error_ns : error_ns) / NS_PER_S,
-               error_ns < 0 ? "behind" : "ahead of");
+               "node %" PRIu32
+               "'s clock is %.1f s %s the others': keys and locks end by the time that a majority's clocks say; "
+               "let the machine's clock follow a time server",
+               node, (double)(error_ns < 0 ? -error_ns : error_ns) / NS_PER_S, error_ns < 0 ? "behind" : "ahead of");
 }
 
 /* A node whose directory is empty: what it waits for, soon after its start and then every ten seconds. */
@@ -120,10 +121,11 @@ static void http(struct real_host *host, int64_t now_ns)
 {
     const struct front_counters *counters = front_counters(host->front);
     if (due(&host->http, host->options.id, counters->http_requests, now_ns))
-        report(&host->report, REPORT_WARNING,
-               "possible SECURITY ATTACK: a client sent POST or Host: as a browser does, which a web page may have made do it "
-               "to run commands here; its connection was closed (%" PRIu64 " so far, the last from %s)",
-               counters->http_requests, counters->http_from);
+        report(
+            &host->report, REPORT_WARNING,
+            "possible SECURITY ATTACK: a client sent POST or Host: as a browser does, which a web page may have made do it "
+            "to run commands here; its connection was closed (%" PRIu64 " so far, the last from %s)",
+            counters->http_requests, counters->http_from);
 }
 
 void host_complain(struct real_host *host)

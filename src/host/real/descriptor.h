@@ -1,7 +1,7 @@
 /* One descriptor through which another event loop drives this one: readable whenever there is something to do.
  *
- * It is an epoll instance with two members: the one in which libuv has our sockets, and a timer for everything that time
- * brings, or that is to be done at once. So whoever watches it needs no time-outs. */
+ * It is an epoll instance with two members: the one in which libuv has our sockets, and a timer for everything that
+ * time brings, or that is to be done at once. So whoever watches it needs no time-outs. */
 #ifndef LOCKSTEP_HOST_REAL_DESCRIPTOR_H
 #define LOCKSTEP_HOST_REAL_DESCRIPTOR_H
 

@@ -3,8 +3,8 @@
  * File systems differ. What is only a matter of speed or habit is done without (disk_file.c): O_DIRECT, setting blocks
  * aside, syncing a directory. Two things are not. Nobody else may use the directory: where files cannot be locked, a
  * socket's name stands in, which is taken as long as this process lives, on this machine at least. And what was written
- * must be durable and come back: a few blocks are tried first, so that a file system that cannot do it is named here and
- * not by some file that fails later. */
+ * must be durable and come back: a few blocks are tried first, so that a file system that cannot do it is named here
+ * and not by some file that fails later. */
 #define _GNU_SOURCE /* major, minor */
 #include "host/real/disk_home.h"
 
@@ -121,9 +121,11 @@ static int lock_directory(struct disk_home *home, const char *path, char *why, s
         char system[SYSTEM_SIZE];
         system_name(home->directory, system);
         taken = !take_name(home);
-        snprintf(home->caution, sizeof home->caution,
-                 "files of %s cannot be locked (%s): no other process of this machine will take data directory %s, but one of "
-                 "another machine or container might; start none there", system, strerror(refusal), path);
+        snprintf(
+            home->caution, sizeof home->caution,
+            "files of %s cannot be locked (%s): no other process of this machine will take data directory %s, but one of "
+            "another machine or container might; start none there",
+            system, strerror(refusal), path);
     }
     if (taken) {
         snprintf(why, why_size,
@@ -139,7 +141,8 @@ static int lock_directory(struct disk_home *home, const char *path, char *why, s
 
 static int write_and_read(int directory, uint8_t *memory, const char **what)
 {
-    struct disk_job job = {.op = DISK_ALLOCATE, .directory = directory, .fd = -1, .size = TRIED_SIZE, .name = TRIED_NAME};
+    struct disk_job job = {
+        .op = DISK_ALLOCATE, .directory = directory, .fd = -1, .size = TRIED_SIZE, .name = TRIED_NAME};
     *what = "make files";
     disk_job_run(&job);
     if (job.status != OK)
@@ -181,8 +184,8 @@ static int try_system(const struct disk_home *home, const char *path, char *why,
     char system[SYSTEM_SIZE];
     system_name(home->directory, system);
     snprintf(why, why_size,
-             "data directory %s is on %s, which cannot %s (%s); choose a --data on a local disk (ext4, xfs, btrfs)", path, system,
-             what, error_text(status));
+             "data directory %s is on %s, which cannot %s (%s); choose a --data on a local disk (ext4, xfs, btrfs)",
+             path, system, what, error_text(status));
     return status;
 }
 

@@ -1,5 +1,5 @@
-/* Data directories on file systems that lack something. This program's own flock, fallocate and so on stand before those of
- * the C library, and say what such a file system says. */
+/* Data directories on file systems that lack something. This program's own flock, fallocate and so on stand before
+ * those of the C library, and say what such a file system says. */
 #define _GNU_SOURCE /* O_DIRECT */
 #include "host/real/disk_home.h"
 

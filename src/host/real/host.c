@@ -91,8 +91,10 @@ static int check_clients(struct real_host *host, char *why, size_t why_size)
         bool good = *at >= '0' && *at <= '9' && number > 0 && number <= DIRECTORY_CLIENT_NODE_MAX &&
                     (*end == ',' || *end == '\0');
         if (!good || is_member(&host->members, (uint32_t)number) || host->client_count == DIRECTORY_CLIENTS_MAX) {
-            snprintf(why, why_size, "--gateways %s: expected at most %d numbers of gateways, which are no nodes', for "
-                     "example 101,102", options->clients, DIRECTORY_CLIENTS_MAX);
+            snprintf(why, why_size,
+                     "--gateways %s: expected at most %d numbers of gateways, which are no nodes', for "
+                     "example 101,102",
+                     options->clients, DIRECTORY_CLIENTS_MAX);
             return ERROR_INVALID;
         }
         host->client_ids[host->client_count++] = (uint32_t)number;
@@ -110,8 +112,10 @@ static int check_missing(struct real_host *host, char *why, size_t why_size)
         bool good = *at >= '0' && *at <= '9' && (*end == ',' || *end == '\0') && number != options->id &&
                     number <= UINT32_MAX && is_member(&host->members, (uint32_t)number);
         if (!good || !options->init || host->missing_count == MEMBERS_MAX) {
-            snprintf(why, why_size, "--init-without %s: expected numbers of other nodes that --peers lists, for example 3 or "
-                     "3,4, and --init beside it", options->init_without);
+            snprintf(why, why_size,
+                     "--init-without %s: expected numbers of other nodes that --peers lists, for example 3 or "
+                     "3,4, and --init beside it",
+                     options->init_without);
             return ERROR_INVALID;
         }
         host->missing[host->missing_count++] = (uint32_t)number;
@@ -146,8 +150,10 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
         return ERROR_INVALID;
     }
     if (options->log_bytes != 0 && options->log_bytes < HOST_LOG_BYTES_MIN) {
-        snprintf(why, why_size, "--log-size %" PRIu64 " is too little: a log takes at least %dmb; or give 0 to let the node "
-                 "choose", options->log_bytes, HOST_LOG_BYTES_MIN >> 20);
+        snprintf(why, why_size,
+                 "--log-size %" PRIu64 " is too little: a log takes at least %dmb; or give 0 to let the node "
+                 "choose",
+                 options->log_bytes, HOST_LOG_BYTES_MIN >> 20);
         return ERROR_INVALID;
     }
     int status = members_parse(options->peers, options->gateway ? 0 : options->id, &host->members, why, why_size);
@@ -201,7 +207,8 @@ static const char *front_trouble(void *context, uint32_t node)
     return transport != NULL ? transport_trouble(transport, node) : "";
 }
 
-static bool front_rewrite(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size)
+static bool front_rewrite(void *context, const struct front_setting *changed, uint32_t count, char *why,
+                          size_t why_size)
 {
     const struct host_options *options = &((const struct real_host *)context)->options;
     return options->rewrite(options->rewrite_context, changed, count, why, why_size);
@@ -220,8 +227,10 @@ static uint32_t clients_max(struct real_host *host)
     uint32_t wanted = host->options.clients_max, most = process_clients_max(wanted, &limit);
     if (most < wanted && host->options.listen != NULL)
         report(&host->report, REPORT_WARNING,
-               "maxclients is %" PRIu32 " instead of %" PRIu32 ": the process may have %" PRIu64 " open files, and some are kept for "
-               "its own and for other nodes; raise that limit for more (ulimit -n, or LimitNOFILE= of systemd)", most, wanted, limit);
+               "maxclients is %" PRIu32 " instead of %" PRIu32 ": the process may have %" PRIu64
+               " open files, and some are kept for "
+               "its own and for other nodes; raise that limit for more (ulimit -n, or LimitNOFILE= of systemd)",
+               most, wanted, limit);
     return most;
 }
 
@@ -242,8 +251,11 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.client_address = host->node_options.client_address;
     front.parameters = options->parameters;
     front.parameter_count = options->parameter_count;
-    front.host = (struct front_host){
-        .context = host, .clock_ns = front_clock, .look = front_look, .trouble = front_trouble, .clients = front_clients};
+    front.host = (struct front_host){.context = host,
+                                     .clock_ns = front_clock,
+                                     .look = front_look,
+                                     .trouble = front_trouble,
+                                     .clients = front_clients};
     if (options->rewrite != NULL)
         front.host.rewrite = front_rewrite;
     front.seed = host_draw_seed();
@@ -310,8 +322,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK)
         status = make_transport(host, why, why_size);
     if (status == OK && host->options.listen != NULL)
-        status = clients_create(&host->clients, &host->loop, host->node, host->front, &host->report, host->options.listen,
-                                host->options.protected_mode, why, why_size);
+        status = clients_create(&host->clients, &host->loop, host->node, host->front, &host->report,
+                                host->options.listen, host->options.protected_mode, why, why_size);
     if (status == OK && loop_open(host) != 0)
         status = ERROR_NO_MEMORY;
     return status;

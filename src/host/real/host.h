@@ -23,7 +23,8 @@ struct host_options {
     uint32_t id;
     const char *listen;       /* "host:port" for clients; NULL: no socket for clients */
     const char *advertise;    /* address that clients elsewhere reach this node at; NULL: the same */
-    const char *peer_listen;  /* "host:port" for the other nodes; NULL: the host of `listen`, the port that `peers` gives this node */
+    const char *peer_listen; /* "host:port" for the other nodes; NULL: the host of `listen`, the port that `peers` gives
+                                this node */
     const char *peers;        /* all nodes of the cluster (members.h); NULL or "": a cluster of one */
     const char *data;         /* data directory */
     const char *cluster_name;
@@ -40,12 +41,13 @@ struct host_options {
     const char *init_without; /* "3,4": nodes that need not answer for that; NULL or "": all must */
     const char *accept_loss;  /* hexadecimal: node_options.accept_loss; NULL or "": nothing is accepted */
     bool lab;                 /* groups may be created with protocols of lab maturity */
-    bool protected_mode;      /* clients of other machines are served only where there is a password, and other nodes never */
+    bool protected_mode;      /* clients of other machines are served only where there is a password, and other nodes
+                                 never */
     const char *password;     /* that clients must give; NULL or "": none */
     int64_t request_timeout_ns, heartbeat_ns, election_timeout_ns;
-    uint64_t segment_bytes;    /* of a file of the log, at most; a small log has smaller ones */
-    uint64_t log_bytes;        /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of
-                                  the disk where that is less */
+    uint64_t segment_bytes; /* of a file of the log, at most; a small log has smaller ones */
+    uint64_t log_bytes; /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of
+                           the disk where that is less */
     uint64_t value_bytes_max;
     uint64_t memory_bytes_max; /* of data, by the service's own accounting; 0: no limit */
     uint64_t disk_inline_bytes_max;
@@ -54,15 +56,15 @@ struct host_options {
     const struct front_parameter *parameters; /* for CONFIG GET; borrowed */
     uint32_t parameter_count;
     const struct front_setting *settings; /* of the front, that stood in the configuration file */
-    const char *const *setting_places; /* "FILE:LINE" of each */
+    const char *const *setting_places;    /* "FILE:LINE" of each */
     uint32_t setting_count;
     /* CONFIG REWRITE; NULL: there is no file. */
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);
     void *rewrite_context;
     void (*log)(void *context, enum report_level level, const char *sentence); /* NULL: standard error */
     void *log_context;
-    /* Sentences, of the log and of real_host_create, name options as people type them: "--peers". Whose options have other
-     * names writes them into `out` here. NULL: they stay */
+    /* Sentences, of the log and of real_host_create, name options as people type them: "--peers". Whose options have
+     * other names writes them into `out` here. NULL: they stay */
     void (*word)(char *out, size_t size, const char *sentence);
 };
 
@@ -73,8 +75,8 @@ void host_options_default(struct host_options *out);
  * `why`, as real_host_create would say it. */
 int real_host_check_protocol(const char *protocol, uint32_t node_count, bool signatures, char *why, size_t why_size);
 
-/* The port for other nodes that goes with one for clients: 10000 above, or where that is none, or one that the system gives
- * to outgoing connections, below. */
+/* The port for other nodes that goes with one for clients: 10000 above, or where that is none, or one that the system
+ * gives to outgoing connections, below. */
 int real_host_peer_port(int client_port);
 
 /* Starts everything. Texts are copied. 0, or a negative error with a sentence in `why` that says what happened, to
@@ -86,9 +88,9 @@ int real_host_create(struct real_host **out, const struct host_options *options,
 int real_host_run(struct real_host *host);
 /* Waits at most that long for something to happen, and handles it. False: it has stopped. */
 bool real_host_run_once(struct real_host *host, int timeout_ms);
-/* For a program with another event loop: a descriptor that is readable whenever real_host_run_once(host, 0) has something
- * to do. The host's own; the same one each time. From now on nothing waits for the disk on this thread. Or a negative
- * error. */
+/* For a program with another event loop: a descriptor that is readable whenever real_host_run_once(host, 0) has
+ * something to do. The host's own; the same one each time. From now on nothing waits for the disk on this thread. Or a
+ * negative error. */
 int real_host_descriptor(struct real_host *host);
 /* Stops cleanly: no new connections and requests, answers of the present ones are waited for, for up to a second. */
 void real_host_stop(struct real_host *host);

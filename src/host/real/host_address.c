@@ -1,9 +1,9 @@
 /* At which addresses a node is reached (host_internal.h).
  *
- * Others dial what --peers says, so without --peer-listen the node listens on the port of its own entry there. The first
- * release listened on the clients' port + 10000, whatever the entry said, and clusters were set up for that, with something
- * that forwards from the one port to the other. So that port is opened too where it can be, and nothing depends on it
- * alone unless the other cannot be had. */
+ * Others dial what --peers says, so without --peer-listen the node listens on the port of its own entry there. The
+ * first release listened on the clients' port + 10000, whatever the entry said, and clusters were set up for that, with
+ * something that forwards from the one port to the other. So that port is opened too where it can be, and nothing
+ * depends on it alone unless the other cannot be had. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
@@ -18,8 +18,8 @@
 enum {
     PORT_MAX = 65535,
     PEER_PORT_OFFSET = 10000,
-    /* Ports that Linux gives to outgoing connections, unless it is told otherwise: one of these may be taken while its node
-     * is down. */
+    /* Ports that Linux gives to outgoing connections, unless it is told otherwise: one of these may be taken while its
+     * node is down. */
     GIVEN_OUT_FIRST = 32768,
     GIVEN_OUT_LAST = 60999,
 };
@@ -48,18 +48,20 @@ static bool is_given_out(int port)
     return port >= first && port <= last;
 }
 
-/* A taken port is found out before the directory gets an identity: else a new node that fails here would have to be told
- * to forget what it was. */
+/* A taken port is found out before the directory gets an identity: else a new node that fails here would have to be
+ * told to forget what it was. */
 static int check_port(const struct socket_address *where, const char *option, char *why, size_t why_size)
 {
     int probe = socket_listen(where), port = socket_address_port(where);
     if (probe < 0 && errno == EADDRINUSE) {
         char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
         socket_address_print(where, text, sizeof text);
-        snprintf(why, why_size, "port %d of %s is in use; stop the process that has it, or choose another %s%s", port, text,
-                 option,
-                 is_given_out(port) ? ", below those that the system gives to outgoing connections (ip_local_port_range), "
-                                      "as it does with this one" : "");
+        snprintf(why, why_size, "port %d of %s is in use; stop the process that has it, or choose another %s%s", port,
+                 text, option,
+                 is_given_out(port)
+                     ? ", below those that the system gives to outgoing connections (ip_local_port_range), "
+                       "as it does with this one"
+                     : "");
         return ERROR_BUSY;
     }
     if (probe >= 0)
@@ -67,7 +69,8 @@ static int check_port(const struct socket_address *where, const char *option, ch
     return OK; /* what else may be wrong is told when the port is opened to stay */
 }
 
-static int check_address(const struct real_host *host, const char *address, const char *option, char *why, size_t why_size)
+static int check_address(const struct real_host *host, const char *address, const char *option, char *why,
+                         size_t why_size)
 {
     struct socket_address where;
     char sentence[512];
@@ -79,10 +82,11 @@ static int check_address(const struct real_host *host, const char *address, cons
     bool clients = strcmp(option, "--listen") == 0, guarded = clients && host_has_password(&host->options);
     if (!host->options.protected_mode || guarded || socket_address_is_loopback(&where))
         return check_port(&where, option, why, why_size);
-    snprintf(why, why_size,
-             "%s %s is reachable from other machines, and connections are neither encrypted nor authenticated: whoever "
-             "reaches it can read and change all data. Use a loopback address, %sor accept that with --protected-mode no",
-             option, address, clients ? "set a password (--requirepass), " : "");
+    snprintf(
+        why, why_size,
+        "%s %s is reachable from other machines, and connections are neither encrypted nor authenticated: whoever "
+        "reaches it can read and change all data. Use a loopback address, %sor accept that with --protected-mode no",
+        option, address, clients ? "set a password (--requirepass), " : "");
     return ERROR_PERMISSION;
 }
 
@@ -92,8 +96,8 @@ static void print(char *out, size_t size, const char *host, int port)
 }
 
 /* Takes an address for the one at which clients find this node, so port 0 is none. */
-static int read_client_address(struct real_host *host, const char *text, const char *option, char name[SOCKET_HOST_SIZE_MAX],
-                               int *port, char *why, size_t why_size)
+static int read_client_address(struct real_host *host, const char *text, const char *option,
+                               char name[SOCKET_HOST_SIZE_MAX], int *port, char *why, size_t why_size)
 {
     char digits[SOCKET_PORT_SIZE_MAX];
     const char *fault = socket_address_fault(text, name, digits);
@@ -104,8 +108,8 @@ static int read_client_address(struct real_host *host, const char *text, const c
         print(host->client_address, sizeof host->client_address, name, *port);
         return OK;
     }
-    snprintf(why, why_size, "%s '%.200s' is not an address, since %s: expected host:port, for example 127.0.0.1:7001", option, text,
-             fault);
+    snprintf(why, why_size, "%s '%.200s' is not an address, since %s: expected host:port, for example 127.0.0.1:7001",
+             option, text, fault);
     return ERROR_INVALID;
 }
 
@@ -138,15 +142,19 @@ static int choose_peer_listen(struct real_host *host, const char *name, int clie
     char sentence[1024];
     if (second[0] == '\0' || check_address(host, second, "--peer-listen", sentence, sizeof sentence) != OK) {
         if (port == client_port)
-            snprintf(why, why_size, "--peers gives this node the address %s, whose port is that of --listen, for clients: name "
-                     "another one there, for the other nodes", entry);
+            snprintf(why, why_size,
+                     "--peers gives this node the address %s, whose port is that of --listen, for clients: name "
+                     "another one there, for the other nodes",
+                     entry);
         return ERROR_BUSY;
     }
     if (in_peers != 0)
-        report(&host->report, REPORT_WARNING,
-               "--peers gives node %u the address %s, whose port %s; so it listens for the other nodes at %s: name that in every "
-               "node's --peers, unless something forwards to it", host->options.id, entry,
-               port == client_port ? "is that of --listen, for clients" : "another process here has", second);
+        report(
+            &host->report, REPORT_WARNING,
+            "--peers gives node %u the address %s, whose port %s; so it listens for the other nodes at %s: name that in every "
+            "node's --peers, unless something forwards to it",
+            host->options.id, entry,
+            port == client_port ? "is that of --listen, for clients" : "another process here has", second);
     memcpy(first, second, size);
     second[0] = '\0';
     return OK;
@@ -165,11 +173,14 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size)
     if (status == OK && options->advertise != NULL && options->advertise[0] != '\0') {
         char elsewhere[SOCKET_HOST_SIZE_MAX];
         int port_elsewhere;
-        status = read_client_address(host, options->advertise, "--advertise", elsewhere, &port_elsewhere, why, why_size);
+        status = read_client_address(host, options->advertise, "--advertise", elsewhere, &port_elsewhere, why,
+                                     why_size);
     }
     if (!options->gateway && host->members.count == 1 && host->members.addresses[0][0] != '\0')
-        report(&host->report, REPORT_WARNING, "--peers lists node %u alone, so it is a cluster of one: if there are others, all of "
-               "them belong into every node's --peers", options->id);
+        report(&host->report, REPORT_WARNING,
+               "--peers lists node %u alone, so it is a cluster of one: if there are others, all of "
+               "them belong into every node's --peers",
+               options->id);
     bool dialled = !options->gateway && (host->members.count > 1 || host->client_count > 0);
     bool given = options->peer_listen != NULL && options->peer_listen[0] != '\0';
     if (status == OK && given)

@@ -46,7 +46,7 @@ struct real_host {
     uint32_t client_count;
     uint32_t missing[MEMBERS_MAX]; /* of --init-without */
     uint32_t missing_count;
-    char peer_listen[2][280];  /* for other nodes; "": nowhere. The second one only if it is free */
+    char peer_listen[2][280]; /* for other nodes; "": nowhere. The second one only if it is free */
     char client_address[280]; /* at which others find this node; "": it has no socket for clients */
 
     struct group_spec spec;
@@ -66,9 +66,9 @@ struct real_host {
     struct complaint own_clock, http;
     int64_t complain_at_ns;
     int64_t progress_told_ns; /* how far the start is */
-    int64_t waits_told_ns; /* what the node waits for was told the log */
+    int64_t waits_told_ns;    /* what the node waits for was told the log */
     uint32_t findings_told;
-    int64_t room_ns;  /* when it was seen last that the disk has room */
+    int64_t room_ns; /* when it was seen last that the disk has room */
     bool full_told;
 
     int64_t timer_at_ns; /* what `timer` is set to; INT64_MAX: it is not running */
@@ -78,8 +78,8 @@ struct real_host {
 
 /* ---- host_address.c ---- */
 
-/* Fills in the addresses, of which the options may leave some open. 0, or a negative error with a sentence: one makes no
- * sense, is open to the network, or is taken. */
+/* Fills in the addresses, of which the options may leave some open. 0, or a negative error with a sentence: one makes
+ * no sense, is open to the network, or is taken. */
 int host_choose_addresses(struct real_host *host, char *why, size_t why_size);
 /* Must clients of other machines give one? */
 bool host_has_password(const struct host_options *options);
@@ -91,7 +91,8 @@ int host_check_group(struct real_host *host, char *why, size_t why_size);
 /* Opens the data directory and makes the node. The same. */
 int host_make_node(struct real_host *host, char *why, size_t why_size);
 uint64_t host_draw_seed(void);
-/* A heap of that size, or of half of the address space that is left where that is limited (ulimit -v). NULL: there is none. */
+/* A heap of that size, or of half of the address space that is left where that is limited (ulimit -v). NULL: there is
+ * none. */
 struct heap *host_make_heap(size_t size);
 
 /* ---- loop.c ---- */

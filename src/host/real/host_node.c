@@ -208,8 +208,10 @@ static int check_log(const struct real_host *host, char *why, size_t why_size)
     uint64_t total = real_disk_total(host->disk), wanted = host->options.log_bytes;
     if (total == 0 || wanted <= total)
         return OK;
-    snprintf(why, why_size, "--log-size %" PRIu64 " is more than the whole disk of %s has, which is %" PRIu64 "mb; give less, or "
-             "0 to let the node choose", wanted, host->options.data, total >> 20);
+    snprintf(why, why_size,
+             "--log-size %" PRIu64 " is more than the whole disk of %s has, which is %" PRIu64 "mb; give less, or "
+             "0 to let the node choose",
+             wanted, host->options.data, total >> 20);
     return ERROR_INVALID;
 }
 
@@ -234,7 +236,8 @@ static uint64_t segment_bytes(const struct real_host *host, uint64_t log)
 
 /* ---- memory ---- */
 
-static const size_t WORKING_BYTES_MIN = (size_t)256 << 20, DATA_SPACE_MIN = (size_t)512 << 20; /* data, clients, threads */
+static const size_t WORKING_BYTES_MIN = (size_t)256 << 20, DATA_SPACE_MIN = (size_t)512 << 20; /* data, clients,
+                                                                                                  threads */
 
 struct heap *host_make_heap(size_t size)
 {
@@ -268,8 +271,8 @@ static void tell_progress(void *context, const char *what, uint64_t done_bytes, 
     if (now_ns - host->progress_told_ns < NS_PER_S)
         return;
     host->progress_told_ns = now_ns;
-    report(&host->report, REPORT_NOTICE, "node %" PRIu32 " reads its %s: %" PRIu64 " of %" PRIu64 " MiB", host->options.id, what,
-           done_bytes >> 20, bytes >> 20);
+    report(&host->report, REPORT_NOTICE, "node %" PRIu32 " reads its %s: %" PRIu64 " of %" PRIu64 " MiB",
+           host->options.id, what, done_bytes >> 20, bytes >> 20);
 }
 
 static void fill_node_options(struct real_host *host, uint64_t identity)
@@ -381,14 +384,17 @@ static int find_tag(const struct real_host *host, uint64_t *tag, char *why, size
         return ERROR_NO_MEMORY;
     }
     uint64_t stored = *tag;
-    (void)node_stored_tag(real_disk_door(host->disk), heap, &stored); /* what is wrong the opening of the directory tells */
+    (void)node_stored_tag(real_disk_door(host->disk), heap, &stored); /* what is wrong the opening of the directory
+                                                                         tells */
     heap_destroy_system(heap);
     static const char *const protocols[] = {"raft", "paxos", "pbft"};
     for (size_t i = 0; i < sizeof protocols / sizeof protocols[0] && stored != *tag; i++) {
         if (strcmp(protocols[i], host->options.protocol) == 0 || tag_of(host, protocols[i]) != stored)
             continue;
-        snprintf(why, why_size, "the data directory %s was written with the protocol %s, and this node is started with %s; give "
-                 "the right --data or --protocol", host->options.data, protocols[i], host->options.protocol);
+        snprintf(why, why_size,
+                 "the data directory %s was written with the protocol %s, and this node is started with %s; give "
+                 "the right --data or --protocol",
+                 host->options.data, protocols[i], host->options.protocol);
         return ERROR_WRONG_CLUSTER;
     }
     *tag = stored;
@@ -417,7 +423,8 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
         return status;
     host->node_heap = heap_create_system(node_heap_size(&host->node_options));
     if (host->node_heap == NULL || process_address_space() < DATA_SPACE_MIN) {
-        snprintf(why, why_size, "the system gives too little address space for a node (ulimit -v): it takes at least %zu MiB",
+        snprintf(why, why_size,
+                 "the system gives too little address space for a node (ulimit -v): it takes at least %zu MiB",
                  (node_heap_size(&host->node_options) + DATA_SPACE_MIN) >> 20);
         return ERROR_NO_MEMORY;
     }

@@ -24,8 +24,8 @@ struct cluster {
     int ports[NODES], peer_ports[NODES];
     char peers[128];
     struct real_host *hosts[NODES]; /* NULL: down */
-    const char *missing; /* at the beginning */
-    char log[8192];      /* all lines of all nodes */
+    const char *missing;            /* at the beginning */
+    char log[8192];                 /* all lines of all nodes */
 };
 
 static void on_log(void *context, enum report_level level, const char *sentence)
@@ -90,8 +90,8 @@ static void list_peers(struct cluster *cluster)
 {
     size_t used = 0;
     for (int i = 0; i < NODES; i++)
-        used += (size_t)snprintf(cluster->peers + used, sizeof cluster->peers - used, "%s%d=%s:%d",
-                                 i > 0 ? "," : "", i + 1, i == 1 ? "localhost" : "127.0.0.1", cluster->peer_ports[i]);
+        used += (size_t)snprintf(cluster->peers + used, sizeof cluster->peers - used, "%s%d=%s:%d", i > 0 ? "," : "",
+                                 i + 1, i == 1 ? "localhost" : "127.0.0.1", cluster->peer_ports[i]);
 }
 
 static int setup(void **state)

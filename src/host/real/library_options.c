@@ -9,7 +9,8 @@
 
 /* What programs of the first release were built with; it does not grow. */
 static const size_t SIZE_FIRST = offsetof(struct lockstep_options, protocol);
-_Static_assert(offsetof(struct lockstep_options, protocol) % sizeof(uint64_t) == 0, "later fields begin behind its padding");
+_Static_assert(offsetof(struct lockstep_options, protocol) % sizeof(uint64_t) == 0,
+               "later fields begin behind its padding");
 static const size_t SIZE_MAX_BELIEVED = 4096; /* a larger one was never filled in */
 
 /* ---- sizes ---- */
@@ -43,8 +44,10 @@ int library_options_read(struct lockstep_options *out, const struct lockstep_opt
         return LOCKSTEP_ERROR_INVALID;
     }
     if (size > sizeof *out && !is_zero((const char *)given + sizeof *out, size - sizeof *out)) {
-        snprintf(why, why_size, "the program was built for a later release of liblockstep and sets an option that this one, %s, "
-                 "does not know: install the later one, or leave the option out", lockstep_version());
+        snprintf(why, why_size,
+                 "the program was built for a later release of liblockstep and sets an option that this one, %s, "
+                 "does not know: install the later one, or leave the option out",
+                 lockstep_version());
         return LOCKSTEP_ERROR_INVALID;
     }
     *out = (struct lockstep_options){0};
@@ -82,7 +85,8 @@ int library_options_apply(struct host_options *out, const struct lockstep_option
     if (strcmp(options->protocol, "raft") == 0 || strcmp(options->protocol, "paxos") == 0)
         return LOCKSTEP_OK;
     /* A program believes the node in its own process, so it gains nothing where nodes that lie are masked. */
-    snprintf(why, why_size, "options.protocol is '%.100s': a node inside a program agrees by raft or paxos", options->protocol);
+    snprintf(why, why_size, "options.protocol is '%.100s': a node inside a program agrees by raft or paxos",
+             options->protocol);
     return LOCKSTEP_ERROR_INVALID;
 }
 

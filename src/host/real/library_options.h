@@ -13,7 +13,8 @@
 
 /* Takes over a structure of any release, older or newer. 0, or LOCKSTEP_ERROR_INVALID with a sentence: nobody filled it
  * in, or it asks for something that this release does not know. */
-int library_options_read(struct lockstep_options *out, const struct lockstep_options *given, char *why, size_t why_size);
+int library_options_read(struct lockstep_options *out, const struct lockstep_options *given, char *why,
+                         size_t why_size);
 
 /* All but the log. The texts are borrowed. 0, or LOCKSTEP_ERROR_INVALID with a sentence. */
 int library_options_apply(struct host_options *out, const struct lockstep_options *options, char *why, size_t why_size);

@@ -18,9 +18,10 @@
 enum {
     UNACKNOWLEDGED_MS = 10000, /* bytes that a peer's machine has not acknowledged for that long: it is gone */
     IDLE_S = 10,
-    TWIN_SILENT_MS = 3000, /* nodes ask each other for the time every second, so who is silent for longer is gone or hangs */
+    TWIN_SILENT_MS = 3000,     /* nodes ask each other for the time every second, so who is silent for longer is gone or
+                                  hangs */
     TWIN_FORGOTTEN_MS = 10000, /* it comes again several times a second as long as it is there */
-    TWIN_HEARD_MS = 200,   /* what comes later than that was not on its way when the other process came */
+    TWIN_HEARD_MS = 200,       /* what comes later than that was not on its way when the other process came */
 };
 
 static void strangers_add(struct link *link)
@@ -73,7 +74,8 @@ static void link_fail(struct link *link, const char *why)
 {
     struct transport *transport = link->transport;
     struct peer *dialled = link->peer != NULL && link->peer->dialing == link ? link->peer : NULL;
-    struct peer *about = link->peer != NULL || link->greeted_as == 0 ? link->peer : peer_find(transport, link->greeted_as);
+    struct peer *about = link->peer != NULL || link->greeted_as == 0 ? link->peer
+                                                                     : peer_find(transport, link->greeted_as);
     if (dialled == NULL)
         transport_complain(transport, about, link->peer == NULL, why);
     link_close(link);
@@ -86,7 +88,8 @@ static void refuse(struct link *link, const char *why)
     char sentence[512];
     link->transport->counters.refused++;
     if (link->peer != NULL)
-        snprintf(sentence, sizeof sentence, "refused the connection with node %u at %s: %s", link->peer->node, link->address, why);
+        snprintf(sentence, sizeof sentence, "refused the connection with node %u at %s: %s", link->peer->node,
+                 link->address, why);
     else
         snprintf(sentence, sizeof sentence, "refused the connection with %s: %s", link->address, why);
     link_fail(link, sentence);
@@ -137,7 +140,8 @@ void link_look(struct link *link, int64_t now_ns)
     struct signs signs;
     if (link->look_ns == 0 || link->look_ns > now_ns)
         return;
-    int64_t next_ns = link->transport->signs(link->fd, &signs) ? signs_next_look_ns(&signs, link->sent_ns, now_ns) : SIGNS_WELL;
+    int64_t next_ns = link->transport->signs(link->fd, &signs) ? signs_next_look_ns(&signs, link->sent_ns, now_ns)
+                                                               : SIGNS_WELL;
     int64_t silence_ns = now_ns - link->sent_ns;
     if (next_ns == SIGNS_GONE)
         give_up(link, signs.heard_ago_ns < silence_ns ? signs.heard_ago_ns : silence_ns);
@@ -186,10 +190,12 @@ static void connected(struct link *link)
     greet(link);
 }
 
-/* A node that listens on all its addresses does not know by which of them others reach it: by the one that it has here. */
+/* A node that listens on all its addresses does not know by which of them others reach it: by the one that it has
+ * here. */
 static struct span client_address(const struct link *link, struct span told, char out[NODE_GREETING_SIZE_MAX])
 {
-    char text[NODE_GREETING_SIZE_MAX], host[SOCKET_HOST_SIZE_MAX], port[SOCKET_PORT_SIZE_MAX], local_port[SOCKET_PORT_SIZE_MAX];
+    char text[NODE_GREETING_SIZE_MAX], host[SOCKET_HOST_SIZE_MAX], port[SOCKET_PORT_SIZE_MAX],
+        local_port[SOCKET_PORT_SIZE_MAX];
     snprintf(text, sizeof text, "%.*s", (int)told.size, told.size > 0 ? (const char *)told.data : "");
     if (socket_address_fault(text, host, port) != NULL || (strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0) ||
         socket_address_fault(link->address, host, local_port) != NULL)
@@ -255,7 +261,8 @@ static void answer_greeting(struct link *link, const struct greeting *greeting, 
 /* A program that waits for an answer in text, as Redis' clients do. */
 static void answer_text(struct link *link)
 {
-    static const char answer[] = "-ERR this port is for the other nodes of a lockstep cluster, clients have another one\r\n";
+    static const char answer[] =
+        "-ERR this port is for the other nodes of a lockstep cluster, clients have another one\r\n";
     (void)send(link->fd, answer, sizeof answer - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
@@ -266,8 +273,9 @@ static bool is_second(const struct link *link, const struct greeting *greeting)
     return peer != NULL && peer->dialled && greeting->card.level >= LEVEL_LIVES && peer_dialled_lately(peer);
 }
 
-/* Two processes have one number: the first to come keeps it as long as it is heard. After a restart the former process's
- * connection ends by itself, at once as a rule; a machine that is gone is silent. True: the link is closed. */
+/* Two processes have one number: the first to come keeps it as long as it is heard. After a restart the former
+ * process's connection ends by itself, at once as a rule; a machine that is gone is silent. True: the link is
+ * closed. */
 static bool refuse_twin(struct link *link, const struct greeting *greeting)
 {
     struct peer *peer = link->peer == NULL ? peer_find(link->transport, greeting->node) : NULL;
@@ -292,8 +300,10 @@ static bool refuse_twin(struct link *link, const struct greeting *greeting)
     struct greeting refused = *greeting;
     refused.refusal = REFUSAL_TAKEN;
     answer_greeting(link, &refused, ERROR_WRONG_NODE);
-    snprintf(sentence, sizeof sentence, "it calls itself node %u, and so does the process at %s, which is connected: give each node an "
-             "--id of its own", peer->node, peer->link->address);
+    snprintf(sentence, sizeof sentence,
+             "it calls itself node %u, and so does the process at %s, which is connected: give each node an "
+             "--id of its own",
+             peer->node, peer->link->address);
     refuse(link, sentence);
     return true;
 }

@@ -44,13 +44,14 @@ static int insert(struct members *out, uint32_t node, const char *address, char 
     uint32_t place = out->count;
     for (uint32_t i = 0; i < out->count; i++) {
         if (out->nodes[i] == node) {
-            snprintf(why, why_size, "--peers lists node %" PRIu32 " twice, at %s and at %s; each node has a number of its own",
-                     node, out->addresses[i], address);
+            snprintf(why, why_size,
+                     "--peers lists node %" PRIu32 " twice, at %s and at %s; each node has a number of its own", node,
+                     out->addresses[i], address);
             return ERROR_INVALID;
         }
         if (same_address(out->addresses[i], address)) {
-            snprintf(why, why_size, "--peers lists the address %s twice, for node %" PRIu32 " and for node %" PRIu32, address,
-                     out->nodes[i], node);
+            snprintf(why, why_size, "--peers lists the address %s twice, for node %" PRIu32 " and for node %" PRIu32,
+                     address, out->nodes[i], node);
             return ERROR_INVALID;
         }
         if (out->nodes[i] > node && place == out->count)
@@ -78,10 +79,13 @@ static int entries_parse(const char *text, struct members *out, char *why, size_
         uint32_t node;
         char entry[MEMBERS_ADDRESS_SIZE_MAX + 16], address[MEMBERS_ADDRESS_SIZE_MAX];
         snprintf(entry, sizeof entry, "%.*s", (int)(size < sizeof entry ? size : sizeof entry), at);
-        const char *fault = size == 0 ? "there is nothing between two commas, or after the last" : entry_parse(entry, &node, address);
+        const char *fault = size == 0 ? "there is nothing between two commas, or after the last"
+                                      : entry_parse(entry, &node, address);
         if (fault != NULL) {
-            snprintf(why, why_size, "'%.300s' is no entry of --peers, since %s: expected id=host:port, with commas between the "
-                     "entries, for example 1=10.0.0.1:17001,2=10.0.0.2:17001", entry, fault);
+            snprintf(why, why_size,
+                     "'%.300s' is no entry of --peers, since %s: expected id=host:port, with commas between the "
+                     "entries, for example 1=10.0.0.1:17001,2=10.0.0.2:17001",
+                     entry, fault);
             return ERROR_INVALID;
         }
         if (out->count == MEMBERS_MAX) {

@@ -60,8 +60,8 @@ void process_look(struct front_process *out)
     }
 }
 
-/* The log has some thirty files open, peers two connections each at times. Where little is allowed, half is kept, and never less than
- * a node alone needs: without a descriptor for its log it would stop. */
+/* The log has some thirty files open, peers two connections each at times. Where little is allowed, half is kept, and
+ * never less than a node alone needs: without a descriptor for its log it would stop. */
 enum { DESCRIPTORS_OWN_MIN = 96, DESCRIPTORS_OWN_MAX = 256 };
 
 uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
@@ -69,7 +69,9 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
     struct rlimit files;
     *limit = getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : UINT64_MAX;
     uint64_t half = *limit / 2;
-    uint64_t own = half < DESCRIPTORS_OWN_MIN ? DESCRIPTORS_OWN_MIN : half < DESCRIPTORS_OWN_MAX ? half : DESCRIPTORS_OWN_MAX;
+    uint64_t own = half < DESCRIPTORS_OWN_MIN   ? DESCRIPTORS_OWN_MIN
+                   : half < DESCRIPTORS_OWN_MAX ? half
+                                                : DESCRIPTORS_OWN_MAX;
     uint64_t left = *limit > own ? *limit - own : 1;
     return wanted < left ? wanted : (uint32_t)left;
 }

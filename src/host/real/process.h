@@ -4,12 +4,12 @@
 
 #include "front/front.h"
 
-/* What cannot be found out stays as front.h says for what is not known. `system` and `executable` are valid until the next
- * call. */
+/* What cannot be found out stays as front.h says for what is not known. `system` and `executable` are valid until the
+ * next call. */
 void process_look(struct front_process *out);
 
-/* How many of `wanted` clients may connect so that peers and files still find descriptors under the process's limit, which is
- * at `limit` then. */
+/* How many of `wanted` clients may connect so that peers and files still find descriptors under the process's limit,
+ * which is at `limit` then. */
 uint32_t process_clients_max(uint32_t wanted, uint64_t *limit);
 
 /* Address space that this process may still take; UINT64_MAX: nobody limits it. */

@@ -18,9 +18,14 @@ static const int64_t SENT_NS = 100 * NS_PER_S;
 static int64_t look_ms(int64_t after_ms, int64_t heard_ago_ms)
 {
     const struct signs signs = {.unanswered = 3,
-                                .repeated = after_ms < 200 ? 0 : after_ms < 600 ? 1 : 2,
+                                .repeated = after_ms < 200   ? 0
+                                            : after_ms < 600 ? 1
+                                                             : 2,
                                 .heard_ago_ns = heard_ago_ms * NS_PER_MS,
-                                .patience_ns = (after_ms < 200 ? 200 : after_ms < 600 ? 400 : 800) * NS_PER_MS};
+                                .patience_ns = (after_ms < 200   ? 200
+                                                : after_ms < 600 ? 400
+                                                                 : 800) *
+                                               NS_PER_MS};
     int64_t next_ns = signs_next_look_ns(&signs, SENT_NS, SENT_NS + after_ms * NS_PER_MS);
     return next_ns == SIGNS_GONE ? -1 : (next_ns - SENT_NS) / NS_PER_MS;
 }

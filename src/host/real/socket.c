@@ -26,7 +26,8 @@ static bool port_is_valid(const char *port)
     return strtol(port, NULL, 10) <= 65535;
 }
 
-/* Without brackets an IPv6 address could as well be one whose port is missing: then what is before its last colon is none. */
+/* Without brackets an IPv6 address could as well be one whose port is missing: then what is before its last colon is
+ * none. */
 static bool is_v6(const char *host)
 {
     struct in6_addr address;
@@ -69,7 +70,8 @@ int socket_address_split(const char *text, char host[SOCKET_HOST_SIZE_MAX], char
     const char *fault = socket_address_fault(text, host, port);
     if (fault == NULL)
         return OK;
-    snprintf(why, why_size, "'%.200s' is not an address, since %s: expected host:port, for example 127.0.0.1:7001", text, fault);
+    snprintf(why, why_size, "'%.200s' is not an address, since %s: expected host:port, for example 127.0.0.1:7001",
+             text, fault);
     return ERROR_INVALID;
 }
 

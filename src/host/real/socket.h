@@ -21,8 +21,8 @@ struct socket_address {
     socklen_t size;
 };
 
-/* Splits "host:port" as people write it, for every option that takes an address; brackets around the host are taken off.
- * NULL, or what is wrong with it: "its port is missing". Port 0 is one to listen on, for any that is free. */
+/* Splits "host:port" as people write it, for every option that takes an address; brackets around the host are taken
+ * off. NULL, or what is wrong with it: "its port is missing". Port 0 is one to listen on, for any that is free. */
 const char *socket_address_fault(const char *text, char host[SOCKET_HOST_SIZE_MAX], char port[SOCKET_PORT_SIZE_MAX]);
 /* The same; ERROR_INVALID with a whole sentence. */
 int socket_address_split(const char *text, char host[SOCKET_HOST_SIZE_MAX], char port[SOCKET_PORT_SIZE_MAX], char *why,

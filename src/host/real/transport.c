@@ -48,7 +48,8 @@ const char *transport_trouble(const struct transport *transport, uint32_t node)
         when_ns = peer->complained_ns;
     }
     bool lasts = peer != NULL && peer->link == NULL;
-    bool shown = complaint[0] != '\0' && (node == 0 || peer != NULL) && (lasts || clock_monotone_ns() - when_ns < TROUBLE_NS);
+    bool shown = complaint[0] != '\0' && (node == 0 || peer != NULL) &&
+                 (lasts || clock_monotone_ns() - when_ns < TROUBLE_NS);
     return shown ? complaint : "";
 }
 
@@ -211,12 +212,16 @@ static void expire_strangers(struct transport *transport, int64_t now_ns)
         struct peer *peer = link->peer;
         bool latest = peer != NULL && peer->dialing == link;
         if (peer == NULL)
-            snprintf(sentence, sizeof sentence, "%s connected to the port for nodes and did not greet within %d ms: clients have "
-                     "another port", link->address, TRANSPORT_GREETING_MS);
+            snprintf(sentence, sizeof sentence,
+                     "%s connected to the port for nodes and did not greet within %d ms: clients have "
+                     "another port",
+                     link->address, TRANSPORT_GREETING_MS);
         else
             snprintf(sentence, sizeof sentence, "node %u at %s did not %s within %d ms%s", peer->node, link->address,
                      link->connecting ? "answer" : "greet", TRANSPORT_GREETING_MS,
-                     link->connecting ? "" : ": it hangs, or what --peers gives it is a port for clients or of another program");
+                     link->connecting
+                         ? ""
+                         : ": it hangs, or what --peers gives it is a port for clients or of another program");
         link_close(link);
         if (latest)
             peer_dial_failed(peer, sentence);

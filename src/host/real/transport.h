@@ -1,14 +1,14 @@
 /* Connections between nodes: one for each pair, dialled by the node with the higher id; with clients of the cluster,
- * (voting gateways), dialled by the client. Clients may come and go: who the node's directory enrols gets its place when
- * it connects, and loses it when it is expelled.
+ * (voting gateways), dialled by the client. Clients may come and go: who the node's directory enrols gets its place
+ * when it connects, and loses it when it is expelled.
  *
- * The node with the higher id dials. It may know an old address of the other, which has moved; so that one dials too when
- * it has had no connection for a second (transport_dial.c).
+ * The node with the higher id dials. It may know an old address of the other, which has moved; so that one dials too
+ * when it has had no connection for a second (transport_dial.c).
  *
- * Who dials greets, who was dialled answers by its own greeting; whoever does not belong here is named in one line of the
- * log, counted, told so and disconnected. A connection that comes while an older one from the same process is still open
- * replaces it: the process knows better than we do which of the two is alive. Another process with the same number has to wait
- * until the first one is silent (link.c).
+ * Who dials greets, who was dialled answers by its own greeting; whoever does not belong here is named in one line of
+ * the log, counted, told so and disconnected. A connection that comes while an older one from the same process is still
+ * open replaces it: the process knows better than we do which of the two is alive. Another process with the same number
+ * has to wait until the first one is silent (link.c).
  *
  * A connection that carries nothing any more is closed within half a second, and dialled anew ten times a second until
  * the network is whole again (signs.h, transport_dial.c). One to a process that is slow or stopped stays. */
@@ -46,11 +46,11 @@ struct transport_options {
 };
 
 enum {
-    TRANSPORT_DIAL_MIN_MS = 20, /* until the next attempt after one that failed; doubles up to the next */
-    TRANSPORT_DIAL_MAX_MS = 100, /* also after connections that were closed again within a second */
+    TRANSPORT_DIAL_MIN_MS = 20,    /* until the next attempt after one that failed; doubles up to the next */
+    TRANSPORT_DIAL_MAX_MS = 100,   /* also after connections that were closed again within a second */
     TRANSPORT_DIAL_AGAIN_MS = 100, /* until the next attempt while one is not answered at all */
-    TRANSPORT_TURN_MS = 1000, /* without a connection: the node with the lower id dials too */
-    TRANSPORT_GREETING_MS = 2000, /* a connection that has not greeted by then is closed */
+    TRANSPORT_TURN_MS = 1000,      /* without a connection: the node with the lower id dials too */
+    TRANSPORT_GREETING_MS = 2000,  /* a connection that has not greeted by then is closed */
     TRANSPORT_BUFFER_SIZE = 4 << 20,
     TRANSPORT_STRANGERS_MAX = 64, /* connections that have not greeted yet; more are closed at once */
 };
@@ -67,8 +67,8 @@ void transport_follow(struct transport *transport);
 void transport_compact(struct transport *transport);
 /* One write to each peer that has something and can take it. */
 void transport_flush(struct transport *transport);
-/* Why there is no connection with that node, or what another process did in its name within the last half minute; of node 0,
- * what strangers did. "": nothing. Valid until something else happens. */
+/* Why there is no connection with that node, or what another process did in its name within the last half minute; of
+ * node 0, what strangers did. "": nothing. Valid until something else happens. */
 const char *transport_trouble(const struct transport *transport, uint32_t node);
 const struct transport_counters *transport_counters(const struct transport *transport);
 /* Closes everything. The loop must run once more before transport_free. */

@@ -1,15 +1,15 @@
 /* Dialling (transport_internal.h): attempts, and what follows when one fails.
  *
- * While the network is cut nothing answers an attempt, and the kernel repeats it after a second, then after two more. So
- * nobody waits for that: another attempt is made soon, and whichever is answered first counts. The oldest is kept
+ * While the network is cut nothing answers an attempt, and the kernel repeats it after a second, then after two more.
+ * So nobody waits for that: another attempt is made soon, and whichever is answered first counts. The oldest is kept
  * beside the latest until its time is over, for a machine that is further away than the time between two; so there are
  * two at most.
  *
  * Of two nodes the one with the higher id dials, so that there is one connection. But it knows the other by its --peers
  * alone, and when the other has moved only that one can dial. It does so once it has had no connection for
- * TRANSPORT_TURN_MS. If both come to dial at a time, the one with the higher id refuses as long as its own connection, or
- * an attempt that was answered, is younger than that: the other must have begun before it heard of it. An older one is
- * dead, for who dials has none. A build that speaks level 1 takes no such connection, and is seldom asked again. */
+ * TRANSPORT_TURN_MS. If both come to dial at a time, the one with the higher id refuses as long as its own connection,
+ * or an attempt that was answered, is younger than that: the other must have begun before it heard of it. An older one
+ * is dead, for who dials has none. A build that speaks level 1 takes no such connection, and is seldom asked again. */
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -143,8 +143,7 @@ static void resolve(struct peer *peer)
         return;
     }
     peer->resolve.data = peer;
-    peer->resolving =
-        uv_getaddrinfo(peer->transport->loop, &peer->resolve, on_resolved, host, port, &hints) == 0;
+    peer->resolving = uv_getaddrinfo(peer->transport->loop, &peer->resolve, on_resolved, host, port, &hints) == 0;
     if (!peer->resolving)
         peer_dial_failed(peer, "the resolver does not take requests");
 }

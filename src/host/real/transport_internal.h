@@ -18,7 +18,8 @@ struct link {
     int events; /* that the poll waits for */
     bool connecting, up, closed;
     int64_t deadline_ns; /* for connection and greeting */
-    int64_t sent_ns, look_ns; /* signs.h: when something was sent, when to look whether it was answered; 0: nothing was */
+    int64_t sent_ns, look_ns; /* signs.h: when something was sent, when to look whether it was answered; 0: nothing
+                                 was */
     uint8_t greeting[NODE_GREETING_SIZE_MAX];
     size_t greeting_size, greeting_sent;
     uint8_t received[NODE_GREETING_SIZE_MAX];
@@ -127,8 +128,8 @@ bool peer_dialled_lately(const struct peer *peer);
 void peer_dial(struct peer *peer);
 /* A dialled connection has failed; another attempt follows. `why` is a sentence for the log. */
 void peer_dial_failed(struct peer *peer, const char *why);
-/* Each attempt in a row waits twice as long as the one before. A connection that is gone at once is such an attempt, too:
- * else one that is closed as soon as it is there would be dialled without a pause. */
+/* Each attempt in a row waits twice as long as the one before. A connection that is gone at once is such an attempt,
+ * too: else one that is closed as soon as it is there would be dialled without a pause. */
 void peer_dial_later(struct peer *peer, bool was_steady);
 
 /* ---- transport_peers.c ---- */

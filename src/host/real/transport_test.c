@@ -1,5 +1,5 @@
-/* Connections between two nodes are made, and made anew when they carry nothing, on loopback (transport.h). The nodes are
- * those of node_testing.h, and what the kernel knows of a connection the tests say. */
+/* Connections between two nodes are made, and made anew when they carry nothing, on loopback (transport.h). The nodes
+ * are those of node_testing.h, and what the kernel knows of a connection the tests say. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -122,8 +122,8 @@ static const struct transport_counters *counters(uint32_t id)
     return transport_counters(both.transports[id - 1]);
 }
 
-#define RUN_UNTIL(condition)                                                                       \
-    for (int64_t end_ns = clock_monotone_ns() + TIMEOUT_S * NS_PER_S; !(condition); run_once()) \
+#define RUN_UNTIL(condition)                                                                                           \
+    for (int64_t end_ns = clock_monotone_ns() + TIMEOUT_S * NS_PER_S; !(condition); run_once())                        \
     assert_true(clock_monotone_ns() < end_ns)
 
 /* A note from one puppet arrives at the other. */

@@ -213,8 +213,8 @@ static void draw_disks(struct world *world)
         manner->latency_ns = random_between(&random, 50, 99) * ((int64_t)NS_PER_US << doubled);
         manner->latency_tail_ns = manner->latency_ns / 4;
     }
-    /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger ones.
-     */
+    /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger
+     * ones. */
     bool small = !world->options.calm && world->options.protocol->order == ORDER_TOTAL && random_chance(&random, 1, 4);
     /* Where members agree on checkpoints, a group that stands still keeps the log of the other. */
     small &= !desk_is_shown(&world->options) || world->options.protocol->masks != MASKS_ARBITRARY;

@@ -106,7 +106,8 @@ static bool hurt_disk(struct world *world, const struct plan_item *item)
 static bool wants_process(enum plan_kind kind)
 {
     return plan_kind_is_death(kind) || kind == PLAN_SNAPSHOT || kind == PLAN_PAUSE || kind == PLAN_SLOW ||
-           kind == PLAN_VALUE || kind == PLAN_ANSWERS || kind == PLAN_TRANSITION || kind == PLAN_ADVERSARY || kind == PLAN_ATTACK;
+           kind == PLAN_VALUE || kind == PLAN_ANSWERS || kind == PLAN_TRANSITION || kind == PLAN_ADVERSARY ||
+           kind == PLAN_ATTACK;
 }
 
 static bool wants_link(enum plan_kind kind)
@@ -209,7 +210,8 @@ static void act(struct world *world, const struct plan_item *item)
         return;
     if (item->kind != PLAN_CRASH || !world->processes[item->node - 1].up)
         note(world, item); /* who is doomed is noted at its death */
-    if (item->kind == PLAN_REQUEST || item->kind == PLAN_LEAVE || item->kind == PLAN_BIRTH || item->kind == PLAN_SNAPSHOT)
+    if (item->kind == PLAN_REQUEST || item->kind == PLAN_LEAVE || item->kind == PLAN_BIRTH ||
+        item->kind == PLAN_SNAPSHOT)
         return;
     world->acts.struck++;
     world->acts.due = true;

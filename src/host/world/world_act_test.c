@@ -386,7 +386,10 @@ static void a_damaged_last_write_is_told_from_one_that_was_cut(void **state)
         options.time_ns = 600 * NS_PER_MS;
         if (cut == 0) {
             add(PLAN_DAMAGE_END, 510, 10, 2);
-            plan_add(&plan, &(struct plan_item){.kind = PLAN_CUT, .at_ns = 511 * NS_PER_MS, .set = 2, .amount = 3,
+            plan_add(&plan, &(struct plan_item){.kind = PLAN_CUT,
+                                                .at_ns = 511 * NS_PER_MS,
+                                                .set = 2,
+                                                .amount = 3,
                                                 .duration_ns = NS_PER_S}); /* so that nobody fills it */
         }
         assert_false(run(&options).violated);

@@ -1,10 +1,11 @@
-/* A cluster that begins by itself: its members start with empty disks and --init in their start command, at every start, as
- * operators do who leave it there for ever. They find out from each other that they are new (node/node_arrive.c).
+/* A cluster that begins by itself: its members start with empty disks and --init in their start command, at every
+ * start, as operators do who leave it there for ever. They find out from each other that they are new
+ * (node/node_arrive.c).
  *
- * Once one member has started, all nodes have stored the cluster's first list: so nobody may begin a second one, a disk that
- * is lost is one like any other, and the rest hold all that there is to remember. Before that, the others may wait
- * for ever for a node that loses its disk, which then has an operator begin anew; so nothing is drawn that costs a disk, makes
- * a member say what is wrong, or lasts. */
+ * Once one member has started, all nodes have stored the cluster's first list: so nobody may begin a second one, a disk
+ * that is lost is one like any other, and the rest hold all that there is to remember. Before that, the others may wait
+ * for ever for a node that loses its disk, which then has an operator begin anew; so nothing is drawn that costs a
+ * disk, makes a member say what is wrong, or lasts. */
 #include "base/hash.h"
 #include "base/time.h"
 #include "host/world/world_state.h"
@@ -19,8 +20,8 @@ void birth_draw(struct world *world)
 {
     const struct world_options *options = &world->options;
     struct random dice = world_dice(options->seed, KEY_BIRTH, 0, 0);
-    bool fits = options->protocol->order == ORDER_TOTAL && options->protocol->durable && !world->raw && !options->calm &&
-                options->dead == 0 && faults_drawn(world, WORLD_AMNESIA);
+    bool fits = options->protocol->order == ORDER_TOTAL && options->protocol->durable && !world->raw &&
+                !options->calm && options->dead == 0 && faults_drawn(world, WORLD_AMNESIA);
     if (!fits || !random_chance(&dice, 1, 2))
         return;
     int64_t within_ns = 128 * NS_PER_MS << random_below(&dice, COME_WITHIN_DOUBLINGS + 1), last_ns = 0;
@@ -68,5 +69,6 @@ void birth_started(struct process *process)
     if (world->unborn)
         begun(world, greeting.card.cluster);
     if (greeting.card.cluster != world->cluster)
-        world_fail(world, "BIRTH", "node %u takes part in a second cluster, beside the one that has begun", process->id);
+        world_fail(world, "BIRTH", "node %u takes part in a second cluster, beside the one that has begun",
+                   process->id);
 }

@@ -25,7 +25,8 @@ static struct plan plan, record;
 static uint32_t kinds[NODES]; /* 1 << start kind, of every start seen */
 static int64_t first_start_ns;
 
-static void on_event(void *context, int64_t at_ns, uint32_t place, const struct group_spec *spec, const struct event *event)
+static void on_event(void *context, int64_t at_ns, uint32_t place, const struct group_spec *spec,
+                     const struct event *event)
 {
     (void)context;
     (void)spec;
@@ -109,16 +110,16 @@ static void a_cluster_begins_when_its_last_member_comes(void **state)
     assert_int_equal(record.items[0].kind, PLAN_BIRTH);
 }
 
-/* The first list is drawn, on its way, stored by some, stored by all: at whatever moment the power fails, nobody is taken for
- * one that lost its disk, and the cluster goes on. */
+/* The first list is drawn, on its way, stored by some, stored by all: at whatever moment the power fails, nobody is
+ * taken for one that lost its disk, and the cluster goes on. */
 static void the_power_fails_while_a_cluster_begins(void **state)
 {
     for (int64_t at_ns = NS_PER_MS; at_ns < 8 * NS_PER_MS; at_ns += 100 * NS_PER_US) {
         (void)set_up(state);
         plan_add(&plan, &(struct plan_item){.kind = PLAN_BIRTH});
         for (uint32_t id = 1; id <= NODES; id++)
-            plan_add(&plan, &(struct plan_item){.kind = PLAN_CRASH, .at_ns = at_ns, .node = id,
-                                                .duration_ns = 20 * id * NS_PER_MS});
+            plan_add(&plan, &(struct plan_item){
+                                .kind = PLAN_CRASH, .at_ns = at_ns, .node = id, .duration_ns = 20 * id * NS_PER_MS});
         run();
         for (uint32_t i = 0; i < NODES; i++)
             if ((kinds[i] & 1u << START_FIRST) == 0 || (kinds[i] & 1u << START_AMNESIAC) != 0)

@@ -3,10 +3,10 @@
  * Each node has two fronts, and beside the desk's group a second one, of kv, that the desk calls; a connector stands
  * for what is outside. Of three clients one works (GIVE, RING, CALL), one waits for permits and one listens.
  *
- *     TICKET  a request that waits gets one permit, the one that the desk gave it; in the end the desk's waiters are
- * those who wait PUSH    a listener hears each ring, in order, until its connection ends; in the end the desk's
- * listeners are those who listen CALL    the n-th call finds a counter at n; in the end all are answered VIEW    in the
- * end it has the nodes that are up, in their present starts */
+ *     TICKET  a request gets one permit, the one that the desk gave it; in the end the desk knows just who waits
+ *     PUSH    a listener hears each ring, in order, while it is connected; in the end the desk knows just who listens
+ *     CALL    the n-th call finds a counter at n; in the end all are answered
+ *     VIEW    in the end it has the nodes that are up, in their present starts */
 #ifndef LOCKSTEP_HOST_WORLD_DESK_H
 #define LOCKSTEP_HOST_WORLD_DESK_H
 

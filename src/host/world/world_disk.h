@@ -57,7 +57,7 @@ struct world_disk {
     struct world_disk_operation **pending_last; /* where the next one is linked */
     uint32_t next_handle;
     uint64_t operations, reads, crashes, torn_writes, lost_writes; /* counters */
-    uint64_t boots; /* of its machine, since the first */
+    uint64_t boots;                                                /* of its machine, since the first */
 };
 
 /* An empty disk. All its memory comes from `heap`. */
@@ -94,8 +94,8 @@ bool world_disk_flip(struct world_disk *disk, const char *name, uint64_t offset,
  * Stable storage may decay, tear, lose and misplace what was written (Lampson and Sturgis, "Crash recovery in a
  * distributed data storage system", 1979); the kinds here are those that studies of real disks report (Bairavasundaram
  * et al., "An analysis of latent sector errors in disk drives", SIGMETRICS 2007, and "An analysis of data corruption in
- * the storage stack", FAST 2008); and files that go as a whole, by the hands of people or of the file system. All that is
- * drawn comes from `draw`. */
+ * the storage stack", FAST 2008); and files that go as a whole, by the hands of people or of the file system. All that
+ * is drawn comes from `draw`. */
 
 /* From now on, durable writes and syncs complete, and are not: a crash loses any part, or all, of what they were told.
  * When the lie ends, what the disk still has in its cache becomes durable. */
@@ -109,8 +109,8 @@ void world_disk_misdirect(struct world_disk *disk, uint64_t draw);
 uint32_t world_disk_rot(struct world_disk *disk, uint32_t bits, uint64_t draw);
 /* So many durable sectors can no longer be read (ERROR_IO), until they are written again. Returns how many. */
 uint32_t world_disk_latent(struct world_disk *disk, uint32_t sectors, uint64_t draw);
-/* So many files, each as likely as any other whatever its size, are gone, or have a damaged byte at the beginning of each
- * block. After world_disk_crash. */
+/* So many files, each as likely as any other whatever its size, are gone, or have a damaged byte at the beginning of
+ * each block. After world_disk_crash. */
 void world_disk_hurt_files(struct world_disk *disk, uint32_t files, uint64_t draw);
 /* Behind the last mark of the log (storage/wal.c) lies rubbish. After world_disk_crash. */
 void world_disk_damage_end(struct world_disk *disk);

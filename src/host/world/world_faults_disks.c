@@ -1,9 +1,9 @@
-/* Disks that are lost: in half of the runs one now and then, in the others all of them, one after the other and again and
- * again, as when somebody replaces them.
+/* Disks that are lost: in half of the runs one now and then, in the others all of them, one after the other and again
+ * and again, as when somebody replaces them.
  *
- * Those that remember are a majority at every moment. In a round the disk of who orders is the last: then the others hold
- * checkpoints that it wrote, and it may get one of its own back. When all are whole again the power fails, and one more disk
- * does not survive that. */
+ * Those that remember are a majority at every moment. In a round the disk of who orders is the last: then the others
+ * hold checkpoints that it wrote, and it may get one of its own back. When all are whole again the power fails, and one
+ * more disk does not survive that. */
 #include "base/time.h"
 #include "host/world/world_disk_file.h"
 #include "host/world/world_state.h"
@@ -95,6 +95,7 @@ void faults_strike_disk(struct world *world)
     uint32_t place = faults->disks_replaced ? next_place(world) : faults_any_member(world);
     if (!may_lose(world, place))
         return;
-    lose(world, place, faults->disks_replaced ? faults_log(world, 10 * NS_PER_MS, 500 * NS_PER_MS) : faults_outage(world));
+    lose(world, place,
+         faults->disks_replaced ? faults_log(world, 10 * NS_PER_MS, 500 * NS_PER_MS) : faults_outage(world));
     faults->disks_left &= ~(UINT64_C(1) << place);
 }

@@ -29,8 +29,8 @@ static void fill_crash(struct world *world, struct plan_item *item)
     item->draw = faults_crash_draw(world);
 }
 
-/* It lasts for longer than other faults: a log has some room ahead. Some disks stay full, where the others can do without
- * their members: under a total order. */
+/* It lasts for longer than other faults: a log has some room ahead. Some disks stay full, where the others can do
+ * without their members: under a total order. */
 static void fill_full(struct world *world, struct plan_item *item)
 {
     item->kind = PLAN_DISK_FULL;

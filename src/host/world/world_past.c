@@ -1,9 +1,9 @@
 /* Disks that are put back to an earlier state, as a machine's snapshot does it.
  *
- * A node cannot tell a copy of its latest start's directory from that directory, and nobody can tell it. Of any older one
- * the others know better, as they note each other's starts: so a copy is put back only when all others have noted a later
- * start. Then the node comes up as if nothing were missing, until it hears from one of them. Should it die before, its
- * directory has a start of its own by then that is later than all known ones. */
+ * A node cannot tell a copy of its latest start's directory from that directory, and nobody can tell it. Of any older
+ * one the others know better, as they note each other's starts: so a copy is put back only when all others have noted a
+ * later start. Then the node comes up as if nothing were missing, until it hears from one of them. Should it die
+ * before, its directory has a start of its own by then that is later than all known ones. */
 #include "host/world/world_state.h"
 
 void past_copy(struct process *process)

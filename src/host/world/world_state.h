@@ -148,8 +148,8 @@ struct process {
     bool whole;        /* what it has on disk is that of a member that counts: see world_whole.c */
     bool newborn;      /* it is the disk with which its cluster began: see world_birth.c */
     bool whole_in[WORLD_GROUPS_MAX];         /* the same of each of its members, */
-    uint64_t counts_since[WORLD_GROUPS_MAX]; /* … as it was once all up to this position is there; 0: it does not count
-                                              */
+    uint64_t counts_since[WORLD_GROUPS_MAX]; /* … as it was once all up to this position is there; 0: it does not
+                                                count */
     uint32_t doom_turns; /* dies in that turn from now on; 0: it does not */
     uint64_t doom_draw;
     uint32_t turn;     /* of the run under way, from 1 */
@@ -244,8 +244,8 @@ struct world_time {
     uint64_t index;                  /* of the newest command */
     int64_t most_ns, at_ns;          /* no group's time may be later, at this world time */
     int64_t healed_ns, healed_at_ns; /* the first after everything healed */
-    int64_t before_ns[WORLD_NODES_MAX], stepped_at_ns[WORLD_NODES_MAX]; /* what a clock said before it was set, and when
-                                                                         */
+    int64_t before_ns[WORLD_NODES_MAX], stepped_at_ns[WORLD_NODES_MAX]; /* what a clock said before it was set, and
+                                                                           when */
 };
 
 struct world {

@@ -80,7 +80,8 @@ void time_applied(const struct process *process, const struct delivery *delivery
     time_note(world);
     int64_t ahead_ns = delivery->time_ns - time->most_ns;
     if (ahead_ns > tolerated_ns(world))
-        world_fail(world, "TIME", "command %llu was executed at a time that is %lld ms later than a majority's clocks ever said",
+        world_fail(world, "TIME",
+                   "command %llu was executed at a time that is %lld ms later than a majority's clocks ever said",
                    (unsigned long long)delivery->index, (long long)(ahead_ns / NS_PER_MS));
     if (!world->healed)
         return;

@@ -1,7 +1,8 @@
 /* Attacks of the laboratory: strategies of an adversary who knows the protocol (their door: host/world/world_attack.h).
  *
- * A protocol that claims to mask arbitrary failures has a table here, which its exhibit names. Each attack aims at one rule that the protocol
- * lives by: with the rule switched off it wins within few runs (`lockstep mutants`), with the rule in place never. */
+ * A protocol that claims to mask arbitrary failures has a table here, which its exhibit names. Each attack aims at one
+ * rule that the protocol lives by: with the rule switched off it wins within few runs (`lockstep mutants`), with the
+ * rule in place never. */
 #ifndef LOCKSTEP_LAB_ATTACK_H
 #define LOCKSTEP_LAB_ATTACK_H
 

@@ -1,5 +1,5 @@
-/* Flooding consensus (Lynch 1996, section 6.2): FLD-1 validity; FLD-2 agreement, of the uniform variant with all that ever
- * decided, of the early one among correct members; FLD-3 termination; with FLD-4 in the member's own check(). */
+/* Flooding consensus (Lynch 1996, section 6.2): FLD-1 validity; FLD-2 agreement, of the uniform variant with all that
+ * ever decided, of the early one among correct members; FLD-3 termination; with FLD-4 in the member's own check(). */
 #include "lab/exhibit/exhibit.h"
 
 #include "protocol/consensus/flooding.h"
@@ -62,8 +62,13 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored or del
  * nothing. */
 #define EXHIBIT                                                                                                        \
     .service = "proposal", .faults = WORLD_CRASH | WORLD_DUPLICATE, .spares = spares,                                  \
-    .usual = {.nodes = 4, .requests = EXHIBIT_AS_MANY, .timers = {EXPLORE_UNLIMITED}, .rounds = true,                  \
-              .symmetry = true, .values = 2, .crashes = 2}
+    .usual = {.nodes = 4,                                                                                              \
+              .requests = EXHIBIT_AS_MANY,                                                                             \
+              .timers = {EXPLORE_UNLIMITED},                                                                           \
+              .rounds = true,                                                                                          \
+              .symmetry = true,                                                                                        \
+              .values = 2,                                                                                             \
+              .crashes = 2}
 
 static const struct exhibit_need flooding_needs[] = {
     {"one-round-less", "FLD-2", MISSED_IN_RUNS},
@@ -95,6 +100,8 @@ const struct exhibit flooding_early_exhibit = {
     .needs = flooding_early_needs,
     .nodes = 4,
     .property = &early,
-    .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_CHANDRA,
+    .terms = {.purpose = PURPOSE_AGREES,
+              .rounds = true,
+              .without = PLAN_CHANDRA,
               .but = "a member that crashes may have decided otherwise"},
 };

@@ -1,6 +1,6 @@
 /* Interactive consistency: Byzantine agreement by vectors (Pease, Shostak and Lamport 1980), OM(m) and SM(m) (Lamport,
- * Shostak and Pease 1982). Loyal members hold equal vectors (BV-2, IC1), in which the elements of loyal members are their
- * values (BV-1, IC2), and all decide (BV-0, IC0). */
+ * Shostak and Pease 1982). Loyal members hold equal vectors (BV-2, IC1), in which the elements of loyal members are
+ * their values (BV-1, IC2), and all decide (BV-0, IC0). */
 #include "lab/exhibit/exhibit.h"
 
 #include "lab/exhibit/signed_lies.h"
@@ -138,8 +138,7 @@ static bool byzantine_vectors_lie(const struct explore_listener *listener, uint3
         memcpy(out->body, &value, sizeof value);
         return more;
     }
-    const struct bv_vector vector = {.instance = instance,
-                                     .vector = span_of(out->bytes, (size_t)n * CELL_SIZE)};
+    const struct bv_vector vector = {.instance = instance, .vector = span_of(out->bytes, (size_t)n * CELL_SIZE)};
     out->type = BV_VECTOR;
     memcpy(out->body, &vector, sizeof vector);
     return round == 2 && choose_row(listener, index, n, place_of(listener), out->bytes);
@@ -204,8 +203,13 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored or del
 #define EXHIBIT(member_count)                                                                                          \
     .service = "proposal", .faults = WORLD_BYZANTINE | WORLD_VALUE | WORLD_TRANSITION | WORLD_DUPLICATE,               \
     .nodes = (member_count), .spares = spares,                                                                         \
-    .usual = {.nodes = (member_count), .requests = EXHIBIT_AS_MANY, .timers = {EXPLORE_UNLIMITED}, .rounds = true,     \
-              .symmetry = true, .values = 2, .traitors = EXHIBIT_LAST_NODE}
+    .usual = {.nodes = (member_count),                                                                                 \
+              .requests = EXHIBIT_AS_MANY,                                                                             \
+              .timers = {EXPLORE_UNLIMITED},                                                                           \
+              .rounds = true,                                                                                          \
+              .symmetry = true,                                                                                        \
+              .values = 2,                                                                                             \
+              .traitors = EXHIBIT_LAST_NODE}
 
 static const struct exhibit_need byzantine_vectors_needs[] = {
     {"lecture-majority", "BV-2", MISSED_IN_RUNS},

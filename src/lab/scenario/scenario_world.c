@@ -48,8 +48,12 @@ static void see_body(struct stage *stage, struct sight *sight, const struct mess
 static void see_received(struct stage *stage, int64_t at_ns, uint32_t node, const struct event_message *message)
 {
     const struct message_type *type = protocol_message(stage->world_options.protocol, message->slot, message->type);
-    struct sight sight = {.kind = SIGHT_RECEIVES, .at_ns = at_ns, .node = node, .other = message->from.node,
-                          .slot = message->slot, .type = message->type};
+    struct sight sight = {.kind = SIGHT_RECEIVES,
+                          .at_ns = at_ns,
+                          .node = node,
+                          .other = message->from.node,
+                          .slot = message->slot,
+                          .type = message->type};
     see_body(stage, &sight, type, message->body);
 }
 
@@ -195,8 +199,8 @@ static void on_sent(void *context, int64_t at_ns, uint32_t place, uint32_t to, s
         return;
     union body body;
     struct span encoded = fields_of(stage, place, type, message);
-    struct sight sight = {.kind = SIGHT_SENDS, .at_ns = at_ns, .node = place + 1, .other = to,
-                          .slot = header.slot, .type = header.type};
+    struct sight sight = {
+        .kind = SIGHT_SENDS, .at_ns = at_ns, .node = place + 1, .other = to, .slot = header.slot, .type = header.type};
     see_body(stage, &sight, type, decode(type, encoded, &body));
     if (!stage->over && stage->rule_count > 0)
         decide_fate(stage, &stage->sights[stage->sight_count - 1], number);

@@ -3,8 +3,8 @@
  * A run has a healed phase, in which nothing fails. There, within LIVENESS_STEPS_A_NODE_MAX steps of members for each
  * node, some command must be executed (where the protocol orders commands at all), and by its end every client must
  * have got a write through and all members must have come to the same state. Else the run violates PROGRESS: a stall.
- * What a fault left behind may take a timer to end, and refusing clients meanwhile takes any number of steps: so the bound
- * in steps holds once every timer has had the time to run out, and to do so again for what came of it.
+ * What a fault left behind may take a timer to end, and refusing clients meanwhile takes any number of steps: so the
+ * bound in steps holds once every timer has had the time to run out, and to do so again for what came of it.
  *
  * Where did it go wrong? Had everything healed earlier, the run would have gone well up to some instant, and badly from
  * then on: what happened at that instant made the stall inevitable. It is found by running the same seed again with

@@ -1,9 +1,9 @@
 /* What the clients of a simulated run saw, as a recorded history (check/history/record.h).
  *
- * A client that has several requests under way, or does not know what became of one, is several processes there: client c
- * of n is c, c + n, c + 2n and so on, each with one operation at a time. Of events at one instant invocations come first,
- * so that operations which only touch count as concurrent. Reads that promise nothing (on READONLY connections) are left
- * out. */
+ * A client that has several requests under way, or does not know what became of one, is several processes there: client
+ * c of n is c, c + n, c + 2n and so on, each with one operation at a time. Of events at one instant invocations come
+ * first, so that operations which only touch count as concurrent. Reads that promise nothing (on READONLY connections)
+ * are left out. */
 #ifndef LOCKSTEP_LAB_RUN_HISTORY_H
 #define LOCKSTEP_LAB_RUN_HISTORY_H
 

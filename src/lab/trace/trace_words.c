@@ -185,8 +185,8 @@ void trace_words_event(const struct protocol *protocol, const struct event *even
 /* ---- effects ---- */
 
 /* An encoded body: its head and bulk are put together for the decoder. */
-static void put_encoded(struct heap *heap, const struct message_type *type, struct span head,
-                        struct span tail, struct trace_words *out)
+static void put_encoded(struct heap *heap, const struct message_type *type, struct span head, struct span tail,
+                        struct trace_words *out)
 {
     union {
         max_align_t align;

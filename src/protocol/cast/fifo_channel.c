@@ -92,8 +92,8 @@ static void send_window(struct fifo *fifo, uint32_t place, bool again, int64_t n
     for (struct outgoing *each = channel->first; each != NULL && at < FIFO_WINDOW; each = each->next, at++) {
         if (!again && each->frame.sequence < channel->next_unsent)
             continue;
-        struct effect_send *send = effect_send_one(out, &fifo_part.messages, fifo->config.slot,
-                                                   FIFO_DATA, &each->frame, fifo->spec->members[place]);
+        struct effect_send *send = effect_send_one(out, &fifo_part.messages, fifo->config.slot, FIFO_DATA, &each->frame,
+                                                   fifo->spec->members[place]);
         send->to_incarnation = channel->incarnation;
         if (each->frame.sequence >= channel->next_unsent)
             channel->next_unsent = each->frame.sequence + 1;

@@ -79,9 +79,8 @@ static void make(uint32_t self, bool unordered)
     end->spec = (struct group_spec){.self = self + 1, .members = nodes, .member_count = 2};
     spec_defaults(&end->spec.tuning);
     assert_true(fifo_heap_size(&end->spec) < REGION_SIZE);
-    end->fifo = fifo_create(
-        heap_init(region[self], REGION_SIZE), &end->spec,
-        &(struct fifo_config){.slot = 1, .unordered = unordered});
+    end->fifo = fifo_create(heap_init(region[self], REGION_SIZE), &end->spec,
+                            &(struct fifo_config){.slot = 1, .unordered = unordered});
 }
 
 static int set_up(void **state)

@@ -6,8 +6,8 @@
  * member tries at once, and a few times more within milliseconds, until the others have noticed as well. One whose disk
  * is full leaves the first try to those that have room.
  *
- * On a busy machine everything is late, signs of life too, and an election would help nobody. So three times what was late
- * lately (event.late_ns) is added to the timeout, but no more than three timeouts. */
+ * On a busy machine everything is late, signs of life too, and an election would help nobody. So three times what was
+ * late lately (event.late_ns) is added to the timeout, but no more than three timeouts. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_ELECTION_TIMER_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_ELECTION_TIMER_H
 

@@ -10,8 +10,8 @@ static uint64_t update_size(const struct intake *intake, const struct event *eve
     return event->message.type == intake->order->wire->forward ? forward->bundle.size : 0;
 }
 
-struct intake_role leader_room_role(const struct intake *intake, const struct own_disk *disk, bool leads, uint32_t leader,
-                                    const struct event *event, int64_t timeout_ns)
+struct intake_role leader_room_role(const struct intake *intake, const struct own_disk *disk, bool leads,
+                                    uint32_t leader, const struct event *event, int64_t timeout_ns)
 {
     uint32_t self_node = intake->peers->self_node;
     struct intake_role role = {.leads = leads, .leader = leader};

@@ -17,7 +17,7 @@ struct own_disk {
     bool full;        /* no room for new work */
     uint64_t room;    /* … and bytes that there is room for; 0 without being full: as many as one likes */
     int64_t full_since_ns;
-    uint64_t cut;     /* a checkpoint is wanted that keeps no record before this position; 0: none is */
+    uint64_t cut; /* a checkpoint is wanted that keeps no record before this position; 0: none is */
 };
 
 /* A restarted member: everything up to `position` is on disk. */

@@ -76,8 +76,8 @@ MESSAGE_STRUCT(paxos_promise, PAXOS_PROMISE_FIELDS)
 MESSAGE_STRUCT(paxos_accept, PAXOS_ACCEPT_FIELDS)
 
 /* Every slot up to `match` is accepted in this ballot, or known to be chosen, and on disk when this message leaves.
- * `held`: highest slot that keeps it from adopting the checkpoint it was offered; 0: none, as members say that can keep what
- * they accepted behind an adopted checkpoint. */
+ * `held`: highest slot that keeps it from adopting the checkpoint it was offered; 0: none, as members say that can keep
+ * what they accepted behind an adopted checkpoint. */
 #define PAXOS_ACCEPTED_FIELDS(FIELD, S)                                                                                \
     FIELD(S, U64, round) FIELD(S, U64, match) FIELD(S, U64, held) FIELD(S, U8, voter)
 MESSAGE_STRUCT(paxos_accepted, PAXOS_ACCEPTED_FIELDS)
@@ -154,7 +154,7 @@ enum paxos_ablation {
     PAXOS_ABLATION_LEARN_EARLY = ABLATION_PROTOCOL_FIRST << 7,        /* what the leader has accepted alone is chosen */
     PAXOS_ABLATION_READ_NO_ROUND = ABLATION_PROTOCOL_FIRST << 8,      /* reads trust the own role */
     PAXOS_ABLATION_AMNESIAC_VOTES = ABLATION_PROTOCOL_FIRST << 9,     /* a member that forgot promises at once */
-    PAXOS_ABLATION_FORMER_LIFE = ABLATION_PROTOCOL_FIRST << 10, /* what was said before a disk was lost still counts */
+    PAXOS_ABLATION_FORMER_LIFE = ABLATION_PROTOCOL_FIRST << 10,  /* what was said before a disk was lost still counts */
     PAXOS_ABLATION_PART_BY_NAME = ABLATION_PROTOCOL_FIRST << 11, /* an adopted part with the own name is the own one */
     PAXOS_ABLATION_FULL_LEADS = ABLATION_PROTOCOL_FIRST << 12, /* a leader whose disk is full stays, though others have
                                                                   room */

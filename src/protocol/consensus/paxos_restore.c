@@ -8,8 +8,8 @@
  * - A record of a slot also tells up to where all slots were known to be chosen when it was written, and those lie
  *   before it in the log: so most of what was learned need not be learned, or proposed, again.
  * - The part of an adopted checkpoint is another member's, or this one's from before its disk was lost: its promise is
- * not ours. The own one was stored right before the checkpoint was asked for (paxos_snapshot.c): the records begin with
- * it, or it is lost. untold_part.h has the rules for files that do not say whether they were adopted.
+ *   not ours. The own one was stored right before the checkpoint was asked for (paxos_snapshot.c): the records begin
+ *   with it, or it is lost. untold_part.h has the rules for files that do not say whether they were adopted.
  * - Damage in what this member wrote means that promises or acceptances may be lost. It then forgets all that is not
  *   in its checkpoint and is treated as a member that forgot (paxos_recover.c). The first record that it stores says
  *   so (AFTER_LOSS): the next replay, which meets the same damage, begins anew there. Without that record the member

@@ -1,5 +1,5 @@
-/* PBFT: members that were restarted or cut off take part again within a few heartbeats, however much they missed; and what
- * one that lies can make others send is bounded. Time is the driver's, so these bounds hold on any machine. */
+/* PBFT: members that were restarted or cut off take part again within a few heartbeats, however much they missed; and
+ * what one that lies can make others send is bounded. Time is the driver's, so these bounds hold on any machine. */
 #include "protocol/consensus/pbft_testing.h"
 
 enum { NUMBERS = 100, HEARTBEATS = 5 /* of 50 ms */ };
@@ -129,9 +129,8 @@ static void say_as_4(uint16_t type, const void *body)
     struct span tail;
     assert_non_null(bytes);
     size_t size = message_encode(&pbft_messages.types[type], body, bytes, &tail);
-    driver->messages[driver->message_count++] =
-        (struct driver_message){.from = 4, .to = 1, .incarnation = driver_member(driver, 4)->incarnation,
-                                .type = type, .bytes = {bytes, size}};
+    driver->messages[driver->message_count++] = (struct driver_message){
+        .from = 4, .to = 1, .incarnation = driver_member(driver, 4)->incarnation, .type = type, .bytes = {bytes, size}};
     assert_true(driver_settle(driver));
 }
 

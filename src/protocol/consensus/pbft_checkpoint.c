@@ -37,8 +37,8 @@ bool pbft_part_read(struct pbft *self, struct span part, uint64_t index)
     return true;
 }
 
-/* The first record that is still needed after the checkpoint: the state, or a request that it refers to. The checkpoint may
- * be on disk before the latest record of the state is, so that one does not count. */
+/* The first record that is still needed after the checkpoint: the state, or a request that it refers to. The checkpoint
+ * may be on disk before the latest record of the state is, so that one does not count. */
 static uint64_t keep_from(const struct pbft *self)
 {
     uint64_t keep = self->state_position <= self->stored_position ? self->state_position : self->state_stored;
@@ -191,8 +191,7 @@ static void on_adopted(struct pbft *self, const struct event_state *state, struc
     /* Records of requests before this position are gone; who needs one asks for it again. */
     pbft_known_forget_before(self, state->position);
     pbft_mark_hold(self, &self->adopt_mark, out);
-    if (self->barrier_out &&
-        self->clients[self->self_place].barrier_incarnation == self->incarnation &&
+    if (self->barrier_out && self->clients[self->self_place].barrier_incarnation == self->incarnation &&
         self->clients[self->self_place].barrier >= self->barrier)
         self->reads_ready = true;
 }

@@ -3,12 +3,12 @@
  * Body of a VIEW-CHANGE: u64 stable, u32 marks, u32 prepared, u32 accepted; then C: u64 number, u64 index, u64 size, 4
  * u64 digest each; then P and then Q: u64 number, u64 view, 4 u64 digest, i64 time each.
  *
- * A member that had lost its disk says of what is committed that it prepared in the latest view in which it can have been
- * (pbft_recover.c), which may be later than where others prepared it, and than where they accepted it. So where the paper's
- * rules decide nothing, an entry with the same request does not speak against it. That can choose nothing wrong: of a
- * quorum that does not speak against a request, one correct member had prepared what is committed, if anything is; so that
- * is the same request, or prepared in an earlier view than the k+1 who vouch for this one accepted it, and these would not
- * have. */
+ * A member that had lost its disk says of what is committed that it prepared in the latest view in which it can have
+ * been (pbft_recover.c), which may be later than where others prepared it, and than where they accepted it. So where
+ * the paper's rules decide nothing, an entry with the same request does not speak against it. That can choose nothing
+ * wrong: of a quorum that does not speak against a request, one correct member had prepared what is committed, if
+ * anything is; so that is the same request, or prepared in an earlier view than the k+1 who vouch for this one accepted
+ * it, and these would not have. */
 #include "protocol/consensus/pbft_choose.h"
 
 void pbft_mark_write(uint8_t *out, const struct pbft_mark *mark)

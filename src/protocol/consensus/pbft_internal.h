@@ -18,25 +18,25 @@ enum {
     PBFT_TIMER_STATUS = 2, /* now and then: what do others lack, what do I? */
     PBFT_INTERVAL_MIN = 8, /* sequence numbers between two checkpoints, K */
     PBFT_INTERVAL_MAX = 8192,
-    PBFT_REQUESTS_EACH = 64, /* known requests of one origin, beyond five for each number of the window */
+    PBFT_REQUESTS_EACH = 64,  /* known requests of one origin, beyond five for each number of the window */
     PBFT_DELIVERIES_MAX = 32, /* in one step */
     PBFT_PROPOSALS_MAX = 32,
-    PBFT_BARRIERS_MAX = 32, /* at a time, by who waits for numbers to go by */
-    PBFT_RESENDS_MAX = 6,     /* numbers, for one STATUS, of which the votes may be lost */
-    PBFT_SHOWN_MAX = 256,     /* numbers ahead of what a member has executed that it is shown again (pbft_status.c) */
-    PBFT_FETCHED_MAX = 128,   /* the same, of which it asks for the requests */
+    PBFT_BARRIERS_MAX = 32,    /* at a time, by who waits for numbers to go by */
+    PBFT_RESENDS_MAX = 6,      /* numbers, for one STATUS, of which the votes may be lost */
+    PBFT_SHOWN_MAX = 256,      /* numbers ahead of what a member has executed that it is shown again (pbft_status.c) */
+    PBFT_FETCHED_MAX = 128,    /* the same, of which it asks for the requests */
     PBFT_VIEW_BYTES = 4 << 20, /* that a member is sent in an election timeout so that it can enter a view */
-    PBFT_SILENT_STATUSES = 4, /* own STATUSes in which nothing came from a member: it is not heard */
-    PBFT_VIEW_RESENDS = 4,    /* STATUSes of one who waits for the same view, for one VIEW-CHANGE that is sent again */
-    PBFT_STAND_RESENDS = 4,   /* STATUSes in which nothing is new, for one HAVE, FETCH or answer that says it all again */
-    PBFT_ACK_RESENDS = 16,    /* the same, for ACKs to one who is not the new primary */
-    PBFT_DOUBLINGS_MAX = 3,   /* of patience: delays must fall below 16 election timeouts in the end */
+    PBFT_SILENT_STATUSES = 4,  /* own STATUSes in which nothing came from a member: it is not heard */
+    PBFT_VIEW_RESENDS = 4,     /* STATUSes of one who waits for the same view, for one VIEW-CHANGE that is sent again */
+    PBFT_STAND_RESENDS = 4, /* STATUSes in which nothing is new, for one HAVE, FETCH or answer that says it all again */
+    PBFT_ACK_RESENDS = 16,  /* the same, for ACKs to one who is not the new primary */
+    PBFT_DOUBLINGS_MAX = 3, /* of patience: delays must fall below 16 election timeouts in the end */
     PBFT_READ_RANGES_MAX = 64,
     PBFT_DIGEST_SIZE = 32,
     PBFT_LONG_PATIENCES = 4, /* of the shortest: so long a request waits that fewer than 2k+1 hold */
-    PBFT_HAVE_MAX = 64, /* digests in one HAVE */
-    PBFT_HAS_MAX = 128, /* the latest of each member that are remembered */
-    PBFT_LOOKS_MAX = 256, /* bundles of looks that wait at once */
+    PBFT_HAVE_MAX = 64,      /* digests in one HAVE */
+    PBFT_HAS_MAX = 128,      /* the latest of each member that are remembered */
+    PBFT_LOOKS_MAX = 256,    /* bundles of looks that wait at once */
     PBFT_CHECKPOINT_CLAIMS = 4,
 };
 
@@ -88,7 +88,7 @@ struct pbft_known {
     uint64_t arrival;    /* ordinal */
     uint64_t proposed;   /* view in which the own member, as primary, gave it a number; 0: in none */
     uint32_t checkpoints, waited; /* taken since it came; STATUSes that found it waiting, as far as they matter */
-    uint64_t given;      /* bit of each member's place that got it as an answer since then */
+    uint64_t given;               /* bit of each member's place that got it as an answer since then */
     int64_t given_ns;
 };
 
@@ -220,8 +220,8 @@ struct pbft {
     struct pbft_mark adopt_mark;
     uint32_t *holders;
     uint64_t executed_at_status, executed_before; /* when the last STATUS was due; the one before that */
-    uint64_t executed_told; /* in the last one that was sent */
-    uint64_t fetched; /* up to this number the requests that are missing were asked for */
+    uint64_t executed_told;                       /* in the last one that was sent */
+    uint64_t fetched;                             /* up to this number the requests that are missing were asked for */
 
     /* view change */
     uint8_t *change_body; /* the own one, of the latest change */
@@ -233,10 +233,10 @@ struct pbft {
     struct pbft_set set; /* scratch */
     uint32_t changes_tried; /* view changes since something was executed in time */
     int64_t deadline_ns, status_at_ns;
-    bool alone; /* it heard too few others to blame a primary for anything */
+    bool alone;       /* it heard too few others to blame a primary for anything */
     uint64_t awaited; /* what the timer runs for: a request by its arrival, or a number; 0: nothing */
     uint64_t executed_awaited; /* when it was started */
-    uint64_t resumed; /* the last number that was known when the member started: up to there it catches up */
+    uint64_t resumed;          /* the last number that was known when the member started: up to there it catches up */
 
     /* reads: gathered, then flying behind a barrier */
     struct pbft_ranges gathered, flying;

@@ -1,14 +1,14 @@
 /* PBFT: a member that may have promised what it does not know any more, its disk being lost or damaged (after Castro02,
  * section 4.3.2: estimation).
  *
- * Until it is whole again it is one of the k. It executes what others committed, and neither votes, nor leads, nor takes
- * part in view changes, nor answers looks. It asks all (RECOVER, with a number that no earlier life used), and each tells
- * in which view it is, its newest checkpoint, and the highest number at which it has voted itself or heard a vote of the
- * asker (REACH).
+ * Until it is whole again it is one of the k. It executes what others committed, and neither votes, nor leads, nor
+ * takes part in view changes, nor answers looks. It asks all (RECOVER, with a number that no earlier life used), and
+ * each tells in which view it is, its newest checkpoint, and the highest number at which it has voted itself or heard a
+ * vote of the asker (REACH).
  *
  * What must not be lost is what its former life said: a number may be committed because it was one of the 2k+1 who had
- * prepared there, and then k others alone, of whom all may fail or lie from now on, keep another request from that number
- * (PBFT-2). So it counts again once it can say for itself what prepared at each such number:
+ * prepared there, and then k others alone, of whom all may fail or lie from now on, keep another request from that
+ * number (PBFT-2). So it counts again once it can say for itself what prepared at each such number:
  *
  *   1. All others have answered; let r be the highest number that they told. No vote of the former life above r counts
  *      anywhere, now or later: nobody has heard one, or has voted where one had counted, and none comes after the RECOVER.
@@ -20,15 +20,16 @@
  *      on in which it was committed. Others may say an earlier view of the same request, which is no contradiction
  *      (pbft_choose.c).
  *
- * It votes again in views from w+1 on, so it contradicts no vote of its former life. If it is the primary of view w it asks
- * for the next one at once. It may send a second VIEW-CHANGE for w+1: both say the truth about all views before.
+ * It votes again in views from w+1 on, so it contradicts no vote of its former life. If it is the primary of view w it
+ * asks for the next one at once. It may send a second VIEW-CHANGE for w+1: both say the truth about all views before.
  *
- * If one of the others does not answer, or lies about its reach, numbers alone decide. Let h be the low water mark of the
- * former life, which voted up to h + L at most. A quorum held the checkpoint h, or a new view began there and the former
- * life had executed it; then k+1 others had prepared h, so held one at h - L or later. Any 2k+1 answers contain one of
- * these k+1, so the largest of their checkpoints, c, is at least h - L: all that was voted for lies at c + 2L or below, and
- * it counts again once its low water mark is there. k+1 answers of c or more keep a liar from putting it out of reach. So
- * it is before the group's level has REACH, too. That numbers go by without clients, it orders barriers of its own.
+ * If one of the others does not answer, or lies about its reach, numbers alone decide. Let h be the low water mark of
+ * the former life, which voted up to h + L at most. A quorum held the checkpoint h, or a new view began there and the
+ * former life had executed it; then k+1 others had prepared h, so held one at h - L or later. Any 2k+1 answers contain
+ * one of these k+1, so the largest of their checkpoints, c, is at least h - L: all that was voted for lies at c + 2L or
+ * below, and it counts again once its low water mark is there. k+1 answers of c or more keep a liar from putting it out
+ * of reach. So it is before the group's level has REACH, too. That numbers go by without clients, it orders barriers of
+ * its own.
  *
  * If more than k members are in this state at once they wait for each other for ever. */
 #include "protocol/consensus/pbft_internal.h"
@@ -51,8 +52,9 @@ static uint64_t reach_of(const struct pbft *self, uint32_t place)
     uint64_t done = self->executed > self->stable.number ? self->executed : self->stable.number;
     for (uint64_t n = self->top; n > done; n--) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
-        if (slot != NULL && (slot->committed || slot->offer.view != 0 || slot->accept_count > 0 || slot->prepared.view != 0 ||
-                             slot->says[place].prepare.view != 0 || slot->says[place].commit.view != 0))
+        if (slot != NULL &&
+            (slot->committed || slot->offer.view != 0 || slot->accept_count > 0 || slot->prepared.view != 0 ||
+             slot->says[place].prepare.view != 0 || slot->says[place].commit.view != 0))
             return n;
     }
     return done;
@@ -67,8 +69,8 @@ void pbft_on_recover(struct pbft *self, const struct event *event, struct effect
     if (self->forgot)
         return;
     if (self->tells_reach) {
-        const struct pbft_recovery_reach reach = {
-            message->nonce, view, number, reach_of(self, (uint32_t)spec_member_place(self->spec, from))};
+        const struct pbft_recovery_reach reach = {message->nonce, view, number,
+                                                  reach_of(self, (uint32_t)spec_member_place(self->spec, from))};
         pbft_send(self, from, PBFT_RECOVERY_REACH, &reach, out);
     } else {
         const struct pbft_recovery_marks marks = {message->nonce, view, number};

@@ -30,8 +30,8 @@ static bool watch_3(struct driver *of, const struct driver_message *message)
     return message->from == silent || message->to == silent;
 }
 
-/* A checkpoint may be on disk before the records are that were stored with it: what the member promised must be behind it all
- * the same. */
+/* A checkpoint may be on disk before the records are that were stored with it: what the member promised must be behind
+ * it all the same. */
 static void a_checkpoint_that_is_ahead_of_the_log_loses_no_promise(void **state)
 {
     (void)state;
@@ -246,9 +246,9 @@ static bool lose_votes(struct driver *of, const struct driver_message *message)
     return message->type >= PBFT_PRE_PREPARE && message->type <= PBFT_COMMITTED;
 }
 
-/* 2 executed what 1 and 3 prepared. 3 loses its disk and counts again; then 1, which lies from now on, says that nothing ever
- * happened, and 2 is cut off. What keeps another request from that number is the word of 3 alone; so it must not count
- * before it can give it. */
+/* 2 executed what 1 and 3 prepared. 3 loses its disk and counts again; then 1, which lies from now on, says that
+ * nothing ever happened, and 2 is cut off. What keeps another request from that number is the word of 3 alone; so it
+ * must not count before it can give it. */
 static void who_counts_again_speaks_for_what_it_had_prepared(void **state)
 {
     (void)state;

@@ -78,7 +78,8 @@ void pbft_on_client(struct pbft *self, const struct event *event, struct effects
 
 static void send_barrier(struct pbft *self, struct effects *out)
 {
-    const struct span bytes = effects_copy(out, self->barrier_bytes, BUNDLE_HEADER_SIZE); /* there may be more in a step */
+    const struct span bytes = effects_copy(out, self->barrier_bytes, BUNDLE_HEADER_SIZE); /* there may be more in a
+                                                                                             step */
     const struct pbft_bundle message = {.bundle = bytes};
     self->barrier_at_ns = self->now_ns + self->spec->tuning.election_timeout_ns;
     if (self->disk_full || pbft_known_add(self, self->self_node, bytes, 0, false, out) == NULL)

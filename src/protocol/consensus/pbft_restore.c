@@ -1,5 +1,6 @@
 /* PBFT: restart from the log. A STATE record says everything up to its place but the requests; votes after it follow in
- * their order. The part of a checkpoint is a function of what was executed alone, so it is all the same whose it was. What was executed after the checkpoint is executed again once others tell that it was committed. */
+ * their order. The part of a checkpoint is a function of what was executed alone, so it is all the same whose it was.
+ * What was executed after the checkpoint is executed again once others tell that it was committed. */
 #include "base/hash.h"
 #include "protocol/consensus/pbft_internal.h"
 

@@ -1,13 +1,14 @@
-/* PBFT: what others lack (Castro02, section 5.2: status messages). Now and then each member says how far it is; who sees
- * that it knows more sends that, a bounded piece at a time. So no message is ever repeated because of a timer alone.
+/* PBFT: what others lack (Castro02, section 5.2: status messages). Now and then each member says how far it is; who
+ * sees that it knows more sends that, a bounded piece at a time. So no message is ever repeated because of a timer
+ * alone.
  *
- * Catching up. One that was cut off lacks votes of thousands of numbers, and after a restart of everybody all do: what was
- * committed after the last checkpoint is on no disk. They are said again for PBFT_SHOWN_MAX numbers beyond what a member
- * has executed; it says how far it is whenever it got through half of these, so the next ones follow at the speed of
- * the network. Requests that it lacks it asks for in the same way, each of one who has it.
+ * Catching up. One that was cut off lacks votes of thousands of numbers, and after a restart of everybody all do: what
+ * was committed after the last checkpoint is on no disk. They are said again for PBFT_SHOWN_MAX numbers beyond what a
+ * member has executed; it says how far it is whenever it got through half of these, so the next ones follow at the
+ * speed of the network. Requests that it lacks it asks for in the same way, each of one who has it.
  *
- * Nobody's word for its own progress is proven, so there is a bound that no claim moves: a member is shown a number once
- * in an election timeout at most, beside PBFT_RESENDS_MAX numbers a heartbeat, given a request as often, and sent
+ * Nobody's word for its own progress is proven, so there is a bound that no claim moves: a member is shown a number
+ * once in an election timeout at most, beside PBFT_RESENDS_MAX numbers a heartbeat, given a request as often, and sent
  * PBFT_VIEW_BYTES of what it needs to enter a view. */
 #include "protocol/consensus/pbft_internal.h"
 
@@ -135,7 +136,8 @@ bool pbft_hears_quorum(const struct pbft *self)
 /* ---- what is missing elsewhere ---- */
 
 /* `together`: it is active in the same view, so what this member accepted there is of use to it. A COMMIT always is, of
- * whatever view: a quorum of them commits. `all`: the PREPARE too where there is a COMMIT. False: there is nothing to say. */
+ * whatever view: a quorum of them commits. `all`: the PREPARE too where there is a COMMIT. False: there is nothing to
+ * say. */
 static bool send_votes(struct pbft *self, uint64_t number, uint32_t to, bool together, bool all, struct effects *out)
 {
     const struct pbft_slot *slot = pbft_slot_known(self, number);
@@ -230,7 +232,8 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
     pbft_view_wanted(self, out);
     bool together = self->active && status->active != 0 && status->view == self->view;
     /* It was restarted; or it lacks what was executed here a heartbeat ago, and is shown nothing. */
-    if (status->executed < peer->executed || (status->executed < self->executed_before && status->executed >= peer->owed))
+    if (status->executed < peer->executed ||
+        (status->executed < self->executed_before && status->executed >= peer->owed))
         owe(self, peer);
     bool shown = show(self, peer, status, together, out);
     /* A link that was slow may bring a hundred at once. */
@@ -263,8 +266,8 @@ void pbft_resume(struct pbft *self)
         owe(self, &self->peers[i]);
 }
 
-/* A new connection proves nothing, but what was said on an older one may be lost, and both want to know how far the other
- * is. */
+/* A new connection proves nothing, but what was said on an older one may be lost, and both want to know how far the
+ * other is. */
 void pbft_on_peer(struct pbft *self, const struct event *event, struct effects *out)
 {
     int place = spec_member_place(self->spec, event->peer.node);

@@ -289,15 +289,16 @@ void pbft_view_change(struct pbft *self, uint64_t view, struct effects *out)
     pbft_tell_view(self, out);
 }
 
-/* It executes what others have executed, or it itself before it was restarted: no primary could make that any faster. */
+/* It executes what others have executed, or it itself before it was restarted: no primary could make that any
+ * faster. */
 static bool catches_up(const struct pbft *self)
 {
     return self->active && self->executed > self->executed_awaited &&
            (self->executed < self->resumed || pbft_behind(self) > 0);
 }
 
-/* Who is cut off blames no primary: alone it could not change the view, and would be out of this one when the others are
- * back, and more patient in the next than there is reason to be. Then the primary gets all the time anew. */
+/* Who is cut off blames no primary: alone it could not change the view, and would be out of this one when the others
+ * are back, and more patient in the next than there is reason to be. Then the primary gets all the time anew. */
 void pbft_view_timeout(struct pbft *self, struct effects *out)
 {
     if (self->now_ns < self->deadline_ns)

@@ -130,8 +130,8 @@ void peers_match(struct peers *peers, struct peer *peer, uint64_t match);
 
 void peers_voter(struct peers *peers, struct peer *peer, bool voter);
 
-/* What a member tells its leader of itself, in the field `voter` of its messages: 0 when it does not count, else 1, and 2
- * more without room on its disk. (Who knows nothing of room asks only whether it is 0.) */
+/* What a member tells its leader of itself, in the field `voter` of its messages: 0 when it does not count, else 1, and
+ * 2 more without room on its disk. (Who knows nothing of room asks only whether it is 0.) */
 static inline uint8_t peers_word(bool voter, bool full)
 {
     return voter ? (full ? 3 : 1) : 0;

@@ -140,9 +140,10 @@ enum raft_ablation {
     RAFT_ABLATION_AMNESIAC_VOTES = ABLATION_PROTOCOL_FIRST << 5,    /* a member that forgot votes and counts at once */
     RAFT_ABLATION_COUNT_SELF_EARLY = ABLATION_PROTOCOL_FIRST << 6,  /* a leader counts itself before its disk did */
     RAFT_ABLATION_TIMER_NOT_REARMED = ABLATION_PROTOCOL_FIRST << 7, /* who was not elected never asks again (3.4) */
-    RAFT_ABLATION_FORMER_LIFE = ABLATION_PROTOCOL_FIRST << 8, /* what was said before a disk was lost still counts */
+    RAFT_ABLATION_FORMER_LIFE = ABLATION_PROTOCOL_FIRST << 8,  /* what was said before a disk was lost still counts */
     RAFT_ABLATION_PART_BY_NAME = ABLATION_PROTOCOL_FIRST << 9, /* an adopted part with the own name is the own one */
-    RAFT_ABLATION_FULL_LEADS = ABLATION_PROTOCOL_FIRST << 10, /* a leader whose disk is full stays, though others have room */
+    RAFT_ABLATION_FULL_LEADS = ABLATION_PROTOCOL_FIRST << 10,  /* a leader whose disk is full stays, though others have
+                                                                  room */
 };
 
 /* For the laboratory's checks across members; `self` is what raft_protocol.create returned. */

@@ -7,9 +7,9 @@
  *   has them. Then, and after adopting another member's checkpoint, the log goes on after the checkpoint; a BASE record
  *   says so to the next replay.
  * - The part of an adopted checkpoint is another member's, or this one's from before its disk was lost: its term and
- * vote are not ours. The own hard state was stored in the log right before the checkpoint was asked for
- * (raft_snapshot.c): the records begin with it, or it is lost. untold_part.h has the rules for files that do not say
- * whether they were adopted.
+ *   vote are not ours. The own hard state was stored in the log right before the checkpoint was asked for
+ *   (raft_snapshot.c): the records begin with it, or it is lost. untold_part.h has the rules for files that do not say
+ *   whether they were adopted.
  *
  * Damage in the middle of what this member wrote means that promises may be lost: it keeps the good prefix and is
  * treated as a member that forgot (raft_recover.c). The first record that it stores then says so, and where the log

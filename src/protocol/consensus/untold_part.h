@@ -1,9 +1,9 @@
 /* A checkpoint whose file does not say whether it was adopted (PART_UNTOLD), and that names this member as its writer.
  *
- * Builds that wrote no origin took such a part for the member's own. It may be that of an earlier life: the disk was lost,
- * and another member gave back what it had adopted before. Then those builds went on, after a restart, from the promises of
- * the earlier life, passed over the newer ones in the log, and mostly found that something must be missing (AFTER_LOSS,
- * RECOVERING), though nothing was. What the files tell:
+ * Builds that wrote no origin took such a part for the member's own. It may be that of an earlier life: the disk was
+ * lost, and another member gave back what it had adopted before. Then those builds went on, after a restart, from the
+ * promises of the earlier life, passed over the newer ones in the log, and mostly found that something must be missing
+ * (AFTER_LOSS, RECOVERING), though nothing was. What the files tell:
  *
  * - An adopted checkpoint is sealed once the record of the promise that was stored right before ADOPT is on disk, and that
  *   record is the first behind it. So if the first record there is another one, the part is the member's own.
@@ -29,9 +29,10 @@ struct untold_part {
     uint64_t sequence; /* … and its sequence; 0: there was none yet */
 };
 
-/* The next record of the promise. `recovering`: whether the member does, as the records before tell. Returns the same with
- * this one. */
-static inline bool untold_part_promise(struct untold_part *part, bool recovering, uint64_t sequence, bool says, bool loss)
+/* The next record of the promise. `recovering`: whether the member does, as the records before tell. Returns the same
+ * with this one. */
+static inline bool untold_part_promise(struct untold_part *part, bool recovering, uint64_t sequence, bool says,
+                                       bool loss)
 {
     bool first = part->sequence == 0;
     bool filled = part->recovering && !says && sequence == part->sequence + 1;

@@ -2,10 +2,12 @@
  * whatever is lost, doubled or out of order shows. Clients reach it by GROUP.ASK:
  *
  *     GIVE            makes the next permit; its number
- *     TAKE [name]     the oldest permit; waits for one, behind those who came before. The name is a number, for
- * checkers LISTEN          how often it has rung; from then on ["ring", n] and ["answer", call, value] are pushed RING
- * its number CALL group key  has that group, by its number, INCR the key; the group OUTSIDE is connector 0. The call's
- * number VIEW            the nodes that are there STATE           its counts */
+ *     TAKE [name]     the oldest permit; waits for one, behind those before it. The name is a number, for checkers
+ *     LISTEN          how often it has rung; from then on ["ring", n] and ["answer", call, value] are pushed
+ *     RING            its number
+ *     CALL group key  the call's number; has the group of that number INCR the key. OUTSIDE is connector 0
+ *     VIEW            the nodes that are there
+ *     STATE           its counts */
 #ifndef LOCKSTEP_SERVICE_DESK_H
 #define LOCKSTEP_SERVICE_DESK_H
 

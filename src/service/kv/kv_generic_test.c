@@ -96,12 +96,14 @@ static void test_hostile_deliveries(void **state)
     kv_test_free(t);
 }
 
-/* What the node that took it has admitted is executed, whatever this member was started with: so all members do the same. */
+/* What the node that took it has admitted is executed, whatever this member was started with: so all members do the
+ * same. */
 static void test_admitted(void **state)
 {
     (void)state;
     struct kv_test *t = kv_test_new((size_t)1 << 30, 300);
-    const char *const writes[] = {"SET a 0123456789", "SET b 0123456789", "SET c 0123456789", "SET d 0123456789", "SET e 0123456789"};
+    const char *const writes[] = {"SET a 0123456789", "SET b 0123456789", "SET c 0123456789", "SET d 0123456789",
+                                  "SET e 0123456789"};
     for (int i = 0; i < 5; i++)
         (void)kv_test_run(t, writes[i]);
     expect(t, "SET f 0123456789", "-OOM command not allowed when used memory > 'maxmemory'.|");

@@ -77,7 +77,10 @@ static inline void kv_test_pass(struct kv_test *test, int64_t by_ms)
 /* Delivers the command in test->command. */
 static inline void kv_test_deliver(struct kv_test *test, bool read)
 {
-    struct delivery delivery = {.read = read, .time_ns = test->now_ns, .random = test->random, .admitted = test->admitted,
+    struct delivery delivery = {.read = read,
+                                .time_ns = test->now_ns,
+                                .random = test->random,
+                                .admitted = test->admitted,
                                 .asked_here = !test->elsewhere};
     bool whole = command_open(buffer_span(&test->command), &delivery.command);
     assert_true(whole);
