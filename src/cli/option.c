@@ -110,8 +110,8 @@ size_t option_print(const void *into, const struct option *option, char *out, si
         return (size_t)snprintf(out, size, "%.*s", text != NULL ? length : 0, text != NULL ? text : "");
     case OPTION_BYTES:
     case OPTION_TIME:
-    case OPTION_SECONDS:
         return number_print(option, number, out, size);
+    case OPTION_SECONDS:
     case OPTION_NUMBER:
         if (number != 0) /* else it is none */
             return number_print(option, number, out, size);
