@@ -83,6 +83,8 @@ struct event_start {
     enum start_kind kind;
     uint64_t incarnation;
     uint64_t position; /* the last one stored, 0 if none; the next STORE gets the one after it */
+    int64_t doubt_ns;  /* not 0: the last write cannot be read, and may have been durable. For so long the others may be
+                          asked for what it held; then it counts as torn */
 };
 
 struct event_stored {

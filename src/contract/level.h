@@ -9,7 +9,7 @@
  *   1   the first release
  *   2   a member knows the others' lives: which of them lost a disk, and since when; the limit of a group's data is
  *       seen to by the node that takes a command from a client, not by those who execute it (delivery.admitted);
- *       services speak (contract/speech.h)
+ *       services speak (contract/speech.h); a vote says whether its giver doubts its last write
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H

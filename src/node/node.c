@@ -23,6 +23,7 @@ void node_options_default(struct node_options *out)
         .cluster_name = "lockstep",
         .wal_segment_bytes = SEGMENT_BYTES,
         .wal_writes_inflight_max = 2,
+        .doubt_ns = 30 * NS_PER_S, /* machines that lost power together do not boot together */
         .request_timeout_ns = 2 * NS_PER_S,
         .window = 16384,
         .peer_output_bytes_max = UINT64_C(256) << 20,

@@ -168,6 +168,7 @@ struct node_options {
     uint64_t log_bytes;         /* that the log takes on the disk, at most, for data that is not much more than that; 0:
                                    as members ask for checkpoints by themselves */
     uint32_t wal_writes_inflight_max;
+    int64_t doubt_ns;           /* see event_start */
     int64_t request_timeout_ns; /* a request's deadline */
     uint32_t window;            /* unanswered requests of one kind and group, at most; a power of two */
     uint64_t peer_output_bytes_max; /* over it, messages to that peer are dropped (loss) */

@@ -369,9 +369,11 @@ static bool member_waits(const struct node *node, struct text *out)
         struct member_status status;
         struct member_progress progress;
         member->protocol->status(member->self, &status);
-        if (status.voter || member->spec->served_by != NULL)
+        if ((status.voter && !status.doubts) || member->spec->served_by != NULL)
             continue;
-        text_add(out, "the disk was lost or damaged. In group '");
+        text_add(out, status.doubts ? "the last write cannot be read (it counts as torn 30 s after the start)"
+                                    : "the disk was lost or damaged");
+        text_add(out, ". In group '");
         text_add(out, member->spec->name);
         text_add(out, "' the node does not count before it is filled from the others; missing answers of nodes: ");
         uint32_t count = 0;

@@ -378,6 +378,7 @@ struct node {
     bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
     uint64_t lives_digest;  /* of the lives that this node knows */
     bool begins_anew;
+    bool torn;        /* the log's last write could not be read, and no member has started since */
     bool leaves_room; /* a checkpoint found none, and the log leaves some for the next */
     struct heap *heap;
     struct disk *disk;

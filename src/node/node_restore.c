@@ -11,7 +11,7 @@
  *   - everything, of a group that had something here and has nothing.
  *
  * When just the last write is damaged, and the machine has not stopped since, that is missing too. After a boot of the
- * machine such a write counts as one that was cut, and was never acknowledged: this trusts the disk's flush. A log at
+ * machine it may as well have been torn, so members start in doubt (protocol/consensus/refill.h). A log at
  * rest is noted in the inventory, so that only what was written in the last moments can be in doubt.
  *
  * ALONE. A cluster of one has nobody to be filled from, and never adopted a checkpoint. So an older checkpoint is as
@@ -385,6 +385,7 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
     opening->condition = condition;
     if (condition == WAL_DAMAGED)
         node_find(node, "%s", wal_damage(wal));
+    node->torn = wal_is_torn(wal) && !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
     if (wal_is_torn(wal))
         node_find(node,
                   "the log's last write is cut off: its end is damaged, or was not complete when the machine stopped");

@@ -328,6 +328,7 @@ static void start_member(struct member *member)
         if (node->peers[i].lost_ns == 0)
             node->peers[i].lost_ns = node->now_ns; /* it may come yet */
     struct event event = {.kind = EVENT_START, .start = member->start};
+    event.start.doubt_ns = node->torn ? node->options->doubt_ns : 0;
     member_step(member, &event);
     member_time_restored(member);
     member->room_told = UINT64_MAX; /* it has heard nothing of a full disk yet */
@@ -373,6 +374,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         step_peers(member);
         step_messages_to_self(member);
     }
+    node->torn = false;
     step_inputs(node, false);
     step_inputs(node, true);
     node_inputs_drop(node);

@@ -190,6 +190,8 @@ static void put_event(struct recorder *recorder, const struct protocol *protocol
         put_u8(recorder, (uint8_t)event->start.kind);
         put_u64(recorder, event->start.incarnation);
         put_u64(recorder, event->start.position);
+        if (event->start.doubt_ns != 0)
+            put_i64(recorder, event->start.doubt_ns);
         break;
     case EVENT_STORED:
         put_u64(recorder, event->stored.position);

@@ -38,6 +38,7 @@ static const char *lose(struct process *process, const struct plan_item *item)
         return "has lost its disk";
     case PLAN_DAMAGE_END:
         world_disk_damage_end(&process->disk);
+        process->damaged_life = process->life;
         return "finds damaged what it wrote last";
     case PLAN_PUT_BACK:
         past_put_back(process);
@@ -55,7 +56,7 @@ static bool forget(struct world *world, const struct plan_item *item)
     if (item->kind == PLAN_PUT_BACK && !past_is_known(process))
         return false;
     contract_amnesia(world, process);
-    process->disk.manner.runs_on = item->kind == PLAN_DAMAGE_END;
+    process->disk.manner.runs_on = item->kind == PLAN_DAMAGE_END && item->amount == 0;
     process_crash(process, item->duration_ns, item->draw);
     process->disk.manner.runs_on = false;
     const char *what = lose(process, item);

@@ -121,6 +121,17 @@ static void on_effect(void *context, uint32_t group, const struct effect *effect
     trace_effect(world, process, effect);
 }
 
+/* Doubt excuses a member only where its disk has lost something indeed: a torn write was told to nobody. */
+static const char *tell_watch(const struct process *process, const struct event *event)
+{
+    const struct world_watch *watch = &process->world->options.watch;
+    if (event->kind != EVENT_START || process->damaged_life + 1 == process->life)
+        return watch->stepped(watch->context, process->place, event);
+    struct event start = *event;
+    start.start.doubt_ns = 0;
+    return watch->stepped(watch->context, process->place, &start);
+}
+
 static void on_stepped(void *context, uint32_t group)
 {
     struct process *process = context;
@@ -133,7 +144,7 @@ static void on_stepped(void *context, uint32_t group)
     whole_stepped(process, group);
     const char *broken = process->spec.protocol->check(node_member(process->node, group));
     if (broken == NULL && group == WORLD_GROUP && world->options.watch.stepped != NULL && process_is_believed(process))
-        broken = world->options.watch.stepped(world->options.watch.context, process->place, world->event);
+        broken = tell_watch(process, world->event);
     if (broken != NULL)
         world_fail_tagged(world, process, broken);
 }

@@ -35,7 +35,7 @@
     X(CRASH, "crash", "node duration amount draw", "dies; amount n > 0: in its n-th turn; restarts after duration")   \
     X(AMNESIA, "amnesia", "node duration draw", "dies and restarts with an empty disk")                                \
     X(LOSE_FILES, "lose-files", "node duration amount draw", "dies, and amount of its files are gone or damaged")      \
-    X(DAMAGE_END, "damage-end", "node duration draw", "dies, its machine runs on, and what it wrote last is damaged")  \
+    X(DAMAGE_END, "damage-end", "node duration amount draw", "dies, 1: with its machine; its last write is damaged")   \
     X(PUT_BACK, "put-back", "node duration draw", "dies, and its disk is what it was at the last snapshot, if the"     \
       " others have noted a later start")                                                                              \
     X(SNAPSHOT, "snapshot", "node", "a copy of its disk is kept")                                                      \

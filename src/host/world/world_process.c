@@ -202,6 +202,7 @@ static void options_fill(struct process *process)
     process->options.working_bytes = NODE_WORKING_BYTES;
     process->options.peer_output_bytes_max = 1 << 20;
     process->options.request_timeout_ns = 2 * NS_PER_S;
+    process->options.doubt_ns = (world->options.calm ? 5 : 1) * NS_PER_S;
     process->options.allow_ablations = true;
     world_proof_door(process, &process->options.proofs);
     if (desk_is_shown(&world->options))

@@ -154,6 +154,7 @@ struct process {
     uint64_t doom_draw;
     uint32_t turn;     /* of the run under way, from 1 */
     bool boot_pending; /* a WORLD_BOOT is scheduled */
+    uint64_t damaged_life; /* at whose end its last write was damaged */
     struct past past;
     bool turned;       /* what it claims counts no more: see world_member_faults.h */
     struct member_faults member_faults;

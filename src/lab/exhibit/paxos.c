@@ -32,6 +32,8 @@ static const char *stepped(void *context, uint32_t place, const struct event *ev
     const struct facts_member *member = &run->members[place];
     if (event->kind != EVENT_START)
         return NULL;
+    if (event->start.doubt_ns != 0)
+        *(struct paxos_word *)member->word = (struct paxos_word){0};
     return paxos_word_check(&PAXOS_ACCESSORS, member->word, &run->facts, &member->view, event->start.kind);
 }
 

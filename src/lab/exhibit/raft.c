@@ -28,6 +28,8 @@ static const char *stepped(void *context, uint32_t place, const struct event *ev
     const struct facts_member *member = &((struct facts_run *)context)->members[place];
     if (event->kind != EVENT_START)
         return NULL;
+    if (event->start.doubt_ns != 0)
+        *(struct raft_word *)member->word = (struct raft_word){0};
     return raft_word_check(&RAFT_ACCESSORS, member->word, member->view.self, event->start.kind);
 }
 

@@ -229,7 +229,8 @@ static void step(void *member, const struct event *event, struct effects *out)
         return;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
-    self->refill.lives = event->level == 0 || event->level >= LEVEL_LIVES;
+    if (refill_step(&self->refill, event))
+        paxos_doubt_no_more(self, "a member is missing: the last write counts as torn", out);
     switch (event->kind) {
     case EVENT_RESTORE:
         paxos_restore(self, event);
@@ -327,7 +328,7 @@ static void status(const void *member, struct member_status *out)
 {
     const struct paxos *self = member;
     *out = (struct member_status){
-        .role = self->recovering ? "recovering" : paxos_role_name(self->role),
+        .role = paxos_refills(self) ? "recovering" : paxos_role_name(self->role),
         .term = self->promised.round,
         .orderer = self->leader,
         .commit_index = self->commit_index,
@@ -335,17 +336,18 @@ static void status(const void *member, struct member_status *out)
         .time_ns = self->applied_time_ns,
         .last_index = index_of(self, self->window.top > self->commit ? self->window.top : self->commit),
         .voter = !self->recovering,
+        .doubts = self->refill.doubts,
     };
 }
 
 static bool progress(const void *member, uint32_t place, struct member_progress *out)
 {
     const struct paxos *self = member;
-    if ((self->role != PAXOS_LEADER && !self->recovering) || place + 1 >= self->peers.count)
+    if ((self->role != PAXOS_LEADER && !paxos_refills(self)) || place + 1 >= self->peers.count)
         return false;
     const struct peer *peer = &self->peers.list[place + (place >= self->peers.self_place)];
-    *out = (struct member_progress){peer->node, self->recovering ? 0 : index_of(self, peer->match),
-                                    peer->suspected ? 1 : 0, self->recovering && !peer->recover_answered};
+    *out = (struct member_progress){peer->node, paxos_refills(self) ? 0 : index_of(self, peer->match),
+                                    peer->suspected ? 1 : 0, paxos_refills(self) && !peer->recover_answered};
     return true;
 }
 

@@ -61,7 +61,8 @@ enum paxos_message {
 MESSAGE_STRUCT(paxos_prepare, PAXOS_PREPARE_FIELDS)
 
 /* Of the slots [from, upto] exactly those in `records` were accepted, all of them in the ballot (accepted_round,
- * accepted_node); `upto` is UINT64_MAX in the last report; `ask`: the next one wants to be asked for. */
+ * accepted_node); `upto` is UINT64_MAX in the last report; `ask`: the next one wants to be asked for (1), and
+ * REFILL_IN_DOUBT. */
 #define PAXOS_PROMISE_FIELDS(FIELD, S)                                                                                 \
     FIELD(S, U64, round)                                                                                               \
     FIELD(S, INCARNATION, nonce) FIELD(S, U8, pre) FIELD(S, U64, from) FIELD(S, U64, upto) FIELD(S, U8, ask)           \

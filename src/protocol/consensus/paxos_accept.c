@@ -138,7 +138,7 @@ void paxos_on_accept(struct paxos *self, const struct event *event, struct effec
     match_on(self);
     self->ack_due |= accept->records.size > 0 || accept->ask;
     paxos_learn(self, accept->commit < self->matched ? accept->commit : self->matched);
-    if (self->recovering)
+    if (paxos_refills(self))
         paxos_recover_progress(self, accept->last, out);
 }
 
@@ -148,7 +148,7 @@ static void send_beat_ack(struct paxos *self, struct effects *out)
         .round = self->promised.round,
         .beat = self->beat_seen,
         .received = self->matched,
-        .voter = peers_word(!self->recovering, self->disk.full),
+        .voter = peers_word(!paxos_refills(self), self->disk.full),
     };
     effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_BEAT_ACK, &ack, self->leader);
 }
@@ -159,7 +159,7 @@ static void send_accepted(struct paxos *self, const struct event *event, struct 
     const struct paxos_accepted ack = {
         .round = self->promised.round,
         .match = self->matched,
-        .voter = peers_word(!self->recovering, self->disk.full),
+        .voter = peers_word(!paxos_refills(self), self->disk.full),
     };
     uint64_t after = paxos_state_after(self, event, out);
     if (after < own_disk_after(&self->disk, self->match_after))

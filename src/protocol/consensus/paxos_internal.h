@@ -224,6 +224,16 @@ static inline uint64_t paxos_first_sendable(const struct paxos *self)
 }
 
 /* paxos_recover.c */
+/* It has forgotten, or doubts: what it stores does not count. */
+static inline bool paxos_refills(const struct paxos *self)
+{
+    return self->recovering || self->refill.doubts;
+}
+static inline bool paxos_abstains(const struct paxos *self)
+{
+    return self->recovering || refill_abstains(&self->refill);
+}
+void paxos_doubt_no_more(struct paxos *self, const char *why, struct effects *out);
 void paxos_recover_ask(struct paxos *self, struct effects *out);
 void paxos_on_recover(struct paxos *self, const struct event *event, struct effects *out);
 void paxos_on_recover_ack(struct paxos *self, const struct event *event, struct effects *out);

@@ -94,6 +94,8 @@ static void ask_all(struct paxos *self, uint64_t round, bool pre, struct effects
 {
     const struct paxos_prepare prepare = {
         .round = round, .from = self->commit + 1, .nonce = self->incarnation, .pre = pre};
+    for (uint32_t i = 0; i < self->peers.count; i++)
+        self->peers.list[i].in_doubt = false;
     if (self->peers.count > 1)
         effect_send(out, &paxos_messages, PAXOS_SLOT, PAXOS_PREPARE, &prepare, self->peers.others,
                     self->peers.count - 1);
@@ -137,7 +139,7 @@ static void pre_campaign(struct paxos *self, const struct event *event, struct e
     for (uint32_t i = 0; i < self->peers.count; i++)
         self->peers.list[i].granted = false;
     election_timer_try(&self->timer, event->now_ns);
-    if (self->pre_grants >= self->peers.majority) {
+    if (refill_elects(&self->refill, self->pre_grants)) {
         campaign(self, event, out);
         return;
     }
@@ -150,7 +152,7 @@ void paxos_election_timeout(struct paxos *self, const struct event *event, struc
     election_timer_fired(&self->timer);
     if (self->role == PAXOS_LEADER)
         return;
-    if (self->recovering)
+    if (paxos_refills(self))
         paxos_recover_ask(self, out); /* again, those who have not answered */
     if (event->now_ns < self->timer.deadline_ns) {
         election_timer_arm(&self->timer, out);
@@ -158,7 +160,7 @@ void paxos_election_timeout(struct paxos *self, const struct event *event, struc
     }
     paxos_make_room(self);
     bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
-    bool able = !self->recovering && !self->checkpoints.adopting && !hangs && paxos_window_room(&self->window) > 0;
+    bool able = !paxos_abstains(self) && !self->checkpoints.adopting && !hangs && paxos_window_room(&self->window) > 0;
     if (able && election_timer_leaves(&self->timer, self->disk.full, event->now_ns)) {
         election_timer_arm(&self->timer, out);
         return;
@@ -189,7 +191,7 @@ static bool prepared(const struct paxos *self)
     uint32_t count = self->own_stored;
     for (uint32_t i = 0; i < self->peers.count; i++)
         count += i != self->peers.self_place && self->reported[i] == PAXOS_REPORTED_ALL;
-    return self->own_stored && count >= self->peers.majority;
+    return self->own_stored && refill_elects(&self->refill, count);
 }
 
 /* What is held above the commit slot is accepted here in the new ballot, all at once. */
@@ -247,6 +249,7 @@ void paxos_candidate_turn(struct paxos *self, const struct event *event, struct 
         return;
     self->fill_next = 0;
     set_role(self, PAXOS_LEADER, out);
+    paxos_doubt_no_more(self, "elected: it has all that it may have acknowledged", out);
     self->timer.quick_tries = 0;
     paxos_lead(self, event, out);
 }
@@ -319,8 +322,9 @@ static void on_pre_promise(struct paxos *self, const struct event *event, struct
     if (self->role != PAXOS_PRE_CANDIDATE || promise->round != self->round_seen + 1 || peer->granted)
         return;
     peer->granted = true;
+    peer->in_doubt = (promise->ask & REFILL_IN_DOUBT) != 0;
     self->pre_grants++;
-    if (self->pre_grants >= self->peers.majority)
+    if (refill_elects(&self->refill, self->pre_grants))
         campaign(self, event, out);
 }
 
@@ -342,7 +346,8 @@ void paxos_on_promise(struct paxos *self, const struct event *event, struct effe
     if (!take_reports(self, event, out))
         return;
     *reported = promise->upto == PAXOS_REPORTED_ALL ? PAXOS_REPORTED_ALL : promise->upto + 1;
-    if (promise->ask)
+    peer->in_doubt |= (promise->ask & REFILL_IN_DOUBT) != 0;
+    if ((promise->ask & ~REFILL_IN_DOUBT) != 0)
         ask_promise(self, peer->node, *reported, out);
 }
 

@@ -58,8 +58,8 @@ static struct report report_from(const struct paxos *self, uint64_t from)
     return report;
 }
 
-static struct effect_send *send_promise(const struct event *event, const struct report *report, uint64_t from, bool ask,
-                                        struct effects *out)
+static struct effect_send *send_promise(const struct paxos *self, const struct event *event,
+                                        const struct report *report, uint64_t from, bool ask, struct effects *out)
 {
     const struct paxos_prepare *prepare = event->message.body;
     struct paxos_promise promise = {
@@ -68,7 +68,7 @@ static struct effect_send *send_promise(const struct event *event, const struct 
         .pre = prepare->pre,
         .from = from,
         .upto = report->upto,
-        .ask = ask,
+        .ask = (uint8_t)(ask | (self->refill.doubts ? REFILL_IN_DOUBT : 0)),
     };
     if (report->first != NULL) {
         promise.accepted_round = report->first->ballot.round;
@@ -90,7 +90,7 @@ static void on_pre(struct paxos *self, const struct event *event, bool able, str
     const struct report nothing = {.upto = PAXOS_REPORTED_ALL};
     bool higher = prepare->round > self->promised.round;
     if (able && higher && !leader_heard(self, event->now_ns))
-        (void)send_promise(event, &nothing, prepare->from, false, out);
+        (void)send_promise(self, event, &nothing, prepare->from, false, out);
     else if (!higher)
         paxos_nack(self, event, prepare->round, true, out); /* it learns which round to go above */
 }
@@ -113,7 +113,7 @@ void paxos_on_prepare(struct paxos *self, const struct event *event, struct effe
 {
     const struct paxos_prepare *prepare = event->message.body;
     struct paxos_ballot ballot = paxos_ballot_of(prepare->round, event->message.from.node);
-    bool able = !self->recovering && prepare->from >= paxos_first_sendable(self);
+    bool able = !paxos_abstains(self) && prepare->from >= paxos_first_sendable(self);
     if (prepare->pre) {
         on_pre(self, event, able, out);
         return;
@@ -130,7 +130,7 @@ void paxos_on_prepare(struct paxos *self, const struct event *event, struct effe
     for (uint32_t i = 1; from != PAXOS_REPORTED_ALL; i++) {
         struct report report = report_from(self, from);
         bool ask = i == PAXOS_REPORTS_MAX && report.upto != PAXOS_REPORTED_ALL;
-        send_promise(event, &report, from, ask, out)->after = after;
+        send_promise(self, event, &report, from, ask, out)->after = after;
         from = ask || report.upto == PAXOS_REPORTED_ALL ? PAXOS_REPORTED_ALL : report.upto + 1;
     }
 }

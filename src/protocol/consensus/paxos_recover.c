@@ -38,16 +38,25 @@ static struct refill_own own(const struct paxos *self)
 
 static void count_again(struct paxos *self, struct effects *out)
 {
-    self->recovering = false;
+    self->recovering = self->refill.doubts = false;
     self->state_dirty = true;
     self->ack_due = true;
     effect_note(out, "RECOVERING -> ACCEPTOR", self->promised.round);
 }
 
+void paxos_doubt_no_more(struct paxos *self, const char *why, struct effects *out)
+{
+    if (!self->refill.doubts)
+        return;
+    self->refill.doubts = false;
+    self->ack_due |= self->role == PAXOS_FOLLOWER && self->leader != 0;
+    effect_note(out, why, self->refill.answers);
+}
+
 void paxos_on_recover_ack(struct paxos *self, const struct event *event, struct effects *out)
 {
     const struct paxos_recover_ack *ack = event->message.body;
-    if (!self->recovering || ack->nonce != self->incarnation)
+    if (!paxos_refills(self) || ack->nonce != self->incarnation)
         return;
     const struct refill_answer answer = {event->message.from.node, {ack->round, ack->node}, ack->leads, ack->last};
     if (refill_answered(&self->refill, &answer, own(self).ballot, "enough promises are known", out))

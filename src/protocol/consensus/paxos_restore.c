@@ -243,6 +243,6 @@ void paxos_start(struct paxos *self, const struct event *event, struct effects *
     if (self->peers.count == 1 && !self->recovering)
         self->timer.deadline_ns = event->now_ns; /* nobody else to wait for */
     election_timer_arm(&self->timer, out);
-    if (self->recovering)
+    if (self->recovering || refill_doubt(&self->refill, event, out))
         paxos_recover_ask(self, out);
 }

@@ -40,6 +40,7 @@ struct peer {
     uint64_t incarnation;  /* last one heard of; 0: none */
     bool incarnation_open; /* a new connection: the next message may bring any incarnation */
     bool granted;          /* a candidate's question: it said yes */
+    bool in_doubt;         /* it has voted in this election, as one that doubts (refill.h) */
     bool recover_answered; /* it answered this member, which forgot what it promised */
 
     /* what a leader knows */

@@ -207,7 +207,8 @@ static void step(void *member, const struct event *event, struct effects *out)
         return;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
-    self->refill.lives = event->level == 0 || event->level >= LEVEL_LIVES;
+    if (refill_step(&self->refill, event))
+        raft_doubt_no_more(self, "a member is missing: the last write counts as torn", out);
     switch (event->kind) {
     case EVENT_RESTORE:
         raft_restore(self, event);
@@ -291,7 +292,7 @@ static void status(const void *member, struct member_status *out)
 {
     const struct raft *self = member;
     *out = (struct member_status){
-        .role = self->recovering ? "recovering" : raft_role_name(self->role),
+        .role = raft_refills(self) ? "recovering" : raft_role_name(self->role),
         .term = self->term,
         .orderer = self->leader,
         .commit_index = self->commit,
@@ -299,17 +300,18 @@ static void status(const void *member, struct member_status *out)
         .last_index = raft_log_last_index(&self->log),
         .time_ns = self->applied_time_ns,
         .voter = !self->recovering,
+        .doubts = self->refill.doubts,
     };
 }
 
 static bool progress(const void *member, uint32_t place, struct member_progress *out)
 {
     const struct raft *self = member;
-    if ((self->role != RAFT_LEADER && !self->recovering) || place + 1 >= self->peers.count)
+    if ((self->role != RAFT_LEADER && !raft_refills(self)) || place + 1 >= self->peers.count)
         return false;
     const struct peer *peer = &self->peers.list[place + (place >= self->peers.self_place)];
-    *out = (struct member_progress){peer->node, self->recovering ? 0 : peer->match, peer->suspected ? 1 : 0,
-                                    self->recovering && !peer->recover_answered};
+    *out = (struct member_progress){peer->node, raft_refills(self) ? 0 : peer->match, peer->suspected ? 1 : 0,
+                                    raft_refills(self) && !peer->recover_answered};
     return true;
 }
 

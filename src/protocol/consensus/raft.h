@@ -77,7 +77,7 @@ MESSAGE_STRUCT(raft_round_ack, RAFT_ROUND_ACK_FIELDS)
     FIELD(S, U64, last_index) FIELD(S, U64, last_term) FIELD(S, INCARNATION, nonce) FIELD(S, U8, pre)
 MESSAGE_STRUCT(raft_vote, RAFT_VOTE_FIELDS)
 
-/* `term` is the answerer's own, `asked` that of the request. */
+/* `term` is the answerer's own, `asked` that of the request; `granted` is 0, 1 or REFILL_IN_DOUBT. */
 #define RAFT_VOTE_ACK_FIELDS(FIELD, S)                                                                                 \
     FIELD(S, U64, term) FIELD(S, U64, asked) FIELD(S, INCARNATION, nonce) FIELD(S, U8, pre) FIELD(S, U8, granted)
 MESSAGE_STRUCT(raft_vote_ack, RAFT_VOTE_ACK_FIELDS)

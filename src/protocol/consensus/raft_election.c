@@ -88,7 +88,7 @@ static void ask_for_votes(struct raft *self, bool pre, struct effects *out)
         .pre = pre,
     };
     for (uint32_t i = 0; i < self->peers.count; i++)
-        self->peers.list[i].granted = false;
+        self->peers.list[i].granted = self->peers.list[i].in_doubt = false;
     if (self->peers.count > 1)
         effect_send(out, &raft_messages, RAFT_SLOT, RAFT_VOTE, &request, self->peers.others, self->peers.count - 1);
 }
@@ -117,7 +117,7 @@ static void pre_campaign(struct raft *self, const struct event *event, struct ef
     set_role(self, RAFT_PRE_CANDIDATE, out);
     self->votes = 1;
     election_timer_try(&self->timer, event->now_ns);
-    if (self->votes >= self->peers.majority) {
+    if (refill_elects(&self->refill, self->votes)) {
         campaign(self, event, out);
         return;
     }
@@ -131,7 +131,7 @@ void raft_election_timeout(struct raft *self, const struct event *event, struct 
     election_timer_fired(&self->timer);
     if (self->role == RAFT_LEADER)
         return;
-    if (self->recovering)
+    if (raft_refills(self))
         raft_recover_ask(self, out); /* again, those who have not answered */
     if (event->now_ns < self->timer.deadline_ns) {
         election_timer_arm(&self->timer, out);
@@ -139,7 +139,7 @@ void raft_election_timeout(struct raft *self, const struct event *event, struct 
     }
     raft_log_make_room(self);
     bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
-    bool able = !self->recovering && !self->checkpoints.adopting && !hangs && raft_log_room(&self->log) > 0;
+    bool able = !raft_abstains(self) && !self->checkpoints.adopting && !hangs && raft_log_room(&self->log) > 0;
     if (able && election_timer_leaves(&self->timer, self->disk.full, event->now_ns)) {
         election_timer_arm(&self->timer, out);
         return;
@@ -166,9 +166,10 @@ void raft_election_peer_lost(struct raft *self, const struct event *event, uint3
 
 static void lead_if_elected(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->votes < self->peers.majority || !self->own_vote_counted)
+    if (!refill_elects(&self->refill, self->votes) || !self->own_vote_counted)
         return;
     set_role(self, RAFT_LEADER, out);
+    raft_doubt_no_more(self, "elected: it has all that it may have acknowledged", out);
     self->timer.quick_tries = 0;
     raft_lead(self, event, out);
 }
@@ -208,7 +209,7 @@ static struct effect_send *answer(struct raft *self, const struct event *event, 
         .asked = request->term,
         .nonce = request->nonce,
         .pre = request->pre,
-        .granted = granted,
+        .granted = granted && self->refill.doubts ? REFILL_IN_DOUBT : granted,
     };
     struct effect_send *send =
         effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_VOTE_ACK, &ack, event->message.from.node);
@@ -222,7 +223,7 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
     uint32_t candidate = event->message.from.node;
     bool heard = leader_heard(self, event->now_ns);
     if (request->pre) {
-        bool granted = !self->recovering && !heard && request->term > self->term && log_current(self, request);
+        bool granted = !raft_abstains(self) && !heard && request->term > self->term && log_current(self, request);
         answer(self, event, granted, out);
         return;
     }
@@ -231,7 +232,7 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
             return;
         raft_become_follower(self, event, request->term, 0, out);
     }
-    bool granted = !self->recovering && request->term == self->term &&
+    bool granted = !raft_abstains(self) && request->term == self->term &&
                    (self->voted_for == 0 || self->voted_for == candidate) && log_current(self, request);
     if (!granted) {
         answer(self, event, false, out);
@@ -267,9 +268,10 @@ void raft_on_vote_ack(struct raft *self, const struct event *event, struct effec
     if (!pre && !real)
         return;
     peer->granted = true;
+    peer->in_doubt = ack->granted == REFILL_IN_DOUBT;
     self->votes++;
     if (real)
         lead_if_elected(self, event, out);
-    else if (self->votes >= self->peers.majority)
+    else if (refill_elects(&self->refill, self->votes))
         campaign(self, event, out);
 }

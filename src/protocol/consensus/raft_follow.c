@@ -19,7 +19,7 @@ static void refuse_append(struct raft *self, const struct event *event, uint64_t
         .prev_index = prev_index,
         .hint_index = raft_log_before_index(&self->log, after),
         .hint_term = raft_log_before_term(&self->log, after),
-        .voter = peers_word(!self->recovering, self->disk.full),
+        .voter = peers_word(!raft_refills(self), self->disk.full),
     };
     effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_APPEND_ACK, &ack, event->message.from.node);
 }
@@ -157,7 +157,7 @@ void raft_on_append(struct raft *self, const struct event *event, struct effects
     uint64_t commit = append->commit < self->matched ? append->commit : self->matched;
     if (commit > self->commit)
         self->commit = commit;
-    if (self->recovering)
+    if (raft_refills(self))
         raft_recover_progress(self, append->last, out);
 }
 
@@ -177,7 +177,7 @@ void raft_follow_turn(struct raft *self, const struct event *event, struct effec
             .term = self->term,
             .round = self->round_seen,
             .received = self->matched,
-            .voter = peers_word(!self->recovering, self->disk.full),
+            .voter = peers_word(!raft_refills(self), self->disk.full),
         };
         effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_ROUND_ACK, &ack, self->leader);
     }
@@ -186,7 +186,7 @@ void raft_follow_turn(struct raft *self, const struct event *event, struct effec
             .term = self->term,
             .match = self->matched,
             .ok = 1,
-            .voter = peers_word(!self->recovering, self->disk.full),
+            .voter = peers_word(!raft_refills(self), self->disk.full),
         };
         uint64_t after = raft_hard_after(self, event, out);
         uint64_t records = own_disk_after(&self->disk, position_of(self, self->matched));

@@ -186,6 +186,16 @@ void raft_on_install(struct raft *self, const struct event *event, struct effect
 void raft_on_state(struct raft *self, const struct event *event, struct effects *out);
 
 /* raft_recover.c */
+/* It has forgotten, or doubts: what it stores does not count. */
+static inline bool raft_refills(const struct raft *self)
+{
+    return self->recovering || self->refill.doubts;
+}
+static inline bool raft_abstains(const struct raft *self)
+{
+    return self->recovering || refill_abstains(&self->refill);
+}
+void raft_doubt_no_more(struct raft *self, const char *why, struct effects *out);
 void raft_recover_ask(struct raft *self, struct effects *out);
 void raft_on_recover(struct raft *self, const struct event *event, struct effects *out);
 void raft_on_recover_ack(struct raft *self, const struct event *event, struct effects *out);

@@ -40,7 +40,7 @@ static struct refill_own own(const struct raft *self)
 
 static void count_again(struct raft *self, struct effects *out)
 {
-    self->recovering = false;
+    self->recovering = self->refill.doubts = false;
     if (self->voted_for == 0)
         self->voted_for = self->leader;
     self->hard_dirty = true;
@@ -48,10 +48,19 @@ static void count_again(struct raft *self, struct effects *out)
     effect_note(out, "RECOVERING -> VOTER", self->term);
 }
 
+void raft_doubt_no_more(struct raft *self, const char *why, struct effects *out)
+{
+    if (!self->refill.doubts)
+        return;
+    self->refill.doubts = false;
+    self->ack_due |= self->role == RAFT_FOLLOWER && self->leader != 0;
+    effect_note(out, why, self->refill.answers);
+}
+
 void raft_on_recover_ack(struct raft *self, const struct event *event, struct effects *out)
 {
     const struct raft_recover_ack *ack = event->message.body;
-    if (!self->recovering || ack->nonce != self->incarnation)
+    if (!raft_refills(self) || ack->nonce != self->incarnation)
         return;
     const struct refill_answer answer = {event->message.from.node, {.round = ack->term}, ack->leads, ack->last};
     if (refill_answered(&self->refill, &answer, own(self).ballot, "enough terms are known", out))

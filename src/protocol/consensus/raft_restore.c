@@ -280,6 +280,6 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
     if (self->peers.count == 1 && !self->recovering)
         self->timer.deadline_ns = event->now_ns; /* nobody else to wait for */
     election_timer_arm(&self->timer, out);
-    if (self->recovering)
+    if (self->recovering || refill_doubt(&self->refill, event, out))
         raft_recover_ask(self, out);
 }

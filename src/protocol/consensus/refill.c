@@ -21,6 +21,30 @@ static uint32_t answers_needed(const struct refill *refill)
     return refill->lives ? others / 2 + 1 : others;
 }
 
+bool refill_doubt(struct refill *refill, const struct event *event, struct effects *out)
+{
+    if (event->start.doubt_ns == 0 || !refill->lives || refill->peers->count == 1)
+        return false;
+    refill->doubts = true;
+    refill->doubts_until_ns = event->now_ns + event->start.doubt_ns;
+    effect_note(out, "doubts its last write", event->start.position);
+    return true;
+}
+
+bool refill_abstains(const struct refill *refill)
+{
+    return refill->doubts && refill->answers < answers_needed(refill);
+}
+
+bool refill_elects(const struct refill *refill, uint32_t votes)
+{
+    const struct peers *peers = refill->peers;
+    uint32_t doubted = refill->doubts;
+    for (uint32_t i = 0; i < peers->count; i++)
+        doubted += peers->list[i].in_doubt;
+    return votes == peers->count || votes >= peers->majority + doubted;
+}
+
 bool refill_answered(struct refill *refill, const struct refill_answer *answer, struct paxos_ballot own,
                      const char *enough, struct effects *out)
 {

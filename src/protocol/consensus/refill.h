@@ -17,16 +17,25 @@
  * could count an old vote has told its ballot after the loss. The target is then also what any message with entries
  * says of a leader that began after that.
  *
- * A group of one that forgot stays silent. */
+ * A group of one that forgot stays silent.
+ *
+ * A member *doubts* when its machine stopped and its last write cannot be read: that was torn, and nobody was told of
+ * it, or it was damaged later (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). It
+ * is filled in the same way, and all others must answer. But after a power cut all may doubt, so once they have
+ * answered it takes part in elections, with votes that count only where all members vote: who wins those has the latest
+ * log of all. When its time is over, a member being missing, the write counts as torn. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_REFILL_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_REFILL_H
 
+#include "contract/level.h"
 #include "protocol/consensus/paxos_rules.h"
 #include "protocol/consensus/peers.h"
 
 struct refill {
     struct peers *peers;
     bool lives; /* the group knows of lost disks by PEER_ANEW (contract/level.h); set with each event */
+    bool doubts;
+    int64_t doubts_until_ns;
     uint32_t answers;
     struct paxos_ballot highest;       /* that was told */
     struct paxos_ballot leader_ballot; /* the highest that was told by its leader, … */
@@ -48,6 +57,22 @@ struct refill_answer {
     bool leads;
     uint64_t last;
 };
+
+/* In a vote or promise, from LEVEL_LIVES on: its giver doubts. */
+enum { REFILL_IN_DOUBT = 2 };
+
+/* Before each event. True: the time of doubt is over now. */
+static inline bool refill_step(struct refill *refill, const struct event *event)
+{
+    refill->lives = !refill->doubts && (event->level == 0 || event->level >= LEVEL_LIVES);
+    return refill->doubts && event->now_ns >= refill->doubts_until_ns;
+}
+/* At the START of a member that has not forgotten. True: it doubts, and is to ask. */
+bool refill_doubt(struct refill *refill, const struct event *event, struct effects *out);
+/* It doubts, and does not know yet what it may have promised. */
+bool refill_abstains(const struct refill *refill);
+/* Are so many votes enough, the own one among them? Those of peers that are `in_doubt` count only if all vote. */
+bool refill_elects(const struct refill *refill, uint32_t votes);
 
 /* Sends the question to those whose answer is of use. */
 void refill_ask(struct refill *refill, const struct message_table *table, uint8_t slot, uint16_t type,
