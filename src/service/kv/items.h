@@ -1,0 +1,109 @@
+/* A row of items: what every value but a string is made of.
+ *
+ * An item is a key and a value, both bytes. Items are reached by rank, from 0; where their user keeps the keys
+ * ascending (as span_compare has it), by key too. Both cost O(log N). Several orders fit into one row as sections, by
+ * the first byte of their keys.
+ *
+ * A short row is one packed block, with three bytes for each item beside its own. A long one is a tree of such blocks
+ * (items_node.h). Rows share blocks, which are copied when one of them writes: so a copy of any row costs nothing, and
+ * that is how checkpoints, COPY and the undoing of a script keep an old version. What a row holds and counts for is a
+ * function of its items, never of how it came about.
+ *
+ * Nothing here fails: the user has seen to room in the heap (kv_call_room). Spans and cursors are valid until their row
+ * changes, and what is put into a row must not lie in it. */
+#ifndef LOCKSTEP_SERVICE_KV_ITEMS_H
+#define LOCKSTEP_SERVICE_KV_ITEMS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/bytes.h"
+#include "base/heap.h"
+
+/* Where rows take their blocks from, and leave those that are freed later. */
+struct item_pool {
+    struct heap *heap;
+    struct item_branch *garbage;
+};
+
+/* Empty: {pool}. */
+struct items {
+    struct item_pool *pool;
+    struct item_node *root;
+};
+
+struct item {
+    struct span key, value;
+};
+
+/* A key in the making: numbers, then any bytes. {.tail = bytes} is just those. */
+struct item_key {
+    struct span tail;
+    uint8_t head_size;
+    uint8_t head[47];
+};
+
+/* Appends the low `bytes` of a number to the head, so that keys sort as the numbers do. */
+static inline void item_key_add(struct item_key *key, uint64_t number, unsigned bytes)
+{
+    while (bytes-- > 0)
+        key->head[key->head_size++] = (uint8_t)(number >> 8 * bytes);
+}
+
+/* Reads such a number back from a stored key. */
+static inline uint64_t item_key_number(struct span key, size_t offset, unsigned bytes)
+{
+    uint64_t number = 0;
+    for (size_t at = offset; at < offset + bytes; at++)
+        number = number << 8 | (at < key.size ? key.data[at] : 0);
+    return number;
+}
+
+uint64_t items_count(const struct items *items);
+/* Of keys and values, with what each item costs beside them. */
+uint64_t items_bytes(const struct items *items);
+
+struct item items_at(const struct items *items, uint64_t rank);
+
+/* In a row of ascending keys: `rank` is that of the first item whose key is not less, or the count. True when its key
+ * is equal; then it is in `found`, unless that is NULL. */
+bool items_search(const struct items *items, const struct item_key *key, uint64_t *rank, struct item *found);
+
+/* In any row, from its beginning: the first item with that key. Without one, `rank` is the count. O(N). */
+bool items_find(const struct items *items, struct span key, uint64_t *rank, struct item *found);
+
+/* The new item has that rank. A key that is NULL is empty. */
+void items_insert(struct items *items, uint64_t rank, const struct item_key *key, struct span value);
+/* Gives an item another value. */
+void items_assign(struct items *items, uint64_t rank, struct span value);
+/* O(log N), however many go. */
+void items_erase(struct items *items, uint64_t rank, uint64_t count);
+
+/* A row with the same items, in O(1). */
+struct items items_copy(const struct items *items);
+/* Empties a row in O(1). Its memory is freed as other rows need some, and by items_collect. */
+void items_clear(struct items *items);
+/* Frees about so many bytes of what was cleared. */
+void items_collect(struct item_pool *pool, uint64_t bytes);
+
+/* Stands between two items. A step costs O(1). */
+struct items_cursor {
+    uint64_t rank; /* of the item behind it */
+    const struct item_node *root, *leaf;
+    uint64_t leaf_rank;
+};
+
+/* Before the item of that rank, which may be the count. */
+static inline struct items_cursor items_from(const struct items *items, uint64_t rank)
+{
+    return (struct items_cursor){.rank = rank, .root = items->root};
+}
+
+/* The item that the cursor passes; false at the row's end. */
+bool items_next(struct items_cursor *cursor, struct item *out);
+bool items_previous(struct items_cursor *cursor, struct item *out);
+
+/* Stops the process when an invariant of the structure does not hold. For tests. */
+void items_check(const struct items *items);
+
+#endif

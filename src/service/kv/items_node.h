@@ -1,0 +1,110 @@
+/* The blocks of a row of items; for items*.c only.
+ *
+ * A B+-tree whose branches count what is below each child, with counted references and copying along the path of a
+ * write (Rodeh, "B-trees, shadowing, and clones", ACM TOS 2008). No node is empty, and all leaves are equally deep.
+ *
+ *     leaf = struct item_leaf | u16 offset of each item | items        item = size of the key (LEB128), key, value
+ *
+ * A leaf is over LEAF_BYTES only if it has one item. */
+#ifndef LOCKSTEP_SERVICE_KV_ITEMS_NODE_H
+#define LOCKSTEP_SERVICE_KV_ITEMS_NODE_H
+
+#include "service/kv/items.h"
+
+enum {
+    LEAF_BYTES = 1500,
+    BRANCH_CHILDREN = 30,
+    BRANCH_SPARE = 2, /* an item that lands inside a full leaf makes three of it */
+};
+
+struct item_node {
+    uint32_t users;
+    uint16_t count;  /* items or children */
+    uint16_t height; /* 0: a leaf */
+};
+
+struct item_leaf {
+    struct item_node node;
+    uint32_t size; /* of the items */
+    uint16_t offsets[];
+};
+
+struct item_child {
+    struct item_node *node;
+    uint64_t count, bytes;
+    uint64_t prefix; /* eight bytes of its first key, which decide most comparisons */
+};
+
+struct item_branch {
+    struct item_node node;
+    uint64_t count, bytes;
+    struct item_branch *next; /* among the garbage */
+    struct item_child children[BRANCH_CHILDREN + BRANCH_SPARE];
+};
+
+static inline struct item_leaf *as_leaf(const struct item_node *node)
+{
+    return (struct item_leaf *)(uintptr_t)node;
+}
+
+static inline struct item_branch *as_branch(const struct item_node *node)
+{
+    return (struct item_branch *)(uintptr_t)node;
+}
+
+static inline uint64_t count_below(const struct item_node *node)
+{
+    return node == NULL ? 0 : node->height == 0 ? node->count : as_branch(node)->count;
+}
+
+static inline uint64_t bytes_below(const struct item_node *node)
+{
+    if (node == NULL)
+        return 0;
+    return node->height == 0 ? as_leaf(node)->size + node->count * sizeof(uint16_t) : as_branch(node)->bytes;
+}
+
+static inline uint8_t *leaf_data(struct item_leaf *leaf)
+{
+    return (uint8_t *)(leaf->offsets + leaf->node.count);
+}
+
+/* `place` may be the count. */
+static inline size_t leaf_offset(const struct item_leaf *leaf, size_t place)
+{
+    return place < leaf->node.count ? leaf->offsets[place] : leaf->size;
+}
+
+static inline struct item leaf_item(const struct item_node *node, size_t place)
+{
+    struct item_leaf *leaf = as_leaf(node);
+    const uint8_t *at = leaf_data(leaf) + leaf->offsets[place], *end = leaf_data(leaf) + leaf_offset(leaf, place + 1);
+    size_t key_size = *at & 0x7f;
+    for (unsigned shift = 7; *at++ & 0x80; shift += 7)
+        key_size |= (size_t)(*at & 0x7f) << shift;
+    return (struct item){{at, key_size}, {at + key_size, (size_t)(end - at) - key_size}};
+}
+
+/* What a parent knows of a node. */
+static inline struct item_child child_of(struct item_node *node)
+{
+    uint64_t prefix = node->height == 0 ? item_key_number(leaf_item(node, 0).key, 0, 8)
+                                        : as_branch(node)->children[0].prefix;
+    return (struct item_child){node, count_below(node), bytes_below(node), prefix};
+}
+
+/* The child in which a rank lies, the last for the count; makes the rank that child's. */
+static inline size_t branch_place(const struct item_branch *branch, uint64_t *rank)
+{
+    size_t place = branch->node.count - 1u;
+    uint64_t before_last = branch->count - branch->children[place].count;
+    if (*rank >= before_last) {
+        *rank -= before_last;
+        return place;
+    }
+    for (place = 0; *rank >= branch->children[place].count; place++)
+        *rank -= branch->children[place].count;
+    return place;
+}
+
+#endif

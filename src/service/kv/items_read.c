@@ -1,0 +1,168 @@
+/* Looking at a row of items (items.h). */
+#include "base/panic.h"
+#include "service/kv/items_node.h"
+
+uint64_t items_count(const struct items *items)
+{
+    return count_below(items->root);
+}
+
+uint64_t items_bytes(const struct items *items)
+{
+    return bytes_below(items->root);
+}
+
+/* Makes the rank the leaf's own. */
+static const struct item_node *leaf_at(const struct item_node *node, uint64_t *rank)
+{
+    invariant(*rank < count_below(node), "ITEMS a rank is below the count");
+    while (node->height > 0)
+        node = as_branch(node)->children[branch_place(as_branch(node), rank)].node;
+    return node;
+}
+
+struct item items_at(const struct items *items, uint64_t rank)
+{
+    const struct item_node *leaf = leaf_at(items->root, &rank);
+    return leaf_item(leaf, rank);
+}
+
+static int compare(struct span stored, const struct item_key *key)
+{
+    for (size_t i = 0; i < key->head_size; i++) {
+        if (i == stored.size)
+            return -1;
+        if (stored.data[i] != key->head[i])
+            return stored.data[i] - key->head[i];
+    }
+    return span_compare(span_of(stored.data + key->head_size, stored.size - key->head_size), key->tail);
+}
+
+static bool begins_behind(const struct item_child *child, const struct item_key *key, uint64_t prefix)
+{
+    if (child->prefix != prefix)
+        return child->prefix > prefix;
+    const struct item_node *node = child->node;
+    while (node->height > 0)
+        node = as_branch(node)->children[0].node;
+    return compare(leaf_item(node, 0).key, key) > 0;
+}
+
+/* The last leaf that does not begin behind the key, else the first; `rank` is that of its first item. */
+static const struct item_node *leaf_of(const struct item_node *node, const struct item_key *key, uint64_t *rank)
+{
+    uint64_t prefix = item_key_number(span_of(key->head, key->head_size), 0, 8);
+    if (key->head_size < 8)
+        prefix |= item_key_number(key->tail, 0, 8u - key->head_size);
+    while (node->height > 0) {
+        const struct item_child *children = as_branch(node)->children;
+        size_t low = 0, high = node->count;
+        while (high - low > 1) {
+            size_t middle = (low + high) / 2;
+            if (begins_behind(&children[middle], key, prefix))
+                high = middle;
+            else
+                low = middle;
+        }
+        for (size_t i = 0; i < low; i++)
+            *rank += children[i].count;
+        node = children[low].node;
+    }
+    return node;
+}
+
+bool items_search(const struct items *items, const struct item_key *key, uint64_t *rank, struct item *found)
+{
+    *rank = 0;
+    if (items->root == NULL)
+        return false;
+    const struct item_node *leaf = leaf_of(items->root, key, rank);
+    size_t low = 0, high = leaf->count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        struct item item = leaf_item(leaf, middle);
+        int order = compare(item.key, key);
+        if (order == 0) {
+            *rank += middle;
+            if (found != NULL)
+                *found = item;
+            return true;
+        }
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *rank += low;
+    return false;
+}
+
+static inline struct item cursor_item(struct items_cursor *cursor, uint64_t rank)
+{
+    uint64_t place = rank - cursor->leaf_rank;
+    if (cursor->leaf == NULL || place >= cursor->leaf->count) {
+        place = rank;
+        cursor->leaf = leaf_at(cursor->root, &place);
+        cursor->leaf_rank = rank - place;
+    }
+    return leaf_item(cursor->leaf, place);
+}
+
+bool items_find(const struct items *items, struct span key, uint64_t *rank, struct item *found)
+{
+    struct items_cursor cursor = items_from(items, 0);
+    uint64_t count = count_below(items->root);
+    for (*rank = 0; *rank < count; ++*rank) {
+        struct item item = cursor_item(&cursor, *rank);
+        if (!span_equal(item.key, key))
+            continue;
+        if (found != NULL)
+            *found = item;
+        return true;
+    }
+    return false;
+}
+
+bool items_next(struct items_cursor *cursor, struct item *out)
+{
+    if (cursor->rank >= count_below(cursor->root))
+        return false;
+    *out = cursor_item(cursor, cursor->rank++);
+    return true;
+}
+
+bool items_previous(struct items_cursor *cursor, struct item *out)
+{
+    if (cursor->rank == 0)
+        return false;
+    *out = cursor_item(cursor, --cursor->rank);
+    return true;
+}
+
+static void check(const struct item_node *node)
+{
+    invariant(node->users > 0 && node->count > 0, "ITEMS a node is used, and not empty");
+    if (node->height == 0) {
+        invariant(node->count == 1 || bytes_below(node) <= LEAF_BYTES, "ITEMS a large item is alone in its leaf");
+        invariant(sizeof(struct item_leaf) + bytes_below(node) <= heap_size_of(node), "ITEMS a leaf fits its block");
+        return;
+    }
+    uint64_t count = 0, bytes = 0;
+    invariant(node->count <= BRANCH_CHILDREN, "ITEMS a branch keeps its spare places");
+    for (size_t i = 0; i < node->count; i++) {
+        const struct item_child *child = &as_branch(node)->children[i];
+        check(child->node);
+        struct item_child truth = child_of(child->node);
+        invariant(child->node->height + 1 == node->height, "ITEMS all leaves are equally deep");
+        invariant(memcmp(child, &truth, sizeof truth) == 0, "ITEMS a branch knows its children");
+        count += child->count;
+        bytes += child->bytes;
+    }
+    invariant(count == count_below(node) && bytes == bytes_below(node), "ITEMS a branch knows its sums");
+}
+
+void items_check(const struct items *items)
+{
+    if (items->root != NULL)
+        check(items->root);
+}

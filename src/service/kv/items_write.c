@@ -1,0 +1,336 @@
+/* Changing a row of items (items.h). A function that takes a node takes over the caller's reference, and returns what
+ * stands in its place. */
+#include "base/panic.h"
+#include "service/kv/items_node.h"
+
+/* What has become of a node. */
+struct pieces {
+    size_t count;
+    struct item_node *nodes[1 + BRANCH_SPARE];
+};
+
+/* ---- blocks ---- */
+
+/* Returns how many bytes that has freed. */
+static size_t release(struct item_pool *pool, struct item_node *node)
+{
+    if (--node->users > 0)
+        return 0;
+    if (node->height > 0) {
+        as_branch(node)->next = pool->garbage;
+        pool->garbage = as_branch(node);
+        return 0;
+    }
+    size_t size = heap_size_of(node);
+    heap_free(pool->heap, node);
+    return size;
+}
+
+void items_collect(struct item_pool *pool, uint64_t bytes)
+{
+    for (uint64_t freed = 0; pool->garbage != NULL && freed < bytes;) {
+        struct item_branch *branch = pool->garbage;
+        pool->garbage = branch->next;
+        for (size_t i = 0; i < branch->node.count; i++)
+            freed += release(pool, branch->children[i].node);
+        freed += sizeof *branch;
+        heap_free(pool->heap, branch);
+    }
+}
+
+/* Garbage goes faster than it can be made. */
+static void *resize(struct item_pool *pool, void *block, size_t size)
+{
+    items_collect(pool, 2 * (uint64_t)size);
+    block = heap_resize(pool->heap, block, size);
+    invariant(block != NULL, "ITEMS the heap has the room that the limit of the data leaves (is ulimit -v too low?)");
+    return block;
+}
+
+/* A node that may be written to. */
+static struct item_node *own(struct item_pool *pool, struct item_node *node)
+{
+    if (node->users == 1)
+        return node;
+    size_t size = node->height == 0 ? sizeof(struct item_leaf) + bytes_below(node) : sizeof(struct item_branch);
+    struct item_node *copy = resize(pool, NULL, size);
+    memcpy(copy, node, size);
+    copy->users = 1;
+    for (size_t i = 0; copy->height > 0 && i < copy->count; i++)
+        as_branch(copy)->children[i].node->users++;
+    release(pool, node);
+    return copy;
+}
+
+struct items items_copy(const struct items *items)
+{
+    if (items->root != NULL)
+        items->root->users++;
+    return *items;
+}
+
+void items_clear(struct items *items)
+{
+    if (items->root != NULL)
+        release(items->pool, items->root);
+    items->root = NULL;
+}
+
+/* ---- leaves ---- */
+
+/* Makes a gap for `count` items of `size` bytes before a place of a leaf, or of a new one for NULL. The offset of the
+ * first is set. */
+static struct item_leaf *leaf_open(struct item_pool *pool, struct item_node *node, size_t place, size_t count,
+                                   size_t size)
+{
+    size_t wider = count * sizeof(uint16_t), block_size = sizeof(struct item_leaf) + bytes_below(node) + wider + size;
+    struct item_leaf *leaf = node == NULL ? NULL : as_leaf(own(pool, node));
+    if (leaf == NULL || heap_size_of(leaf) < block_size)
+        leaf = resize(pool, leaf, block_size);
+    if (node == NULL)
+        *leaf = (struct item_leaf){.node.users = 1};
+    uint8_t *data = leaf_data(leaf);
+    size_t offset = leaf_offset(leaf, place);
+    memmove(data + wider + offset + size, data + offset, leaf->size - offset);
+    memmove(data + wider, data, offset);
+    for (size_t i = leaf->node.count; i-- > place;)
+        leaf->offsets[i + count] = (uint16_t)(leaf->offsets[i] + size);
+    leaf->offsets[place] = (uint16_t)offset;
+    leaf->node.count = (uint16_t)(leaf->node.count + count);
+    leaf->size += (uint32_t)size;
+    return leaf;
+}
+
+/* Some items remain. */
+static struct item_node *leaf_erase(struct item_pool *pool, struct item_node *node, size_t place, size_t count)
+{
+    struct item_leaf *leaf = as_leaf(own(pool, node));
+    uint8_t *data = leaf_data(leaf);
+    size_t begin = leaf_offset(leaf, place), end = leaf_offset(leaf, place + count);
+    for (size_t i = place + count; i < leaf->node.count; i++)
+        leaf->offsets[i - count] = (uint16_t)(leaf->offsets[i] - (end - begin));
+    leaf->node.count = (uint16_t)(leaf->node.count - count);
+    memmove(leaf_data(leaf), data, begin);
+    memmove(leaf_data(leaf) + begin, data + end, leaf->size - end);
+    leaf->size -= (uint32_t)(end - begin);
+    size_t block_size = sizeof *leaf + bytes_below(&leaf->node);
+    if (heap_size_of(leaf) <= block_size + block_size / 4 + HEAP_ALIGNMENT)
+        return &leaf->node;
+    struct item_node *smaller = memcpy(resize(pool, NULL, block_size), leaf, block_size);
+    heap_free(pool->heap, leaf);
+    return smaller;
+}
+
+/* Copies the items of `source` from a place on to the end of a leaf, which may be NULL. */
+static struct item_node *leaf_append(struct item_pool *pool, struct item_node *node, struct item_leaf *source,
+                                     size_t from)
+{
+    size_t place = count_below(node), count = source->node.count - from, skipped = source->offsets[from];
+    struct item_leaf *leaf = leaf_open(pool, node, place, count, source->size - skipped);
+    for (size_t i = 1; i < count; i++)
+        leaf->offsets[place + i] = (uint16_t)(leaf->offsets[place] + (source->offsets[from + i] - skipped));
+    memcpy(leaf_data(leaf) + leaf->offsets[place], leaf_data(source) + skipped, source->size - skipped);
+    return &leaf->node;
+}
+
+/* An item on its way into a leaf. */
+struct fresh {
+    const struct item_key *key;
+    struct span value;
+    size_t size;
+};
+
+static uint8_t *put(uint8_t *at, struct span bytes)
+{
+    if (bytes.size > 0)
+        memcpy(at, bytes.data, bytes.size);
+    return at + bytes.size;
+}
+
+static struct item_node *leaf_put(struct item_pool *pool, struct item_node *node, size_t place,
+                                  const struct fresh *item)
+{
+    struct item_leaf *leaf = leaf_open(pool, node, place, 1, item->size);
+    uint8_t *at = leaf_data(leaf) + leaf->offsets[place];
+    size_t key_size = item->key->head_size + item->key->tail.size;
+    for (; key_size >= 0x80; key_size >>= 7)
+        *at++ = (uint8_t)(key_size | 0x80);
+    *at++ = (uint8_t)key_size;
+    at = put(at, span_of(item->key->head, item->key->head_size));
+    put(put(at, item->key->tail), item->value);
+    return &leaf->node;
+}
+
+static bool leaf_takes(const struct item_node *node, const struct fresh *item)
+{
+    return node == NULL || bytes_below(node) + sizeof(uint16_t) + item->size <= LEAF_BYTES;
+}
+
+/* A full leaf is cut where the item lands: so a row that grows at one place leaves full leaves behind. */
+static struct pieces leaf_insert(struct item_pool *pool, struct item_node *node, size_t place, const struct fresh *item)
+{
+    if (leaf_takes(node, item))
+        return (struct pieces){1, {leaf_put(pool, node, place, item)}};
+    if (place == 0)
+        return (struct pieces){2, {leaf_put(pool, NULL, 0, item), node}};
+    if (place == node->count)
+        return (struct pieces){2, {node, leaf_put(pool, NULL, 0, item)}};
+    struct item_node *high = leaf_append(pool, NULL, as_leaf(node), place);
+    struct item_node *low = leaf_erase(pool, node, place, high->count);
+    return (struct pieces){3, {low, leaf_put(pool, NULL, 0, item), high}};
+}
+
+/* ---- branches ---- */
+
+static struct item_branch *branch_create(struct item_pool *pool, unsigned height)
+{
+    struct item_branch *branch = resize(pool, NULL, sizeof *branch);
+    *branch = (struct item_branch){.node = {.users = 1, .height = (uint16_t)height}};
+    return branch;
+}
+
+/* Puts nodes in the place of `gone` children, whose references are the caller's matter. */
+static void branch_splice(struct item_branch *branch, size_t place, size_t gone, struct item_node *const *nodes,
+                          size_t count)
+{
+    struct item_child *children = branch->children + place;
+    for (size_t i = 0; i < gone; i++) {
+        branch->count -= children[i].count;
+        branch->bytes -= children[i].bytes;
+    }
+    if (count != gone)
+        memmove(children + count, children + gone, (branch->node.count - place - gone) * sizeof *children);
+    branch->node.count = (uint16_t)(branch->node.count - gone + count);
+    for (size_t i = 0; i < count; i++) {
+        children[i] = child_of(nodes[i]);
+        branch->count += children[i].count;
+        branch->bytes += children[i].bytes;
+    }
+}
+
+/* Moves the children of `source` from a place on to the end of a branch. */
+static void branch_take(struct item_branch *branch, struct item_branch *source, size_t from)
+{
+    for (size_t i = from; i < source->node.count; i++)
+        branch_splice(branch, branch->node.count, 0, &source->children[i].node, 1);
+    branch_splice(source, from, source->node.count - from, NULL, 0);
+}
+
+/* Makes one of a child and the next, if that leaves some room. */
+static bool join(struct item_pool *pool, struct item_branch *branch, size_t place)
+{
+    const struct item_child *pair = branch->children + place;
+    struct item_node *low = pair[0].node, *high = pair[1].node;
+    if (branch->node.height == 1) {
+        if (pair[0].bytes + pair[1].bytes > LEAF_BYTES * 7 / 8)
+            return false;
+        low = leaf_append(pool, low, as_leaf(high), 0);
+    } else {
+        if (low->count + high->count > BRANCH_CHILDREN * 3 / 4)
+            return false;
+        low = own(pool, low);
+        high = own(pool, high);
+        branch_take(as_branch(low), as_branch(high), 0);
+    }
+    release(pool, high);
+    branch_splice(branch, place, 2, &low, 1);
+    return true;
+}
+
+/* Joins what is small among so many children from a place on, and their two neighbours. */
+static void tidy(struct item_pool *pool, struct item_branch *branch, size_t place, size_t count)
+{
+    size_t at = place > 0 ? place - 1 : 0;
+    for (size_t tried = 0; tried <= count && at + 1 < branch->node.count; tried++)
+        at += !join(pool, branch, at);
+}
+
+/* ---- rows ---- */
+
+static struct pieces insert(struct item_pool *pool, struct item_node *node, uint64_t rank, const struct fresh *item)
+{
+    if (node == NULL || node->height == 0)
+        return leaf_insert(pool, node, rank, item);
+    struct item_branch *branch = as_branch(own(pool, node));
+    size_t place = branch_place(branch, &rank);
+    if (rank == 0 && place > 0)
+        rank = branch->children[--place].count; /* sections grow at their ends */
+    struct pieces below = insert(pool, branch->children[place].node, rank, item);
+    branch_splice(branch, place, 1, below.nodes, below.count);
+    if (below.count > 1)
+        tidy(pool, branch, place, below.count);
+    if (branch->node.count <= BRANCH_CHILDREN)
+        return (struct pieces){1, {&branch->node}};
+    struct item_branch *high = branch_create(pool, branch->node.height);
+    branch_take(high, branch, branch->node.count / 2u);
+    return (struct pieces){2, {&branch->node, &high->node}};
+}
+
+void items_insert(struct items *items, uint64_t rank, const struct item_key *key, struct span value)
+{
+    static const struct item_key empty = {0};
+    invariant(rank <= count_below(items->root), "ITEMS an item is put inside its row or at an end");
+    struct fresh item = {.key = key != NULL ? key : &empty, .value = value};
+    size_t key_size = item.key->head_size + item.key->tail.size;
+    for (item.size = 1 + key_size + value.size; key_size >= 0x80; key_size >>= 7)
+        item.size++;
+    struct pieces top = insert(items->pool, items->root, rank, &item);
+    items->root = top.nodes[0];
+    if (top.count == 1)
+        return;
+    struct item_branch *root = branch_create(items->pool, items->root->height + 1u);
+    branch_splice(root, 0, 0, top.nodes, top.count);
+    items->root = &root->node;
+}
+
+/* NULL: nothing is left. */
+static struct item_node *erase(struct item_pool *pool, struct item_node *node, uint64_t rank, uint64_t count)
+{
+    if (count == count_below(node)) {
+        release(pool, node);
+        return NULL;
+    }
+    if (node->height == 0)
+        return leaf_erase(pool, node, rank, count);
+    struct item_branch *branch = as_branch(own(pool, node));
+    size_t first = branch_place(branch, &rank), place = first;
+    for (; count > 0; rank = 0) {
+        uint64_t there = branch->children[place].count - rank, taken = count < there ? count : there;
+        struct item_node *left = erase(pool, branch->children[place].node, rank, taken);
+        branch_splice(branch, place, 1, &left, left != NULL);
+        place += left != NULL;
+        count -= taken;
+    }
+    tidy(pool, branch, first, place - first);
+    return &branch->node;
+}
+
+void items_erase(struct items *items, uint64_t rank, uint64_t count)
+{
+    invariant(count <= count_below(items->root) && rank <= count_below(items->root) - count,
+              "ITEMS what is erased lies in its row");
+    if (count > 0)
+        items->root = erase(items->pool, items->root, rank, count);
+    while (items->root != NULL && items->root->height > 0 && items->root->count == 1) {
+        struct item_node *root = own(items->pool, items->root);
+        items->root = as_branch(root)->children[0].node;
+        heap_free(items->pool->heap, root);
+    }
+}
+
+void items_assign(struct items *items, uint64_t rank, struct span value)
+{
+    struct item old = items_at(items, rank);
+    if (old.value.size != value.size) {
+        uint8_t *key = resize(items->pool, NULL, old.key.size);
+        put(key, old.key);
+        items_erase(items, rank, 1);
+        items_insert(items, rank, &(struct item_key){.tail = {key, old.key.size}}, value);
+        heap_free(items->pool->heap, key);
+        return;
+    }
+    struct item_node **link = &items->root;
+    while ((*link = own(items->pool, *link))->height > 0)
+        link = &as_branch(*link)->children[branch_place(as_branch(*link), &rank)].node;
+    put((uint8_t *)(uintptr_t)leaf_item(*link, rank).value.data, value);
+}
