@@ -23,6 +23,7 @@ def changed(change):
         for name in FILES:
             os.makedirs(os.path.dirname(os.path.join(root, name)), exist_ok=True)
             shutil.copy(os.path.join(SOURCE, name), os.path.join(root, name))
+        shutil.copytree(os.path.join(SOURCE, "src/service/commands"), os.path.join(root, "src/service/commands"))
         with open(os.path.join(root, FILES[0]), "r+", encoding="utf-8") as file:
             text = file.read()
             file.seek(0)

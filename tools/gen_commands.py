@@ -17,11 +17,20 @@ DOCUMENT = os.path.join(SOURCE, "docs/commands.md")
 COLUMNS = ["op", "kind", "arity", "flags", "first", "last", "step", "acl", "tips", "key_flags", "group", "since",
            "complexity", "summary"]
 TITLES = {"connection": "Connections", "server": "Server", "string": "Strings", "generic": "Keys",
-          "transactions": "Transactions", "groups": "Groups"}
+          "transactions": "Transactions", "groups": "Groups", "list": "Lists", "hash": "Hashes", "set": "Sets",
+          "sorted_set": "Sorted sets", "geo": "Places", "stream": "Streams", "bitmap": "Bitmaps",
+          "hyperloglog": "HyperLogLog", "scripting": "Scripts and functions", "pubsub": "Publish and subscribe"}
+
+
+def included(match: re.Match[str]) -> str:
+    with open(os.path.join(SOURCE, "src", match[1]), encoding="utf-8") as file:
+        return file.read()
 
 
 def entries(text):
     """Each entry as a dictionary. Arguments are split at commas outside of string literals."""
+    text = re.sub(r'^#include "(.*)"', included, text, flags=re.M)
+    text = re.sub(r"^NESTED\((\w+, \w+), (\w+), (\w+),", r'SUBCOMMAND(\1, "\2|\3",', text, flags=re.M)
     text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
     literal = r'"(?:[^"\\]|\\.)*"'
     for match in re.finditer(r"^(COMMAND|SUBCOMMAND|DOTTED)\(((?:%s|[^\")])*)\)" % literal, text, flags=re.M):

@@ -10,11 +10,12 @@
  *   2   a member knows the others' lives: which of them lost a disk, and since when; the limit of a group's data is
  *       seen to by the node that takes a command from a client, not by those who execute it (delivery.admitted);
  *       services speak (contract/speech.h); a vote says whether its giver doubts its last write
+ *   3   the key-value service has databases, types, scripts, waiters and listeners, and checkpoints of format 2
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
 #define LOCKSTEP_CONTRACT_LEVEL_H
 
-enum { LEVEL_OLDEST = 1, LEVEL_LIVES = 2, LEVEL_SPEECH = 2, LEVEL_NEWEST = 2 };
+enum { LEVEL_OLDEST = 1, LEVEL_LIVES = 2, LEVEL_SPEECH = 2, LEVEL_TYPES = 3, LEVEL_NEWEST = 3 };
 
 #endif

@@ -25,6 +25,7 @@ struct delivery {
                         live, never to decide what exists */
     uint64_t random; /* reads only: for RANDOMKEY and the like */
     uint32_t origin; /* node of the session */
+    uint32_t level;  /* that the group has agreed on; 0: the newest */
     bool admitted;   /* the node that took it has looked whether its own limit allows for more data; else the
                         specification's   counts (service_bytes_max) */
     bool asked_here; /* by a client of this very node: for figures alone, since it differs from member to member */

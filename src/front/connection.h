@@ -81,7 +81,8 @@ struct transaction {
     struct buffer watched; /* for EXEC: u64 version, u32 size, key; repeated */
     struct buffer watching; /* keys whose versions have been asked for: u32 size, key; repeated */
 };
-enum { TRANSACTION_LOCAL = 1 };
+enum { TRANSACTION_LOCAL = 1 << 15 };
+
 #define GROUP_ANY UINT32_MAX
 
 struct wait {
@@ -123,6 +124,8 @@ struct connection {
     uint8_t stall;  /* enum stall */
     bool barrier;   /* the next command waits until all slots are answered */
     bool resp3;
+    uint8_t db;
+    bool no_touch;
     bool readonly;
     uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */
     bool silent;         /* CLIENT REPLY OFF */

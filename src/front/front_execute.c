@@ -283,7 +283,7 @@ static bool read_here(struct front_call *call, uint32_t group)
         return false;
     buffer_clear(&front->other);
     buffer_clear(&front->value);
-    if (!front_encode(&front->other, call->spec->op, 0, &call->words, 1) ||
+    if (!front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1) ||
         !node_read_local(front->node, group, buffer_span(&front->other), &front->value))
         return false;
     connection_answer_new(connection, buffer_span(&front->value));
@@ -317,7 +317,7 @@ static enum front_outcome submit(struct front_call *call)
 
     bool by_log = !read || connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
-    if (!front_encode(bundle, call->spec->op, 0, &call->words, 1)) {
+    if (!front_encode(bundle, call->spec->op, front_flags(connection), &call->words, 1)) {
         node_request_abandon(front->node, group, !by_log);
         return reject(call, "OOM no memory left to hold the request");
     }

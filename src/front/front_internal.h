@@ -33,6 +33,7 @@
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
 #include "service/commands.h"
+#include "service/kv/kv.h"
 
 #define FRONT_REDIS_VERSION "7.0.15"
 #ifndef LOCKSTEP_VERSION
@@ -151,6 +152,13 @@ const struct command_spec *front_resolve(struct front *front, const struct resp_
 front_plain *front_plain_of(uint16_t op);
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
+
+/* What a command of the key-value service takes along from its connection. */
+static inline uint16_t front_flags(const struct connection *connection)
+{
+    return (uint16_t)(connection->db | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
+                      (connection->no_touch ? KV_FLAG_NO_TOUCH : 0));
+}
 /* The number of words from `first` on, encoded. */
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
 /* May this connection hand in another request of that kind to that group now? Else `stall` is set. */

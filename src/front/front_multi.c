@@ -147,8 +147,8 @@ void front_multi_queue(struct front_call *call)
     if (size > call->front->limits.query_bytes_max) {
         transaction->failed = true;
         answer(call, "ERR the transaction is larger than the limit client-query-buffer-limit");
-    } else if (!front_encode(&transaction->queued, call->spec->op, local ? TRANSACTION_LOCAL : 0, &call->words,
-                             first)) {
+    } else if (!front_encode(&transaction->queued, call->spec->op,
+                             local ? TRANSACTION_LOCAL : front_flags(call->connection), &call->words, first)) {
         no_memory(call);
     } else {
         transaction->count++;
@@ -355,7 +355,8 @@ enum front_outcome front_watch(struct front_call *call)
     bool by_log = connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
     buffer_clear(&transaction->watching);
-    bool ok = note_keys(transaction, call) && front_encode(bundle, OP_WATCH, 0, &call->words, 1);
+    bool ok = note_keys(transaction, call) &&
+              front_encode(bundle, OP_WATCH, front_flags(call->connection), &call->words, 1);
     uint32_t sequence =
         ok ? connection_slot_add(connection, by_log ? SLOT_UPDATE : SLOT_READ, MEANING_WATCH, &ok) : 0;
     if (!ok) {

@@ -140,6 +140,7 @@ static void execute_update(struct member *member, const struct effect_deliver *d
                                 .index = index,
                                 .time_ns = deliver->time_ns,
                                 .origin = bundle->node,
+                                .level = member_level(member),
                                 .admitted = member->admits && bundle->level >= LEVEL_LIVES,
                                 .asked_here = own(member, bundle),
                                 .command = *command};
@@ -253,6 +254,7 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
                                 .time_ns = time_ns,
                                 .random = random_u64(&member->random),
                                 .origin = origin,
+                                .level = member_level(member),
                                 .asked_here = origin == member->node->options->id};
     if (!command_open(command_bytes, &delivery.command)) return false;
     struct service_out out = {.reply = reply, .tick_at_ns = member->tick_at_ns};

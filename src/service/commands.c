@@ -6,12 +6,13 @@
  * commands.def is all that a new command needs. */
 #include "service/commands.h"
 
-enum { NAME_SIZE_MAX = 16 };
+enum { NAME_SIZE_MAX = 24 };
 
 /* Categories that follow from flags, as in Redis (setImplicitACLCategories). */
 #define ACL_IMPLIED(flags)                                                                                             \
-    ((((flags) & CMD_WRITE) ? ACL_WRITE : 0) | (((flags) & CMD_READONLY) ? ACL_READ : 0) |                             \
-     (((flags) & CMD_ADMIN) ? ACL_ADMIN | ACL_DANGEROUS : 0) | (((flags) & CMD_FAST) ? ACL_FAST : ACL_SLOW))
+    ((((flags)&CMD_WRITE) ? ACL_WRITE : 0) | (((flags)&CMD_READONLY) ? ACL_READ : 0) |                                 \
+     (((flags)&CMD_ADMIN) ? ACL_ADMIN | ACL_DANGEROUS : 0) | (((flags)&CMD_PUBSUB) ? ACL_PUBSUB : 0) |                 \
+     (((flags)&CMD_BLOCKING) ? ACL_BLOCKING : 0) | (((flags)&CMD_FAST) ? ACL_FAST : ACL_SLOW))
 
 #define SPEC(text, op_number, parent_op, kind_name, arity_count, flag_bits, first, last, step, acl_bits, tip_bits,     \
              key_bits, group_name, since_text, complexity_text, summary_text)                                          \
@@ -32,10 +33,11 @@ enum { NAME_SIZE_MAX = 16 };
                    .complexity = (complexity_text),                                                                    \
                    .summary = (summary_text)},
 
-static const struct command_spec specs[] = {
+static const struct command_spec specs[OP_END] = {
 #define COMMAND(id, lower, op, ...) SPEC(#lower, op, 0, __VA_ARGS__)
 #define SUBCOMMAND(container, id, text, op, ...) SPEC(text, op, OP_##container, __VA_ARGS__)
 #define DOTTED(id, upper, lower, op, ...) SPEC(lower, op, 0, __VA_ARGS__)
+#define INTERNAL(id, lower, number, kind_name, arity_count) [number] = {.name = #lower, .op = (number), .kind = COMMAND_##kind_name, .arity = (arity_count)},
 #include "service/commands.def"
 #undef COMMAND
 #undef SUBCOMMAND
@@ -141,13 +143,18 @@ const struct command_spec *command_find_sub(const struct command_spec *parent, s
 
 const struct command_spec *command_by_op(uint16_t op)
 {
+    return op < SPEC_COUNT && specs[op].summary ? &specs[op] : NULL;
+}
+
+const struct command_spec *command_of_service(uint16_t op)
+{
     return op < SPEC_COUNT && specs[op].name ? &specs[op] : NULL;
 }
 
 const struct command_spec *command_following(const struct command_spec *spec)
 {
     for (size_t op = spec ? spec->op + 1u : 0; op < SPEC_COUNT; op++)
-        if (specs[op].name)
+        if (specs[op].summary)
             return &specs[op];
     return NULL;
 }

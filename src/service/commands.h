@@ -14,10 +14,16 @@ enum command_op {
 #define COMMAND(id, name, op, ...) OP_##id = (op),
 #define SUBCOMMAND(parent, id, name, op, ...) OP_##id = (op),
 #define DOTTED(id, upper, name, op, ...) OP_##id = (op),
+#define INTERNAL(id, name, op, ...) OP_##id = (op),
 #include "service/commands.def"
 #undef COMMAND
 #undef SUBCOMMAND
 #undef DOTTED
+};
+
+enum {
+    OP_TYPES_FIRST = 192, /* the service knows those from here on once its group has LEVEL_TYPES */
+    OP_END = 592,
 };
 
 enum command_kind {
@@ -38,7 +44,13 @@ enum command_kind {
     X(CMD_SKIP_SLOWLOG, 7, "skip_slowlog")                                                                             \
     X(CMD_FAST, 8, "fast")                                                                                             \
     X(CMD_NO_AUTH, 9, "no_auth")                                                                                       \
-    X(CMD_ALLOW_BUSY, 10, "allow_busy")
+    X(CMD_ALLOW_BUSY, 10, "allow_busy") \
+    X(CMD_PUBSUB, 11, "pubsub") \
+    X(CMD_BLOCKING, 12, "blocking") \
+    X(CMD_SKIP_MONITOR, 13, "skip_monitor") \
+    X(CMD_NO_MANDATORY_KEYS, 14, "no_mandatory_keys") \
+    X(CMD_NO_MULTI, 15, "no_multi") \
+    X(CMD_MOVABLEKEYS, 16, "movablekeys")
 
 /* Categories of access control; the texts are without the "@". */
 #define COMMAND_ACL_LIST(X)                                                                                            \
@@ -51,7 +63,18 @@ enum command_kind {
     X(ACL_SLOW, 6, "slow")                                                                                             \
     X(ACL_DANGEROUS, 7, "dangerous")                                                                                   \
     X(ACL_CONNECTION, 8, "connection")                                                                                 \
-    X(ACL_TRANSACTION, 9, "transaction")
+    X(ACL_TRANSACTION, 9, "transaction") \
+    X(ACL_SET, 10, "set") \
+    X(ACL_SORTEDSET, 11, "sortedset") \
+    X(ACL_LIST, 12, "list") \
+    X(ACL_HASH, 13, "hash") \
+    X(ACL_BITMAP, 14, "bitmap") \
+    X(ACL_HYPERLOGLOG, 15, "hyperloglog") \
+    X(ACL_GEO, 16, "geo") \
+    X(ACL_STREAM, 17, "stream") \
+    X(ACL_PUBSUB, 18, "pubsub") \
+    X(ACL_BLOCKING, 19, "blocking") \
+    X(ACL_SCRIPTING, 20, "scripting")
 
 #define COMMAND_TIP_LIST(X)                                                                                            \
     X(TIP_NONDETERMINISTIC_OUTPUT, 0, "nondeterministic_output")                                                       \
@@ -67,7 +90,17 @@ enum command_kind {
     X(KEY_UPDATE, 5, "update")                                                                                         \
     X(KEY_INSERT, 6, "insert")                                                                                         \
     X(KEY_DELETE, 7, "delete")                                                                                         \
-    X(KEY_VARIABLE_FLAGS, 8, "variable_flags")
+    X(KEY_VARIABLE_FLAGS, 8, "variable_flags") \
+    X(KEY_NOT_KEY, 9, "not_key") \
+    X(KEY_INCOMPLETE, 10, "incomplete")
+
+/* Keys beside those from the first to the last. */
+enum command_more_keys {
+    KEYS_COUNTED_AT_1 = 1 << 16,  /* the first argument says how many follow it */
+    KEYS_COUNTED_AT_2 = 1 << 17,  /* the second */
+    KEYS_AFTER_STREAMS = 1 << 18, /* half of what follows the option STREAMS */
+    KEYS_AFTER_STORE = 1 << 19,   /* what follows the option STORE or STOREDIST */
+};
 
 #define COMMAND_GROUP_LIST(X)                                                                                          \
     X(GROUP_CONNECTION, "connection")                                                                                  \
@@ -75,7 +108,17 @@ enum command_kind {
     X(GROUP_STRING, "string")                                                                                          \
     X(GROUP_GENERIC, "generic")                                                                                        \
     X(GROUP_TRANSACTIONS, "transactions")                                                                              \
-    X(GROUP_GROUPS, "groups")
+    X(GROUP_GROUPS, "groups") \
+    X(GROUP_LIST, "list") \
+    X(GROUP_HASH, "hash") \
+    X(GROUP_SET, "set") \
+    X(GROUP_SORTED_SET, "sorted-set") \
+    X(GROUP_GEO, "geo") \
+    X(GROUP_STREAM, "stream") \
+    X(GROUP_BITMAP, "bitmap") \
+    X(GROUP_HYPERLOGLOG, "hyperloglog") \
+    X(GROUP_SCRIPTING, "scripting") \
+    X(GROUP_PUBSUB, "pubsub")
 
 enum command_bits {
 #define COMMAND_BIT(name, bit, text) name = 1 << (bit),
@@ -98,7 +141,7 @@ struct command_spec {
     uint8_t group;   /* enum command_group */
     int16_t arity;   /* with the name, of a subcommand with both; -n is at least n */
     int16_t first_key, last_key, key_step;
-    uint16_t flags, acl, tips, key_flags;
+    uint32_t flags, acl, tips, key_flags;
     const char *since, *complexity, *summary;
 };
 
@@ -111,6 +154,9 @@ const struct command_spec *command_find_sub(const struct command_spec *parent, s
 
 /* The command or subcommand with that op; NULL when there is none. */
 const struct command_spec *command_by_op(uint16_t op);
+
+/* The same, or an internal one. */
+const struct command_spec *command_of_service(uint16_t op);
 
 /* All commands and subcommands in the order of their ops: starts with NULL, ends with NULL. A container's
  * subcommands come after it. */

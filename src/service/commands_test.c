@@ -70,12 +70,14 @@ static void test_rules(void **state)
     (void)state;
     for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;) {
         bool writes = (spec->flags & CMD_WRITE) != 0;
-        assert_int_equal(writes, spec->kind == COMMAND_UPDATE);
-        assert_int_equal((spec->flags & CMD_READONLY) != 0, spec->kind == COMMAND_READ);
+        /* Scripts and messages are ordered, or look at the state, whether they touch a key or not. */
+        bool of_keys = spec->group != GROUP_SCRIPTING && spec->group != GROUP_PUBSUB;
+        assert_true(writes ? spec->kind == COMMAND_UPDATE : spec->kind != COMMAND_UPDATE || !of_keys);
+        assert_true(((spec->flags & CMD_READONLY) != 0) == (spec->kind == COMMAND_READ) || !of_keys);
         assert_int_equal(writes, (spec->acl & ACL_WRITE) != 0);
         assert_true(((spec->acl & ACL_FAST) != 0) != ((spec->acl & ACL_SLOW) != 0));
         assert_int_equal(spec->first_key != 0, spec->key_step != 0);
-        assert_int_equal(spec->first_key != 0, spec->key_flags != 0);
+        assert_int_equal(spec->first_key != 0 || (spec->flags & CMD_MOVABLEKEYS) != 0, spec->key_flags != 0);
         assert_true(spec->arity != 0 && strlen(spec->since) >= 5);
         assert_true(strlen(spec->summary) > 5 && strlen(spec->complexity) > 3);
     }
@@ -113,7 +115,7 @@ static void test_texts(void **state)
     assert_string_equal(command_acl_text(9), "transaction");
     assert_string_equal(command_key_text(8), "variable_flags");
     assert_string_equal(command_group_text(GROUP_STRING), "string");
-    assert_null(command_flag_text(11));
+    assert_null(command_flag_text(31));
     assert_null(command_tip_text(2));
 }
 

@@ -1,9 +1,18 @@
-/* The key-value service: strings under keys, with Redis' commands (commands.def has the table, docs/commands.md the
+/* The key-value service: values under keys, with Redis' commands (commands.def has the table, docs/commands.md the
  * deviations). */
 #ifndef LOCKSTEP_SERVICE_KV_KV_H
 #define LOCKSTEP_SERVICE_KV_KV_H
 
 #include "contract/service.h"
+
+enum { KV_DATABASES = 16 };
+
+/* command.flags, from LEVEL_TYPES on; each command inside a transaction has its own. */
+enum kv_flag {
+    KV_FLAG_DATABASE = KV_DATABASES - 1, /* a mask */
+    KV_FLAG_RESP3 = 1 << 4,
+    KV_FLAG_NO_TOUCH = 1 << 5, /* what it reads does not count as used */
+};
 
 extern const struct service kv_service;
 

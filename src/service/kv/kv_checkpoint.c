@@ -6,7 +6,8 @@
  * walk merges the two tables by hash. So an update pays one insertion, no encoding, and the checkpoint's bytes are a
  * function of the state at its beginning alone: members that checkpoint at the same index write the same bytes.
  *
- * FLUSHALL takes the whole table away from the service; the walk then goes on over that one, which nobody changes.
+ * The checkpoint holds the databases as they were numbered at its beginning, so a flush or a swap does not concern it.
+ * A row is written in pieces too, from a copy, which costs nothing.
  *
  * Limit: old versions stay until the checkpoint ends, at worst as much as the data. The accounting leaves that room. */
 #include "base/panic.h"
@@ -20,46 +21,122 @@ void kv_checkpoint_begin(void *self)
     invariant(!kv->checkpoint.running, "KV-CHECKPOINT one at a time");
     kv->checkpoint = (struct kv_checkpoint){
         .running = true,
+        .typed = kv->typed,
         .index = kv->index,
         .now_ns = kv->now_ns,
-        .count = kv->table->count,
-        .table = kv->table,
+        .part_count = kv->typed ? KV_ALL_DATABASES : 1,
     };
+    for (uint32_t db = 0; db < kv->checkpoint.part_count; db++) {
+        struct database *database = kv->checkpoint.parts[db].database = kv->databases[db];
+        kv->checkpoint.parts[db].count = database->table->count;
+        kv->checkpoint.parts[db].swapped = kv->swapped[db];
+        database->users++;
+        database->wanted = true;
+        database->position = 0;
+    }
 }
 
-bool kv_checkpoint_keep(struct kv *kv, uint64_t hash, struct entry *entry)
+bool kv_checkpoint_keep(struct kv *kv, const struct spot *spot)
 {
-    struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    if (checkpoint->saved == NULL)
-        checkpoint->saved = kv_table_create(kv->heap, kv->spec->hash_key);
-    return checkpoint->saved != NULL && kv_table_insert(checkpoint->saved, hash, entry);
+    struct database *database = kv->databases[spot->db];
+    if (database->saved == NULL)
+        database->saved = kv_database_create(kv, 0);
+    return database->saved != NULL && kv_table_insert(database->saved->table, spot->hash, spot->block);
 }
 
-static bool write_header(struct kv_checkpoint *checkpoint, struct buffer *out)
+void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use)
+{
+    if (spot->entry->use == use)
+        return;
+    struct items *uses = &kv->databases[spot->db]->uses;
+    struct item_key key = {.tail = spot->key};
+    uint8_t old[4];
+    uint64_t rank;
+    store_u32(old, spot->entry->use);
+    if (checkpoint_wants(kv, spot) && !items_search(uses, &key, &rank, NULL))
+        items_insert(uses, rank, &key, span_of(old, sizeof old));
+    spot->entry->use = use;
+}
+
+static uint32_t use_at_beginning(const struct database *database, const struct entry *entry)
+{
+    uint64_t rank;
+    struct item old;
+    bool changed = database->uses.root != NULL &&
+                   items_search(&database->uses, &(struct item_key){.tail = entry_key(entry)}, &rank, &old);
+    return changed ? load_u32(old.value.data) : entry->use;
+}
+
+/* These return false when `out` is full, and are called again. */
+
+static bool write_header(const struct kv_checkpoint *checkpoint, struct buffer *out)
 {
     uint8_t *at = buffer_grow(out, CHECKPOINT_HEADER_SIZE);
     if (at == NULL)
         return false;
     store_u32(at, CHECKPOINT_MAGIC);
-    store_u32(at + 4, CHECKPOINT_FORMAT);
+    store_u32(at + 4, checkpoint->typed ? CHECKPOINT_FORMAT_TYPES : CHECKPOINT_FORMAT_STRINGS);
     store_u64(at + 8, checkpoint->index);
     store_u64(at + 16, (uint64_t)checkpoint->now_ns);
-    store_u64(at + 24, checkpoint->count);
+    store_u64(at + 24, checkpoint->typed ? checkpoint->part_count : checkpoint->parts[0].count);
     store_u64(at + 32, 0);
     return true;
 }
 
-static bool write_entry(const struct entry *entry, struct buffer *out)
+static bool write_database(const struct kv_checkpoint *checkpoint, struct buffer *out)
 {
+    uint8_t head[CHECKPOINT_DATABASE_SIZE];
+    store_u64(head, checkpoint->parts[checkpoint->part].count);
+    store_u64(head + 8, checkpoint->parts[checkpoint->part].swapped);
+    return !checkpoint->typed || buffer_append(out, head, sizeof head);
+}
+
+static bool write_entry(struct kv *kv, const struct database *database, const struct entry *entry, struct buffer *out)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    size_t head = checkpoint->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE;
     size_t content = (size_t)entry->key_size + entry_value_size(entry);
-    uint8_t *at = buffer_grow(out, CHECKPOINT_ENTRY_SIZE + content);
+    uint8_t *at = buffer_grow(out, head + content);
     if (at == NULL)
         return false;
     store_u32(at, entry->key_size);
     store_u32(at + 4, entry_value_size(entry));
     store_u64(at + 8, entry->version);
     store_u64(at + 16, (uint64_t)entry_deadline_ms(entry));
-    memcpy(at + CHECKPOINT_ENTRY_SIZE, entry_key(entry).data, content);
+    if (checkpoint->typed) {
+        store_u32(at + 24, use_at_beginning(database, entry));
+        at[28] = entry->type;
+        at[29] = entry->encoding;
+    }
+    memcpy(at + head, entry_key(entry).data, content);
+    if (entry->type != TYPE_STRING) {
+        struct items row = entry_items(kv, entry);
+        store_u64(at + head + entry->key_size, items_count(&row));
+        checkpoint->row = items_copy(&row);
+        checkpoint->rank = 0;
+    }
+    return true;
+}
+
+/* What is left of the last entry's items. */
+static bool write_row(struct kv_checkpoint *checkpoint, struct buffer *out, size_t size_max)
+{
+    if (checkpoint->row.root == NULL)
+        return true;
+    struct items_cursor cursor = items_from(&checkpoint->row, checkpoint->rank);
+    for (struct item item; items_next(&cursor, &item);) {
+        uint8_t *at = buffer_grow(out, CHECKPOINT_ITEM_SIZE + item.key.size + item.value.size);
+        if (at == NULL)
+            return false;
+        store_u32(at, (uint32_t)item.key.size);
+        store_u32(at + 4, (uint32_t)item.value.size);
+        memcpy(at + CHECKPOINT_ITEM_SIZE, item.key.data, item.key.size);
+        memcpy(at + CHECKPOINT_ITEM_SIZE + item.key.size, item.value.data, item.value.size);
+        checkpoint->rank++;
+        if (out->size >= size_max)
+            return false;
+    }
+    items_clear(&checkpoint->row);
     return true;
 }
 
@@ -99,29 +176,44 @@ static bool source_first(const struct source *a, const struct source *b)
     return span_compare(entry_key(a->entry), entry_key(b->entry)) < 0;
 }
 
-/* Writes entries from the position on and moves it. It stops only between different hashes, since the position is
- * a hash; when `out` is full in the middle of equal ones, those are taken back. */
-static void walk(struct kv_checkpoint *checkpoint, struct buffer *out, size_t bytes)
+/* Writes entries from the position on and moves it; true at the database's end. Those that belong and whose hash is
+ * the position are all still there, so the written ones among them are known by their number. */
+static bool walk(struct kv *kv, struct database *database, struct buffer *out, size_t size_max)
 {
-    struct source live = source_open(checkpoint->table, checkpoint->position);
-    struct source saved = source_open(checkpoint->saved, checkpoint->position);
-    size_t size_max = out->size + bytes;
-    size_t tie_size = out->size;
-    for (uint32_t seen = 0; live.entry != NULL || saved.entry != NULL; seen++) {
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    struct source live = source_open(database->table, database->position);
+    struct source saved = source_open(database->saved == NULL ? NULL : database->saved->table, database->position);
+    for (uint32_t seen = 0, tied = 0; live.entry != NULL || saved.entry != NULL; seen++) {
         struct source *source = source_first(&live, &saved) ? &live : &saved;
-        if (seen == 0 || source->hash != checkpoint->position) {
-            checkpoint->position = source->hash;
-            tie_size = out->size;
+        if (source->hash != database->position) {
+            database->position = source->hash;
+            checkpoint->tied = tied = 0;
             if (seen > 0 && (seen >= WALK_ENTRIES_MAX || out->size >= size_max))
-                return;
+                return false;
         }
-        if (source->entry->version <= checkpoint->index && !write_entry(source->entry, out)) {
-            out->size = tie_size;
-            return;
+        if (source->entry->version <= checkpoint->index && tied++ >= checkpoint->tied) {
+            if (!write_entry(kv, database, source->entry, out))
+                return false;
+            checkpoint->tied++;
+            if (!write_row(checkpoint, out, size_max))
+                return false;
         }
         source_next(source);
     }
-    checkpoint->walked = true;
+    return true;
+}
+
+static void part_end(struct kv *kv)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    struct database *database = checkpoint->parts[checkpoint->part++].database;
+    checkpoint->database_begun = false;
+    checkpoint->tied = 0;
+    kv_database_release(kv, database->saved);
+    items_clear(&database->uses);
+    database->saved = NULL;
+    database->wanted = false;
+    kv_database_release(kv, database);
 }
 
 bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
@@ -129,23 +221,25 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     struct kv *kv = self;
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
     invariant(checkpoint->running, "KV-CHECKPOINT next is called between begin and end");
-    if (!checkpoint->begun)
-        checkpoint->begun = write_header(checkpoint, out);
-    else if (checkpoint->walked)
+    if (checkpoint->part == checkpoint->part_count)
         return false;
-    if (checkpoint->begun)
-        walk(checkpoint, out, bytes);
+    checkpoint->begun = checkpoint->begun || write_header(checkpoint, out);
+    size_t size_max = out->size + bytes;
+    while (checkpoint->begun && checkpoint->part < checkpoint->part_count) {
+        checkpoint->database_begun = checkpoint->database_begun || write_database(checkpoint, out);
+        if (!checkpoint->database_begun || !write_row(checkpoint, out, size_max) ||
+            !walk(kv, checkpoint->parts[checkpoint->part].database, out, size_max))
+            break;
+        part_end(kv);
+    }
     return true;
 }
 
 void kv_checkpoint_end(void *self)
 {
     struct kv *kv = self;
-    struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    if (!checkpoint->running)
-        return;
-    kv_store_discard(kv, checkpoint->saved);
-    if (checkpoint->table != kv->table)
-        kv_store_discard(kv, checkpoint->table);
-    *checkpoint = (struct kv_checkpoint){0};
+    while (kv->checkpoint.part < kv->checkpoint.part_count)
+        part_end(kv);
+    items_clear(&kv->checkpoint.row);
+    kv->checkpoint = (struct kv_checkpoint){0};
 }

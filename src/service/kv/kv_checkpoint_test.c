@@ -121,7 +121,7 @@ static void test_empty_and_given_up(void **state)
     kv_service.checkpoint_end(t->kv);
     for (int i = 0; i < 100; i++)
         kv_test_run(t, "SET a 1");
-    assert_true(heap_used(t->heap) < 64 << 10);
+    assert_true(heap_used(t->heap) < 160 << 10);
     kv_test_free(t);
 }
 

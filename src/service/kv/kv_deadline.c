@@ -143,9 +143,16 @@ int64_t kv_deadlines_mean(const struct deadlines *deadlines)
     return count == 0 ? 0 : whole + rest / sampled;
 }
 
-void kv_deadlines_clear(struct deadlines *deadlines)
+bool kv_deadlines_free_some(struct deadlines *deadlines)
 {
     deadlines->count = 0;
+    for (int i = 0; i < TRIM_CHUNKS && deadlines->chunk_count > 0; i++)
+        heap_free(deadlines->heap, deadlines->chunks[--deadlines->chunk_count]);
+    if (deadlines->chunk_count > 0)
+        return false;
+    heap_free(deadlines->heap, deadlines->chunks);
+    kv_deadlines_init(deadlines, deadlines->heap);
+    return true;
 }
 
 void kv_deadlines_trim(struct deadlines *deadlines)

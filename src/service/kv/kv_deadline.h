@@ -50,8 +50,8 @@ const struct deadline *kv_deadlines_first(const struct deadlines *deadlines);
 /* About the mean of all deadlines, from a sample spread over them; 0 without any. */
 int64_t kv_deadlines_mean(const struct deadlines *deadlines);
 
-/* Forgets all nodes at once; their memory goes with later trims. */
-void kv_deadlines_clear(struct deadlines *deadlines);
+/* Forgets all nodes, and gives a bounded piece of their memory back. True when all is gone. */
+bool kv_deadlines_free_some(struct deadlines *deadlines);
 
 /* Gives back some of the memory that is no longer needed, a bounded piece. */
 void kv_deadlines_trim(struct deadlines *deadlines);

@@ -101,7 +101,7 @@ static void test_memory_comes_back(void **state)
         kv_deadlines_add(&deadlines, (int64_t)i, i, make_entry(heap, i));
     }
     assert_true(deadlines.chunk_count > 50);
-    kv_deadlines_clear(&deadlines);
+    kv_deadlines_free_some(&deadlines);
     for (int i = 0; i < 20; i++)
         kv_deadlines_trim(&deadlines);
     assert_true(deadlines.chunk_count <= 2);

@@ -2,6 +2,8 @@
  *
  *     struct entry | [struct deadline_field] | key | value
  *
+ * The value of a string is its bytes; of any other type, the root of a row of items.
+ *
  * The deadline's field exists only where the block was made with one: for a key that expires, and for every value of
  * at least ENTRY_LARGE bytes, so that setting an expiry never copies a large value. A field that says KV_NEVER is the
  * same as none. Everything here is layout; what a key means (its value, version and deadline) does not depend on it. */
@@ -12,30 +14,43 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "service/kv/items.h"
 
 #define KV_NEVER INT64_MAX
 
-struct deadline_field {
+/* The numbers of both stand in checkpoints. */
+enum kv_type { TYPE_STRING, TYPE_LIST, TYPE_SET, TYPE_ZSET, TYPE_HASH, TYPE_STREAM, TYPE_COUNT };
+enum kv_encoding {
+    ENCODING_PACKED,   /* OBJECT ENCODING says listpack */
+    ENCODING_INDEXED,  /* quicklist, hashtable, skiplist */
+    ENCODING_INTEGERS, /* intset */
+    ENCODING_COUNT,
+};
+
+struct __attribute__((packed)) deadline_field {
     int64_t at_ms;  /* wall time at which the key is gone; KV_NEVER: it stays */
     uint32_t place; /* in the index of deadlines, when at_ms is not KV_NEVER */
-    uint32_t unused;
 };
 
 struct entry {
     uint64_t version; /* index of the command that changed it last */
     uint32_t key_size;
     uint32_t value_size_and_flag;
+    uint32_t use; /* kv_use.h */
+    __extension__ uint8_t type : 4, encoding : 3;
+    bool noted : 1; /* what undoes the running script knows what the key held */
     uint8_t bytes[];
 };
 
 #define ENTRY_FLAG_FIELD (UINT32_C(1) << 31)
 
 enum {
+    ENTRY_ROOT_SIZE = 8,
     ENTRY_LARGE = 512,                /* bytes of a value from which on a block always has the field */
     ENTRY_VALUE_SIZE_MAX = 512 << 20, /* Redis' proto-max-bulk-len */
 };
 
-_Static_assert(sizeof(struct entry) == 16 && sizeof(struct deadline_field) == 16, "headers of an entry");
+_Static_assert(offsetof(struct entry, bytes) == 21 && sizeof(struct deadline_field) == 12, "headers of an entry");
 
 static inline bool entry_has_field(const struct entry *entry)
 {
@@ -73,6 +88,30 @@ static inline struct span entry_value(const struct entry *entry)
     return span_of(entry->bytes + entry_key_offset(entry) + entry->key_size, entry_value_size(entry));
 }
 
+static inline void entry_set_type(struct entry *entry, unsigned type, unsigned encoding)
+{
+    entry->type = type & 15;
+    entry->encoding = encoding & 7;
+}
+
+/* NULL for a string. */
+static inline struct item_node *entry_root(const struct entry *entry)
+{
+    return entry->type == TYPE_STRING ? NULL : (struct item_node *)(uintptr_t)load_u64(entry_value(entry).data);
+}
+
+static inline void entry_set_root(struct entry *entry, struct item_node *root)
+{
+    store_u64(entry_value_bytes(entry), (uintptr_t)root);
+}
+
+/* Frees the block and what it holds. */
+static inline void entry_free(struct item_pool *pool, struct entry *entry)
+{
+    items_clear(&(struct items){pool, entry_root(entry)});
+    heap_free(pool->heap, entry);
+}
+
 /* KV_NEVER when it does not expire. */
 static inline int64_t entry_deadline_ms(const struct entry *entry)
 {
@@ -84,7 +123,7 @@ static inline int64_t entry_deadline_ms(const struct entry *entry)
 /* Bytes of a block. */
 static inline size_t entry_block_size(size_t key_size, size_t value_size, bool field)
 {
-    return sizeof(struct entry) + (field ? sizeof(struct deadline_field) : 0) + key_size + value_size;
+    return offsetof(struct entry, bytes) + (field ? sizeof(struct deadline_field) : 0) + key_size + value_size;
 }
 
 /* What an entry counts for in the logical accounting: at least what it can take of the heap, with its slot in the

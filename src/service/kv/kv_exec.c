@@ -10,7 +10,15 @@
  * Deviation from Redis: a key that was absent at WATCH, and is created and deleted again before EXEC, has version 0
  * both times and goes unnoticed. A transaction that began with its absence sees its absence, so nothing is lost but the
  * notice. Transactions do not nest. */
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_call.h"
+
+enum { DATABASE_SHIFT = 59 };
+
+/* Above the index it names the database, which may be another by the time of EXEC. */
+static uint64_t watch_version(const struct kv *kv, uint32_t db, struct span key)
+{
+    return (uint64_t)db << DATABASE_SHIFT | kv_store_version(kv, db, key);
+}
 
 /* Takes the next watched key off the list; false at its end or when it is malformed (`rest` is then not empty). */
 static bool watched_next(struct span *rest, uint64_t *version, struct span *key)
@@ -49,7 +57,7 @@ static bool unchanged(const struct kv *kv, struct span watched)
     uint64_t version;
     struct span key;
     while (watched_next(&watched, &version, &key))
-        if (kv_store_version(kv, key) != version)
+        if (watch_version(kv, kv->typed ? version >> DATABASE_SHIFT & KV_FLAG_DATABASE : 0, key) != version)
             return false;
     return true;
 }
@@ -69,14 +77,10 @@ void kv_exec(struct kv_call *call)
     for (uint32_t i = 1; i < call->argc; i++) {
         struct command command;
         (void)command_open(kv_call_next(call), &command);
-        kv_execute(call->kv, &(struct kv_request){
-                                 .command = &command,
-                                 .nested = true,
-                                 .admitted = call->admitted,
-                                 .time_ms = call->time_ms,
-                                 .random = hash_mix(call->random, i),
-                                 .reply = call->reply,
-                             });
+        struct kv_call inner = *call;
+        inner.nested = true;
+        inner.random = hash_mix(call->random, i);
+        kv_execute(&inner, &command);
     }
 }
 
@@ -84,5 +88,5 @@ void kv_watch(struct kv_call *call)
 {
     (void)reply_array(call->reply, call->argc);
     for (uint32_t i = 0; i < call->argc; i++)
-        kv_call_count(call, (int64_t)kv_store_version(call->kv, kv_call_next(call)));
+        kv_call_count(call, (int64_t)watch_version(call->kv, call->db, kv_call_next(call)));
 }

@@ -80,7 +80,7 @@ static void test_watch(void **state)
     expect(t, "PEXPIRE a 1000", ":1|");
     expect_exec(t, &blob, "_\r\n", "SET b 4");
     buffer_clear(&blob);
-    watch_add(&blob, kv_store_version(t->kv, span_string("a")), "a");
+    watch_add(&blob, kv_store_version(t->kv, 0, span_string("a")), "a");
     expect_exec(t, &blob, "*1\r\n+OK\r\n", "SET b 5");
     kv_test_pass(t, 1000);
     expect_exec(t, &blob, "_\r\n", "SET b 6");

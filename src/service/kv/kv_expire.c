@@ -1,6 +1,6 @@
 /* Commands on expiry. Deadlines are wall times in milliseconds; what a client gives relative to now is made absolute
  * by the agreed time of the update, so all members hold the same deadline. */
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_call.h"
 
 enum expire_condition {
     ONLY_WITHOUT = 1 << 0, /* NX: if the key does not expire */
@@ -63,6 +63,14 @@ static bool conditions_hold(unsigned conditions, int64_t present_ms, int64_t wan
     return !((conditions & ONLY_EARLIER) && wanted_ms >= present_ms && present_ms != KV_NEVER);
 }
 
+static bool set_deadline(struct kv_call *call, struct spot *spot, int64_t deadline_ms, const char *event)
+{
+    if (kv_call_failed(call, kv_store_expire(call, spot, deadline_ms)))
+        return false;
+    kv_notify(call->kv, spot, NOTIFY_GENERIC, event);
+    return true;
+}
+
 static void expire(struct kv_call *call, bool relative, int64_t unit_ms)
 {
     struct span key = kv_call_next(call);
@@ -77,13 +85,13 @@ static void expire(struct kv_call *call, bool relative, int64_t unit_ms)
         return;
     }
     int64_t deadline_ms = value * unit_ms + base_ms;
-    struct spot spot = kv_store_find(call->kv, key);
+    struct spot spot = kv_call_find(call, key);
     if (spot.entry == NULL || !conditions_hold(conditions, entry_deadline_ms(spot.entry), deadline_ms)) {
         kv_call_count(call, 0);
         return;
     }
     bool over = deadline_ms <= call->kv->now_ms;
-    if (!kv_call_failed(call, over ? kv_store_drop(call->kv, &spot) : kv_store_expire(call, &spot, deadline_ms)))
+    if (over ? kv_call_delete(call, &spot) : set_deadline(call, &spot, deadline_ms, "expire"))
         kv_call_count(call, 1);
 }
 
@@ -109,11 +117,11 @@ void kv_pexpireat(struct kv_call *call)
 
 void kv_persist(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     bool expires = spot.entry != NULL && entry_deadline_ms(spot.entry) != KV_NEVER;
     if (!expires)
         kv_call_count(call, 0);
-    else if (!kv_call_failed(call, kv_store_expire(call, &spot, KV_NEVER)))
+    else if (set_deadline(call, &spot, KV_NEVER, "persist"))
         kv_call_count(call, 1);
 }
 

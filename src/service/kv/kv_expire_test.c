@@ -161,7 +161,7 @@ static void test_sizes(void **state)
         expect(t, "GET a", answer);
         expect(t, "TTL a", ":20|");
         assert_int_equal(kv_service.bytes_used(t->kv), entry_charge(1, (size_t)size, 1));
-        kv_deadlines_check(&t->kv->deadlines);
+        kv_deadlines_check(&t->kv->databases[0]->deadlines);
     }
     kv_test_free(t);
 }

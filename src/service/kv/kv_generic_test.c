@@ -79,8 +79,8 @@ static void test_hostile_deliveries(void **state)
     struct kv_test *t = kv_test_start();
     expect(t, "SET a 1", "+OK|");
     uint64_t digest = kv_service.digest(t->kv);
-    for (uint32_t op = 2; op < 400; op++) {
-        const struct command_spec *spec = command_by_op((uint16_t)op);
+    for (uint32_t op = 2; op < 1000; op++) {
+        const struct command_spec *spec = command_of_service((uint16_t)op);
         if (spec != NULL && spec->kind != COMMAND_FRONT)
             continue;
         buffer_clear(&t->command);
@@ -145,8 +145,8 @@ static void test_full_heap(void **state)
     kv_test_run(t, "SETRANGE key:1 100000 x");
     kv_test_run(t, "SETRANGE new 100000 x");
     assert_true(kv_service.digest(t->kv) == digest);
-    kv_table_check(t->kv->table);
-    kv_deadlines_check(&t->kv->deadlines);
+    kv_table_check(t->kv->databases[0]->table);
+    kv_deadlines_check(&t->kv->databases[0]->deadlines);
     /* Deleting makes room again. */
     for (int i = 0; i < 20; i++) {
         snprintf(line, sizeof line, "DEL key:%d", i);

@@ -275,8 +275,8 @@ static void twin_restore(struct run *run)
     assert_true(kv_service.digest(twin->kv) == kv_service.digest(run->kv->kv));
     assert_int_equal(kv_service.bytes_used(twin->kv), kv_service.bytes_used(run->kv->kv));
     assert_int_equal(twin->kv->index, run->kv->kv->index);
-    kv_table_check(twin->kv->table);
-    kv_deadlines_check(&twin->kv->deadlines);
+    kv_table_check(twin->kv->databases[0]->table);
+    kv_deadlines_check(&twin->kv->databases[0]->deadlines);
 }
 
 static void do_checkpoint(struct run *run)

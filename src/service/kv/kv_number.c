@@ -2,18 +2,22 @@
  *
  * INCRBYFLOAT computes in IEEE double, in which all members agree on every digit; Redis computes in the machine's long
  * double, and prints 17 digits of it. */
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_call.h"
 
 /* Puts the text of a number under a key that keeps its deadline. False after an answered error. */
-static bool put_number(struct kv_call *call, struct spot *spot, const char *text, size_t size)
+static bool put_number(struct kv_call *call, struct spot *spot, const char *text, size_t size, const char *event)
 {
-    int64_t deadline_ms = spot->entry == NULL ? KV_NEVER : entry_deadline_ms(spot->entry);
-    return !kv_call_failed(call, kv_store_put(call, spot, span_of(text, size), deadline_ms));
+    if (kv_call_failed(call, kv_store_put(call, spot, span_of(text, size), spot_deadline_ms(spot))))
+        return false;
+    kv_notify(call->kv, spot, NOTIFY_STRING, event);
+    return true;
 }
 
 static void add_integer(struct kv_call *call, struct spot *spot, int64_t by)
 {
     int64_t value = 0;
+    if (!kv_call_holds(call, spot, TYPE_STRING))
+        return;
     if (spot->entry != NULL && !kv_call_integer(call, entry_value(spot->entry), &value))
         return;
     if (by < 0 ? value < INT64_MIN - by : value > INT64_MAX - by) {
@@ -22,25 +26,25 @@ static void add_integer(struct kv_call *call, struct spot *spot, int64_t by)
     }
     value += by;
     char text[NUMBER_INTEGER_SIZE_MAX];
-    if (put_number(call, spot, text, number_print_i64(text, value)))
+    if (put_number(call, spot, text, number_print_i64(text, value), "incrby"))
         kv_call_count(call, value);
 }
 
 void kv_incr(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     add_integer(call, &spot, 1);
 }
 
 void kv_decr(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     add_integer(call, &spot, -1);
 }
 
 void kv_incrby(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     int64_t by;
     if (kv_call_integer(call, kv_call_next(call), &by))
         add_integer(call, &spot, by);
@@ -48,7 +52,7 @@ void kv_incrby(struct kv_call *call)
 
 void kv_decrby(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     int64_t by;
     if (!kv_call_integer(call, kv_call_next(call), &by))
         return;
@@ -66,9 +70,11 @@ static bool is_finite(double value)
 
 void kv_incrbyfloat(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     double value = 0;
     double by;
+    if (!kv_call_holds(call, &spot, TYPE_STRING))
+        return;
     if ((spot.entry != NULL && !number_parse_double(entry_value(spot.entry), &value)) ||
         !number_parse_double(kv_call_next(call), &by)) {
         kv_call_error(call, KV_ERROR_FLOAT);
@@ -81,6 +87,6 @@ void kv_incrbyfloat(struct kv_call *call)
     }
     char text[NUMBER_DOUBLE_SIZE_MAX];
     size_t size = number_print_double(text, value);
-    if (put_number(call, &spot, text, size))
+    if (put_number(call, &spot, text, size, "incrbyfloat"))
         (void)reply_bulk(call->reply, span_of(text, size));
 }

@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_OPTION_H
 #define LOCKSTEP_SERVICE_KV_OPTION_H
 
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_call.h"
 
 enum kv_unit { UNIT_SECONDS, UNIT_MILLISECONDS };
 

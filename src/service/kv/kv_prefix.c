@@ -5,12 +5,15 @@
 bool kv_holds_prefix(const void *self, struct span prefix)
 {
     const struct kv *kv = self;
-    struct table_cursor cursor;
-    kv_table_seek(kv->table, 0, &cursor);
-    for (struct entry *entry; (entry = kv_table_next(kv->table, &cursor)) != NULL;) {
-        struct span key = entry_key(entry);
-        if (key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0)
-            return true;
+    for (uint32_t db = 0; db < KV_DATABASES; db++) {
+        const struct table *table = kv->databases[db]->table;
+        struct table_cursor cursor;
+        kv_table_seek(table, 0, &cursor);
+        for (struct entry *entry; (entry = kv_table_next(table, &cursor)) != NULL;) {
+            struct span key = entry_key(entry);
+            if (key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0)
+                return true;
+        }
     }
     return false;
 }

@@ -1,47 +1,37 @@
 /* Commands that read and set parts of values. */
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_call.h"
 
 void kv_strlen(struct kv_call *call)
 {
-    const struct entry *entry = kv_call_look(call).entry;
-    kv_call_count(call, entry == NULL ? 0 : entry_value_size(entry));
+    struct spot spot = kv_call_look(call);
+    if (kv_call_holds(call, &spot, TYPE_STRING))
+        kv_call_count(call, spot.entry == NULL ? 0 : entry_value_size(spot.entry));
 }
 
-/* Makes the value at least `size` bytes, padded with zeros, under its old deadline. NULL after an answered error. */
-static struct entry *extend(struct kv_call *call, struct spot *spot, uint64_t size)
+/* Writes a part of a string, which grows as needed, and answers its size. */
+static void write_part(struct kv_call *call, struct spot *spot, uint64_t offset, struct span part)
 {
-    size_t old_size = spot->entry == NULL ? 0 : entry_value_size(spot->entry);
-    int64_t deadline_ms = spot->entry == NULL ? KV_NEVER : entry_deadline_ms(spot->entry);
-    if (size > ENTRY_VALUE_SIZE_MAX) {
-        kv_call_error(call, KV_ERROR_SIZE);
-        return NULL;
-    }
-    if (size < old_size)
-        size = old_size;
-    struct entry *entry = kv_store_shape(call, spot, size, deadline_ms, spot->entry != NULL);
-    if (entry == NULL)
-        kv_call_error(call, KV_ERROR_MEMORY);
-    else
-        memset(entry_value_bytes(entry) + old_size, 0, size - old_size);
-    return entry;
+    uint64_t size = spot->entry == NULL ? 0 : entry_value_size(spot->entry);
+    if (size < offset + part.size)
+        size = offset + part.size;
+    if (kv_call_failed(call, kv_store_patch(call, spot, size, offset, part.size)))
+        return;
+    if (part.size > 0)
+        memcpy(entry_value_bytes(spot->entry) + offset, part.data, part.size);
+    kv_notify(call->kv, spot, NOTIFY_STRING, call->spec->name);
+    kv_call_count(call, (int64_t)size);
 }
 
 void kv_append(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
-    struct span more = kv_call_next(call);
-    size_t old_size = spot.entry == NULL ? 0 : entry_value_size(spot.entry);
-    struct entry *entry = extend(call, &spot, (uint64_t)old_size + more.size);
-    if (entry == NULL)
-        return;
-    if (more.size > 0)
-        memcpy(entry_value_bytes(entry) + old_size, more.data, more.size);
-    kv_call_count(call, entry_value_size(entry));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
+    if (kv_call_holds(call, &spot, TYPE_STRING))
+        write_part(call, &spot, spot.entry == NULL ? 0 : entry_value_size(spot.entry), kv_call_next(call));
 }
 
 void kv_setrange(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     int64_t offset;
     if (!kv_call_integer(call, kv_call_next(call), &offset))
         return;
@@ -50,17 +40,13 @@ void kv_setrange(struct kv_call *call)
         kv_call_error(call, KV_ERROR_OFFSET);
         return;
     }
+    if (!kv_call_holds(call, &spot, TYPE_STRING))
+        return;
     if (part.size == 0) {
         kv_call_count(call, spot.entry == NULL ? 0 : entry_value_size(spot.entry));
         return;
     }
-    /* An offset beyond the limit is as good as any other that is too large, and cannot overflow the sum. */
-    uint64_t start = offset > ENTRY_VALUE_SIZE_MAX ? ENTRY_VALUE_SIZE_MAX : (uint64_t)offset;
-    struct entry *entry = extend(call, &spot, start + part.size);
-    if (entry == NULL)
-        return;
-    memcpy(entry_value_bytes(entry) + start, part.data, part.size);
-    kv_call_count(call, entry_value_size(entry));
+    write_part(call, &spot, (uint64_t)offset, part);
 }
 
 /* A position that may count from the end, as one from the beginning; negative when it lies before it. */
@@ -71,12 +57,14 @@ static int64_t from_beginning(int64_t position, int64_t size)
 
 void kv_getrange(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     int64_t start;
     int64_t end;
     if (!kv_call_integer(call, kv_call_next(call), &start) || !kv_call_integer(call, kv_call_next(call), &end))
         return;
     kv_call_looked(call, &spot);
+    if (!kv_call_holds(call, &spot, TYPE_STRING))
+        return;
     struct span value = spot.entry == NULL ? span_of(NULL, 0) : entry_value(spot.entry);
     int64_t size = (int64_t)value.size;
     bool crossed = start < 0 && end < 0 && start > end;

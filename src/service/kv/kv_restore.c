@@ -1,146 +1,186 @@
-/* Reading a checkpoint back. The bytes come from a disk or a peer: whatever is wrong with them ends in false, never in
- * more. They may be split anywhere; an entry that is not whole yet is filled in the block where it will stay, so a
- * large value is copied once. The header's number of entries sizes the table, so entries go in without splits. */
+/* Reading a checkpoint back. The bytes come from a disk or a peer: whatever is wrong with their layout ends in false,
+ * never in more. What the items of a row mean is not looked at: the file's checksums vouch for that, and among members
+ * that may lie, the digest that they agreed on.
+ *
+ * The bytes may be split anywhere: each step says how many it waits for, where they go, and which step takes them. A
+ * string is filled in the block where it will stay, so it is copied once. The number of entries sizes a table, so they
+ * go in without splits. */
 #include "service/kv/kv_state.h"
 
-static void restore_drop_partial(struct kv *kv)
+enum { ITEM_ROOM = 64 << 10 };
+
+static bool take_database(struct kv *kv);
+static bool take_entry_head(struct kv *kv);
+static bool take_item_head(struct kv *kv);
+
+static bool wait_for(struct kv *kv, uint8_t *to, size_t size, bool (*take)(struct kv *kv))
 {
-    heap_free(kv->heap, kv->restore.entry);
-    kv->restore.entry = NULL;
+    kv->restore.to = to;
+    kv->restore.missing = size;
+    kv->restore.take = take;
+    return true;
+}
+
+static bool next_entry(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    if (restore->entries-- > 0)
+        return wait_for(kv, restore->head, kv->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE, take_entry_head);
+    if (kv->typed && ++restore->db < KV_ALL_DATABASES)
+        return wait_for(kv, restore->head, CHECKPOINT_DATABASE_SIZE, take_database);
+    return wait_for(kv, NULL, 0, NULL);
+}
+
+/* Behind the last item, the entry is whole. */
+static bool next_item(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    if (restore->items-- > 0)
+        return wait_for(kv, restore->head, CHECKPOINT_ITEM_SIZE, take_item_head);
+    if (restore->entry->type != TYPE_STRING)
+        entry_set_root(restore->entry, restore->row.root);
+    if (!kv_store_enter(kv, restore->db, restore->entry, restore->deadline_ms))
+        return false;
+    restore->entry = NULL;
+    restore->row.root = NULL;
+    return next_entry(kv);
+}
+
+static bool take_item(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    struct item_key key = {.tail = {restore->item.data, load_u32(restore->head)}};
+    items_insert(&restore->row, items_count(&restore->row), &key,
+                 span_of(restore->item.data + key.tail.size, load_u32(restore->head + 4)));
+    return next_item(kv);
+}
+
+static bool take_item_head(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    size_t size = (size_t)load_u32(restore->head) + load_u32(restore->head + 4);
+    return size <= INT32_MAX && buffer_reserve(&restore->item, size + 1) && kv_store_has_room(kv, size + ITEM_ROOM) &&
+           wait_for(kv, restore->item.data, size, take_item);
+}
+
+static bool take_entry(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    bool string = restore->entry->type == TYPE_STRING;
+    restore->items = string ? 0 : load_u64(entry_value_bytes(restore->entry));
+    return (string || restore->items > 0) && next_item(kv);
+}
+
+static bool take_entry_head(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    const uint8_t *head = restore->head;
+    size_t key_size = load_u32(head), value_size = load_u32(head + 4);
+    restore->deadline_ms = (int64_t)load_u64(head + 16);
+    if (value_size > ENTRY_VALUE_SIZE_MAX || load_u64(head + 8) > kv->index)
+        return false;
+    if (kv->typed && (head[28] >= TYPE_COUNT || head[29] >= ENCODING_COUNT ||
+                      (head[28] != TYPE_STRING && value_size != ENTRY_ROOT_SIZE)))
+        return false;
+    struct entry *entry = restore->entry = kv_store_block(kv, key_size, value_size, restore->deadline_ms);
+    if (entry == NULL)
+        return false;
+    entry->version = load_u64(head + 8);
+    if (kv->typed) {
+        entry->use = load_u32(head + 24);
+        entry_set_type(entry, head[28], head[29]);
+    }
+    return wait_for(kv, entry->bytes + entry_key_offset(entry), key_size + value_size, take_entry);
+}
+
+static bool open_database(struct kv *kv, uint64_t count)
+{
+    if (count > heap_size(kv->heap) / sizeof(struct entry))
+        return false;
+    if (count > 0) {
+        struct database *database = kv_database_create(kv, count);
+        if (database == NULL)
+            return false;
+        kv_database_replace(kv, kv->restore.db, database);
+    }
+    kv->restore.entries = count;
+    return next_entry(kv);
+}
+
+static bool take_database(struct kv *kv)
+{
+    kv->swapped[kv->restore.db] = load_u64(kv->restore.head + 8);
+    return open_database(kv, load_u64(kv->restore.head));
+}
+
+static bool take_header(struct kv *kv)
+{
+    uint8_t *head = kv->restore.head;
+    if (load_u32(head) != CHECKPOINT_MAGIC || load_u64(head + 16) > INT64_MAX || load_u64(head + 32) != 0)
+        return false;
+    kv->typed = load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES;
+    kv->index = load_u64(head + 8);
+    kv->now_ns = (int64_t)load_u64(head + 16);
+    kv->now_ms = kv->now_ns / NS_PER_MS;
+    if (kv->typed)
+        return load_u64(head + 24) == KV_ALL_DATABASES && wait_for(kv, head, CHECKPOINT_DATABASE_SIZE, take_database);
+    return load_u32(head + 4) == CHECKPOINT_FORMAT_STRINGS && open_database(kv, load_u64(head + 24));
+}
+
+static void restore_close(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    if (restore->running) {
+        heap_free(kv->heap, restore->entry);
+        items_clear(&restore->row);
+        buffer_free(&restore->item);
+    }
+    *restore = (struct kv_restore){0};
 }
 
 void kv_restore_begin(void *self)
 {
     struct kv *kv = self;
     kv_checkpoint_end(kv);
-    restore_drop_partial(kv);
-    kv->restore = (struct kv_restore){.running = true, .failed = !kv_store_flush(kv)};
+    restore_close(kv);
+    kv->restore = (struct kv_restore){.running = true, .row.pool = &kv->pool, .item.heap = kv->heap};
+    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
+        kv->restore.failed |= !kv_database_flush(kv, db);
+        kv->swapped[db] = 0;
+    }
+    buffer_clear(&kv->notices);
     kv->index = 0;
     kv->now_ns = kv->now_ms = 0;
-    while (kv->garbage != NULL)
-        kv_store_collect(kv, UINT64_MAX);
-}
-
-static bool take_header(struct kv *kv, const uint8_t *head)
-{
-    struct kv_restore *restore = &kv->restore;
-    if (load_u32(head) != CHECKPOINT_MAGIC || load_u32(head + 4) != CHECKPOINT_FORMAT || load_u64(head + 32) != 0)
-        return false;
-    kv->index = load_u64(head + 8);
-    kv->now_ns = (int64_t)load_u64(head + 16);
-    kv->now_ms = kv->now_ns / NS_PER_MS;
-    restore->count = load_u64(head + 24);
-    if (kv->now_ns < 0 || restore->count > heap_size(kv->heap) / sizeof(struct entry))
-        return false;
-    struct table *table = kv_table_create_sized(kv->heap, kv->spec->hash_key, restore->count);
-    if (table == NULL)
-        return false;
-    kv_store_discard(kv, kv->table);
-    kv->table = table;
-    restore->header_read = true;
-    return true;
-}
-
-/* Makes the block of the entry whose head has been read. */
-static bool take_entry_head(struct kv *kv, const uint8_t *head)
-{
-    struct kv_restore *restore = &kv->restore;
-    uint32_t key_size = load_u32(head);
-    uint32_t value_size = load_u32(head + 4);
-    uint64_t version = load_u64(head + 8);
-    restore->deadline_ms = (int64_t)load_u64(head + 16);
-    if (value_size > ENTRY_VALUE_SIZE_MAX || version > kv->index || kv->table->count >= restore->count)
-        return false;
-    bool field = restore->deadline_ms != KV_NEVER || value_size >= ENTRY_LARGE;
-    struct entry *entry = heap_alloc(kv->heap, entry_block_size(key_size, value_size, field));
-    if (entry == NULL)
-        return false;
-    entry->version = version;
-    entry->key_size = key_size;
-    entry->value_size_and_flag = value_size | (field ? ENTRY_FLAG_FIELD : 0);
-    if (field)
-        *entry_field(entry) = (struct deadline_field){.at_ms = KV_NEVER};
-    restore->entry = entry;
-    restore->filled = 0;
-    restore->missing = (size_t)key_size + value_size;
-    return true;
-}
-
-/* Enters the entry, which is whole. */
-static bool take_entry(struct kv *kv)
-{
-    struct kv_restore *restore = &kv->restore;
-    struct entry *entry = restore->entry;
-    struct span key = entry_key(entry);
-    uint64_t hash = kv_table_hash(kv->table, key);
-    if (kv_table_find(kv->table, hash, key) != NULL)
-        return false;
-    if (restore->deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->deadlines))
-        return false;
-    if (!kv_table_insert(kv->table, hash, entry))
-        return false;
-    if (restore->deadline_ms != KV_NEVER)
-        kv_deadlines_add(&kv->deadlines, restore->deadline_ms, hash, entry);
-    kv->bytes += entry_charge(entry->key_size, entry_value_size(entry), restore->deadline_ms);
-    restore->entry = NULL;
-    return true;
-}
-
-/* Moves bytes from the front of `bytes`. */
-static size_t take_bytes(uint8_t *to, size_t wanted, struct span *bytes)
-{
-    size_t size = wanted < bytes->size ? wanted : bytes->size;
-    if (size > 0)
-        memcpy(to, bytes->data, size);
-    bytes->data += size;
-    bytes->size -= size;
-    return size;
-}
-
-/* Takes what there is of a head; true when it is whole. */
-static bool head_whole(struct kv_restore *restore, uint32_t size, struct span *bytes)
-{
-    restore->head_size += (uint32_t)take_bytes(restore->head + restore->head_size, size - restore->head_size, bytes);
-    if (restore->head_size < size)
-        return false;
-    restore->head_size = 0;
-    return true;
-}
-
-static bool restore_step(struct kv *kv, struct span *bytes)
-{
-    struct kv_restore *restore = &kv->restore;
-    if (!restore->header_read)
-        return !head_whole(restore, CHECKPOINT_HEADER_SIZE, bytes) || take_header(kv, restore->head);
-    if (restore->entry == NULL) {
-        if (!head_whole(restore, CHECKPOINT_ENTRY_SIZE, bytes))
-            return true;
-        if (!take_entry_head(kv, restore->head))
-            return false;
-    }
-    uint8_t *to = restore->entry->bytes + entry_key_offset(restore->entry) + restore->filled;
-    size_t taken = take_bytes(to, restore->missing, bytes);
-    restore->filled += taken;
-    restore->missing -= taken;
-    return restore->missing > 0 || take_entry(kv);
+    while (kv->garbage != NULL || kv->pool.garbage != NULL)
+        kv_collect(kv, UINT64_MAX);
+    wait_for(kv, kv->restore.head, CHECKPOINT_HEADER_SIZE, take_header);
 }
 
 bool kv_restore_next(void *self, struct span bytes)
 {
     struct kv *kv = self;
     struct kv_restore *restore = &kv->restore;
-    while (bytes.size > 0 && !restore->failed)
-        restore->failed = !restore->running || !restore_step(kv, &bytes);
+    while (!restore->failed && restore->take != NULL) {
+        size_t size = restore->missing < bytes.size ? restore->missing : bytes.size;
+        if (size > 0) {
+            memcpy(restore->to, bytes.data, size);
+            bytes = span_of(bytes.data + size, bytes.size - size);
+        }
+        restore->to += size;
+        restore->missing -= size;
+        if (restore->missing > 0)
+            return true;
+        restore->failed = !restore->take(kv);
+    }
+    restore->failed |= bytes.size > 0;
     return !restore->failed;
 }
 
 bool kv_restore_end(void *self)
 {
     struct kv *kv = self;
-    struct kv_restore *restore = &kv->restore;
-    bool whole = restore->running && !restore->failed && restore->header_read && restore->head_size == 0 &&
-                 restore->entry == NULL && kv->table->count == restore->count;
-    restore_drop_partial(kv);
-    *restore = (struct kv_restore){0};
+    bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL;
+    restore_close(kv);
+    kv_settings_load(kv);
     return whole;
 }

@@ -1,10 +1,10 @@
-/* Commands that walk through the keys: KEYS, SCAN, RANDOMKEY.
+/* Commands that walk through the keys: KEYS, SCAN, RANDOMKEY; and the scans of a value.
  *
  * SCAN's cursor is a position in hash order: the upper 53 bits of the next hash to look at, so that clients which keep
  * numbers as doubles do not spoil it. The order does not depend on the table's size, so a key that is there during the
  * whole walk is returned exactly once, whatever grows or shrinks meanwhile. */
 #include "service/kv/kv_glob.h"
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_value.h"
 
 enum {
     CURSOR_SHIFT = 11, /* of a 64-bit hash */
@@ -18,11 +18,15 @@ static bool exists(const struct kv *kv, const struct entry *entry)
     return entry_deadline_ms(entry) > kv->now_ms;
 }
 
+static bool matches(struct span pattern, struct span name)
+{
+    return (pattern.size == 1 && pattern.data[0] == '*') || kv_glob_match(pattern, name);
+}
+
 /* Appends the key of an entry if it exists and matches; returns how many keys that were. */
 static uint64_t answer_key(struct kv_call *call, const struct entry *entry, struct span pattern)
 {
-    bool all = pattern.size == 1 && pattern.data[0] == '*';
-    if (!exists(call->kv, entry) || !(all || kv_glob_match(pattern, entry_key(entry))))
+    if (!exists(call->kv, entry) || !matches(pattern, entry_key(entry)))
         return 0;
     (void)reply_bulk(call->reply, entry_key(entry));
     return 1;
@@ -34,8 +38,8 @@ void kv_keys(struct kv_call *call)
     size_t begin = call->reply->size;
     uint64_t count = 0;
     struct table_cursor cursor;
-    kv_table_seek(call->kv->table, 0, &cursor);
-    for (struct entry *entry; (entry = kv_table_next(call->kv->table, &cursor)) != NULL;)
+    kv_table_seek(call->kv->databases[call->db]->table, 0, &cursor);
+    for (struct entry *entry; (entry = kv_table_next(call->kv->databases[call->db]->table, &cursor)) != NULL;)
         count += answer_key(call, entry, pattern);
     kv_call_array_insert(call, begin, count);
 }
@@ -44,7 +48,8 @@ struct scan {
     uint64_t cursor;
     int64_t count;
     struct span pattern;
-    bool none; /* TYPE names a type that nothing here has */
+    bool by_type, bare;
+    struct span type;
 };
 
 /* A cursor is a plain decimal number. */
@@ -61,13 +66,15 @@ static bool cursor_read(struct span text, uint64_t *out)
     return text.size > 0;
 }
 
-static bool scan_read(struct kv_call *call, struct scan *scan)
+static bool scan_begin(struct kv_call *call, struct scan *scan)
 {
     *scan = (struct scan){.count = SCAN_COUNT, .pattern = span_of("*", 1)};
-    if (!cursor_read(kv_call_next(call), &scan->cursor)) {
-        kv_call_error(call, KV_ERROR_CURSOR);
-        return false;
-    }
+    return cursor_read(kv_call_next(call), &scan->cursor) || !kv_call_failed(call, KV_ERROR_CURSOR);
+}
+
+/* `scanner` is NULL for SCAN itself. */
+static bool options_read(struct kv_call *call, const struct kv_scanner *scanner, struct scan *scan)
+{
     while (call->rest.size > 0) {
         struct span word = kv_call_next(call);
         bool valued = call->rest.size > 0;
@@ -77,10 +84,11 @@ static bool scan_read(struct kv_call *call, struct scan *scan)
             valued = scan->count >= 1;
         } else if (valued && kv_argument_is(word, "MATCH")) {
             scan->pattern = kv_call_next(call);
-        } else if (valued && kv_argument_is(word, "TYPE")) {
-            scan->none = !kv_argument_is(kv_call_next(call), "STRING");
+        } else if (valued && scanner == NULL && kv_argument_is(word, "TYPE")) {
+            scan->by_type = true;
+            scan->type = kv_call_next(call);
         } else {
-            valued = false;
+            valued = scan->bare = scanner != NULL && scanner->bare != NULL && kv_argument_is(word, scanner->bare);
         }
         if (!valued) {
             kv_call_error(call, KV_ERROR_SYNTAX);
@@ -93,7 +101,7 @@ static bool scan_read(struct kv_call *call, struct scan *scan)
 /* Appends the keys of one call; returns the next cursor, 0 at the end. It stops only between different cursors. */
 static uint64_t scan_walk(struct kv_call *call, const struct scan *scan, uint64_t *found)
 {
-    const struct table *table = call->kv->table;
+    const struct table *table = call->kv->databases[call->db]->table;
     int64_t count = scan->count < SCAN_COUNT_MAX ? scan->count : SCAN_COUNT_MAX;
     uint64_t last = scan->cursor;
     struct table_cursor cursor;
@@ -109,38 +117,75 @@ static uint64_t scan_walk(struct kv_call *call, const struct scan *scan, uint64_
         }
         if (seen + 1 >= count)
             last = kv_table_hash(table, entry_key(entry)) >> CURSOR_SHIFT;
-        if (!scan->none)
+        if (!scan->by_type || kv_argument_is(scan->type, kv_type_name((enum kv_type)entry->type)))
             *found += answer_key(call, entry, scan->pattern);
         entry = kv_table_next(table, &cursor);
     }
     return 0;
 }
 
+/* The cursor comes first in the answer, but is known last. */
+static void scan_end(struct kv_call *call, uint64_t next, uint64_t found)
+{
+    size_t end = call->reply->size;
+    char text[NUMBER_INTEGER_SIZE_MAX];
+    kv_call_array(call, 2);
+    kv_call_bulk(call, span_of(text, number_print_u64(text, next)));
+    kv_call_array(call, found);
+    kv_call_head_insert(call, call->reply_begin, end);
+}
+
 void kv_scan(struct kv_call *call)
 {
     struct scan scan;
-    if (!scan_read(call, &scan))
+    if (!scan_begin(call, &scan) || !options_read(call, NULL, &scan))
         return;
-    size_t begin = call->reply->size;
     uint64_t found = 0;
     uint64_t next = scan_walk(call, &scan, &found);
-    kv_call_array_insert(call, begin, found);
-    /* The cursor comes first in the answer, but is known last. */
-    size_t end = call->reply->size;
-    char text[NUMBER_INTEGER_SIZE_MAX];
-    if (reply_bulk(call->reply, span_of(text, number_print_u64(text, next)))) {
-        uint8_t head[NUMBER_INTEGER_SIZE_MAX + 16];
-        size_t size = call->reply->size - end;
-        memcpy(head, call->reply->data + end, size);
-        memmove(call->reply->data + begin + size, call->reply->data + begin, end - begin);
-        memcpy(call->reply->data + begin, head, size);
+    scan_end(call, next, found);
+}
+
+/* The rank at which the scan of an indexed value goes on. */
+static uint64_t rank_of_cursor(const struct items *items, uint64_t cursor)
+{
+    struct item_key key = {0};
+    uint64_t rank = items_count(items);
+    item_key_add(&key, SECTION_NAMED, 1);
+    item_key_add(&key, cursor, NAMED_HEAD_SIZE - 1);
+    if (cursor <= UINT32_MAX)
+        (void)items_search(items, &key, &rank, NULL);
+    return rank;
+}
+
+void kv_value_scan(struct kv_call *call, const struct kv_scanner *scanner)
+{
+    struct span key = kv_call_next(call);
+    struct scan scan;
+    struct kv_value value;
+    if (!scan_begin(call, &scan) || !kv_value_look(call, key, scanner->type, &value) ||
+        (value.spot.entry != NULL && !options_read(call, scanner, &scan)))
+        return;
+    bool indexed = value.encoding == ENCODING_INDEXED;
+    struct items_cursor cursor = items_from(&value.items, indexed ? rank_of_cursor(&value.items, scan.cursor) : 0);
+    int64_t left = scan.count < SCAN_COUNT_MAX ? scan.count : SCAN_COUNT_MAX;
+    uint64_t found = 0, last = 0;
+    for (struct item item; items_next(&cursor, &item); left--) {
+        uint64_t position = indexed ? item_key_number(item.key, 1, NAMED_HEAD_SIZE - 1) : 0;
+        if (left <= 0 && position != last) {
+            scan_end(call, position, found);
+            return;
+        }
+        last = position;
+        struct span name = kv_key_name(item.key, indexed ? NAMED_HEAD_SIZE : scanner->packed_head_size);
+        if (matches(scan.pattern, name))
+            found += scanner->answer(call, &value, name, item, scan.bare);
     }
-    kv_call_array_insert(call, begin, 2);
+    scan_end(call, 0, found);
 }
 
 void kv_randomkey(struct kv_call *call)
 {
-    const struct table *table = call->kv->table;
+    const struct table *table = call->kv->databases[call->db]->table;
     const struct entry *choice[RANDOM_CHOICE];
     uint32_t count = 0;
     struct table_cursor cursor;

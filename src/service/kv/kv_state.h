@@ -1,4 +1,5 @@
-/* Inside of the key-value service: its state, the store of entries and what a command's function sees.
+/* Inside of the key-value service: its state, and the store of entries. Commands see it through kv_call.h and
+ * kv_value.h.
  *
  * Time. `now` is the time of the last delivered update or tick; it alone decides what exists. A key whose deadline is
  * not after `now` is absent, whether its block has been reclaimed yet or not. */
@@ -6,188 +7,194 @@
 #define LOCKSTEP_SERVICE_KV_STATE_H
 
 #include "base/hash.h"
-#include "base/number.h"
 #include "base/time.h"
-#include "contract/reply.h"
 #include "contract/service.h"
-#include "service/commands.h"
+#include "service/kv/items.h"
+#include "service/kv/kv.h"
 #include "service/kv/kv_deadline.h"
 #include "service/kv/kv_entry.h"
+#include "service/kv/kv_setting.h"
 #include "service/kv/kv_table.h"
+
+/* Behind the clients' databases is one that they cannot reach. What the service must remember beside their keys are
+ * values there, and so in checkpoints and digests like any. */
+enum { KV_OWN = KV_DATABASES, KV_ALL_DATABASES };
+
+struct database {
+    struct table *table;
+    struct deadlines deadlines;
+    struct items due; /* hashes with fields that expire, by the key (first deadline, key) */
+    uint64_t bytes;   /* charged for the entries */
+    uint32_t users;   /* the service, a checkpoint, what undoes a flush */
+    /* While a checkpoint has yet to write some of it (kv_checkpoint.c): */
+    bool wanted;
+    uint64_t position;      /* entries with lower hashes have been written */
+    struct database *saved; /* old versions of entries that changed before the walk reached them; NULL: none */
+    struct items uses;      /* the same for entry.use, by key, where only that changed */
+    struct database *next;  /* among the garbage */
+};
 
 /* A checkpoint that is being written (kv_checkpoint.c). */
 struct kv_checkpoint {
     bool running;
-    bool begun;     /* its header has been written */
-    bool walked;    /* all entries have been written */
+    bool begun, database_begun; /* the header has been written */
+    bool typed;
     uint64_t index; /* entries of versions up to this belong to it */
     int64_t now_ns;
-    uint64_t count;      /* entries in all */
-    uint64_t position;   /* those with lower hashes have been written */
-    struct table *table; /* that is walked: the service's, or one that a flush took from it */
-    struct table *saved; /* old versions of entries that changed before the walk reached them; NULL: none */
+    struct {
+        struct database *database;
+        uint64_t count, swapped;
+    } parts[KV_ALL_DATABASES];
+    uint32_t part, part_count;
+    uint32_t tied;    /* entries written whose hash is the position */
+    struct items row; /* of the last entry, while it is being written */
+    uint64_t rank;
 };
 
 /* A state that is being read (kv_restore.c). */
 struct kv_restore {
     bool running;
     bool failed;
-    bool header_read;
-    uint8_t head[40]; /* of what is being read */
-    uint32_t head_size;
-    uint64_t count;         /* entries announced */
-    struct entry *entry;    /* being filled */
-    int64_t deadline_ms;    /* its deadline */
-    size_t filled, missing; /* bytes of its key and value */
+    bool (*take)(struct kv *kv); /* when the bytes that are missing have come; NULL: no more may come */
+    uint8_t *to;
+    size_t missing;
+    uint8_t head[40];
+    uint32_t db;
+    uint64_t entries, items; /* that are still to come */
+    struct entry *entry;     /* being filled */
+    int64_t deadline_ms;     /* its deadline */
+    struct items row;        /* its items */
+    struct buffer item;
+};
+
+/* What was changed since kv_undo_begin (kv_undo.c). */
+struct kv_undo {
+    bool running;
+    struct undo_step *last;
+    uint64_t bytes; /* that the steps hold */
+    size_t notices_size;
 };
 
 struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
-    struct table *table;
-    struct deadlines deadlines;
-    uint64_t index;        /* of the last update */
-    int64_t now_ns;        /* its agreed time */
-    int64_t now_ms;        /* the same in whole milliseconds */
-    uint64_t bytes;        /* charged for the entries */
-    uint64_t bytes_max, admitted_max; /* for what was admitted; functions of the specification */
-    struct table *garbage; /* tables without users, freed piece by piece */
+    struct item_pool pool;
+    struct database *databases[KV_ALL_DATABASES];
+    uint64_t swapped[KV_ALL_DATABASES]; /* index of the last SWAPDB, which changed all its keys */
+    uint32_t timed;                     /* a bit for each database that may have deadlines */
+    bool typed;                         /* the group had agreed on LEVEL_TYPES at the last update */
+    uint64_t index;                     /* of the last update */
+    int64_t now_ns;                     /* its agreed time */
+    int64_t now_ms;                     /* the same in whole milliseconds */
+    uint64_t bytes;                     /* charged for the entries */
+    uint64_t bytes_max, admitted_max;   /* for what was admitted; functions of the specification */
+    int64_t settings[KV_SETTING_COUNT]; /* as they stand in the own database */
+    struct database *garbage;           /* without users, freed piece by piece */
     struct kv_checkpoint checkpoint;
     struct kv_restore restore;
-    struct service_figures figures; /* no part of the state: digest and checkpoints leave them out */
-    bool asked_here;                /* the present delivery counts for them */
+    struct kv_undo undo;
+
+    /* No part of the state: digest and checkpoints leave them out. */
+    struct service_figures figures;
+    bool asked_here;           /* the present delivery counts for them */
+    const struct voice *voice; /* of the present delivery */
+    struct buffer notices;     /* of the present delivery (kv_notice.h) */
 };
 
-/* One command being executed. */
-struct kv_call {
-    struct kv *kv;
-    const struct command_spec *spec;
-    struct span rest;   /* arguments not yet taken */
-    uint32_t argc;      /* arguments in all, without the name */
-    bool admitted;
-    uint64_t bytes_max; /* that this command may fill the store up to */
-    int64_t time_ms;    /* for printing a time to live; at least now_ms */
-    uint64_t random;
-    struct buffer *reply;
-    size_t reply_begin; /* where its answer begins */
-};
-
-/* Where a key is, or would be. Valid until the next change of the store. */
+/* Where a key is, or would be. Valid until that key changes by another spot, or its database as a whole. */
 struct spot {
     struct span key; /* borrowed */
     uint64_t hash;
     struct entry *block; /* what lies under the key, expired or not; NULL: nothing */
     struct entry *entry; /* the same if it exists by `now`, else NULL */
+    uint32_t db;
 };
 
-#define KV_ERROR_SYNTAX "ERR syntax error"
-#define KV_ERROR_INTEGER "ERR value is not an integer or out of range"
-#define KV_ERROR_FLOAT "ERR value is not a valid float"
-#define KV_ERROR_OVERFLOW "ERR increment or decrement would overflow"
-#define KV_ERROR_SIZE "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
-#define KV_ERROR_OFFSET "ERR offset is out of range"
-#define KV_ERROR_NO_KEY "ERR no such key"
-#define KV_ERROR_CURSOR "ERR invalid cursor"
-#define KV_ERROR_MEMORY "OOM command not allowed when used memory > 'maxmemory'."
+static inline int64_t spot_deadline_ms(const struct spot *spot)
+{
+    return spot->entry == NULL ? KV_NEVER : entry_deadline_ms(spot->entry);
+}
 
-/* --- kv_store.c: entries and everything that goes with them --- */
+/* Borrowed; empty for a string. */
+static inline struct items entry_items(struct kv *kv, const struct entry *entry)
+{
+    return (struct items){&kv->pool, entry_root(entry)};
+}
 
-/* Finds a key. */
-struct spot kv_store_find(const struct kv *kv, struct span key);
+/* --- kv_store.c: entries and everything that goes with them. A change gives its key the present index as version.
+ * Texts are errors, and then nothing has changed; NULL is success. --- */
+
+struct kv_call;
+
+struct spot kv_store_find(const struct kv *kv, uint32_t db, struct span key);
 
 /* Index of the last modification of a key, 0 when it is absent. */
-uint64_t kv_store_version(const struct kv *kv, struct span key);
+uint64_t kv_store_version(const struct kv *kv, uint32_t db, struct span key);
 
-/* Makes the key of the spot hold a value of that size with that deadline (KV_NEVER: none), with the present index as
- * version, and returns its entry, whose value the caller fills; with `keep`, it begins with what the old value and the
- * new one have in common. NULL when the limit or the heap do not allow it, and then nothing has changed. Other spots
- * are no longer valid; this one's entry is up to date. */
-struct entry *kv_store_shape(struct kv_call *call, struct spot *spot, size_t value_size, int64_t deadline_ms,
-                             bool keep);
-
-/* These return NULL, or the text of an error, and then nothing has changed. */
-
-/* kv_store_shape and the value. */
+/* Makes the key a string, whatever it was, with that deadline (KV_NEVER: none). */
 const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms);
 
-/* Changes the deadline and the version of an existing key. */
+/* Makes a string, or an absent key, `value_size` long, padded with zeros. The caller may then write `size` bytes from
+ * `offset` on, in entry_value_bytes(spot->entry), and no others. */
+const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset,
+                           uint64_t size);
+
+/* Makes the key hold what another entry does, of any type. O(1) but for strings. */
+const char *kv_store_copy(struct kv_call *call, struct spot *spot, const struct entry *source, int64_t deadline_ms);
+
+/* Changes the deadline of an existing key, to one after `now`. */
 const char *kv_store_expire(struct kv_call *call, struct spot *spot, int64_t deadline_ms);
 
 /* Deletes what lies under a spot, if anything. Fails only when an old version cannot be kept for the checkpoint. */
 const char *kv_store_drop(struct kv *kv, struct spot *spot);
 
+/* For kv_value.c. `take` hands out the row of an existing key, to be changed; `give` makes the key, whatever it was,
+ * hold a row, which it takes over. */
+struct items kv_store_take_row(struct kv *kv, struct spot *spot);
+void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum kv_type type, enum kv_encoding encoding,
+                       int64_t deadline_ms);
+
+/* A block that is entered nowhere: a string without deadline, whose key and value the caller fills. NULL: no room. */
+struct entry *kv_store_block(struct kv *kv, size_t key_size, size_t value_size, int64_t deadline_ms);
+/* Enters such a block as it is. False: its key is there already, or there is no room. */
+bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t deadline_ms);
+
+/* What an entry counts for. */
+uint64_t kv_store_charge(struct kv *kv, const struct entry *entry);
+
 /* True when the heap has room for so many bytes more, so that what follows will not fail half-way. */
 bool kv_store_has_room(struct kv *kv, uint64_t bytes);
 
-/* Deletes everything, at a cost that does not depend on how much that is. False when the heap is full. */
-bool kv_store_flush(struct kv *kv);
+/* --- kv_database.c: databases as wholes, at a cost that does not depend on their size --- */
 
-/* Gives a table, which may be NULL, to be freed piece by piece. */
-void kv_store_discard(struct kv *kv, struct table *table);
+/* With room for so many keys, and one user. NULL when the heap is full. */
+struct database *kv_database_create(struct kv *kv, uint64_t count);
+void kv_database_release(struct kv *kv, struct database *database);
+/* Puts a database, whose user the service becomes, in the place of another. */
+void kv_database_replace(struct kv *kv, uint32_t db, struct database *database);
+/* False when the heap is full. */
+bool kv_database_flush(struct kv *kv, uint32_t db);
+void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other);
+/* Frees about so many bytes of what has no user. */
+void kv_collect(struct kv *kv, uint64_t bytes);
 
-/* Deletes some expired keys, a bounded number. */
-void kv_store_reclaim(struct kv *kv);
+/* --- kv_reclaim.c --- */
 
-/* Frees about so many bytes of what was discarded. */
-void kv_store_collect(struct kv *kv, uint64_t bytes);
+/* Deletes some keys and fields that have expired, a bounded number. */
+void kv_reclaim(struct kv *kv);
+/* When the next one does; KV_NEVER: none. */
+int64_t kv_reclaim_due_ms(const struct kv *kv);
 
-/* --- kv.c: arguments, answers, dispatch --- */
+/* --- kv_undo.c: all or nothing, for a script. Not nested. --- */
 
-/* The next argument; empty when there is none. */
-struct span kv_call_next(struct kv_call *call);
+void kv_undo_begin(struct kv *kv);
+/* `keep` false: all keys and databases are as they were, but for their versions, and nobody is notified. */
+void kv_undo_end(struct kv *kv, bool keep);
 
-/* True when an argument is this word, in any case. */
-bool kv_argument_is(struct span argument, const char *word);
-
-/* Finds the key that is the next argument, for a client that wants to know its value: that is a hit or a miss. */
-struct spot kv_call_look(struct kv_call *call);
-/* The same for a key that was found already. */
-void kv_call_looked(struct kv_call *call, const struct spot *spot);
-
-/* Reads an integer, or answers that it is none. */
-bool kv_call_integer(struct kv_call *call, struct span text, int64_t *out);
-
-/* Answers. They ignore a full reply heap, since the command has taken effect by then. */
-void kv_call_ok(struct kv_call *call);
-void kv_call_error(struct kv_call *call, const char *text);
-void kv_call_value(struct kv_call *call, const struct entry *entry); /* null for NULL */
-void kv_call_count(struct kv_call *call, int64_t value);
-
-/* True when there is an error: it becomes the whole answer, in place of what was answered already. */
-bool kv_call_failed(struct kv_call *call, const char *error);
-
-/* Answers head, the command's name in lower case, tail. */
-void kv_call_error_named(struct kv_call *call, const char *head, const char *tail);
-
-/* Puts the head of an array of `count` values before what was appended to the answer since it had `begin` bytes. */
-void kv_call_array_insert(struct kv_call *call, size_t begin, uint64_t count);
-
-/* Executes one command and appends its answer. `nested`: inside a transaction. */
-struct kv_request {
-    const struct command *command;
-    bool read;
-    bool nested;
-    bool admitted; /* delivery.admitted */
-    int64_t time_ms;
-    uint64_t random;
-    struct buffer *reply;
-};
-void kv_execute(struct kv *kv, const struct kv_request *request);
-
-/* --- one function for each command of the service --- */
-
-#define KV_DECLARE_UPDATE(name) void kv_##name(struct kv_call *call);
-#define KV_DECLARE_READ(name) void kv_##name(struct kv_call *call);
-#define KV_DECLARE_FRONT(name)
-#define COMMAND(id, name, op, kind, ...) KV_DECLARE_##kind(name)
-#define SUBCOMMAND(...)
-#define DOTTED(...)
-#include "service/commands.def"
-#undef COMMAND
-#undef SUBCOMMAND
-#undef DOTTED
-void kv_exec(struct kv_call *call);
-void kv_watch(struct kv_call *call);
+/* For the store, before it changes: a key as a whole; the deadline, the size and some bytes of a string; a database. */
+void kv_undo_note(struct kv *kv, const struct spot *spot);
+void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset, uint64_t size);
+void kv_undo_note_database(struct kv *kv, uint32_t db);
 
 /* --- kv_checkpoint.c and kv_restore.c --- */
 
@@ -195,32 +202,43 @@ void kv_checkpoint_begin(void *self);
 bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes);
 void kv_checkpoint_end(void *self);
 
-/* True when the old version of an entry must be kept for the running checkpoint. */
-static inline bool checkpoint_wants(const struct kv *kv, uint64_t hash, const struct entry *entry)
+/* True when the block of a spot must be kept as it is for the running checkpoint. */
+static inline bool checkpoint_wants(const struct kv *kv, const struct spot *spot)
 {
-    const struct kv_checkpoint *checkpoint = &kv->checkpoint;
-    return checkpoint->running && !checkpoint->walked && checkpoint->table == kv->table &&
-           entry->version <= checkpoint->index && hash >= checkpoint->position;
+    const struct database *database = kv->databases[spot->db];
+    return database->wanted && spot->block->version <= kv->checkpoint.index && spot->hash >= database->position;
 }
 
-/* Takes a block, which leaves the store, into the checkpoint. False when the heap is full. */
-bool kv_checkpoint_keep(struct kv *kv, uint64_t hash, struct entry *entry);
+/* Takes that block, which leaves the store, into the checkpoint. False when the heap is full. */
+bool kv_checkpoint_keep(struct kv *kv, const struct spot *spot);
+
+/* Sets entry.use of an existing key, which is no new version. */
+void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use);
 
 void kv_restore_begin(void *self);
 bool kv_restore_next(void *self, struct span bytes);
 bool kv_restore_end(void *self);
 
-/* Layout of a checkpoint: a header, then entries in the order of their hashes.
+/* Layout of a checkpoint. Format 1, written below LEVEL_TYPES: a header, then the strings of database 0. Format 2: a
+ * header that counts databases, then these. Entries stand in the order of their hashes.
  *
- *   header = u32 magic, u32 format, u64 index, i64 now in ns, u64 number of entries, u64 zero
- *   entry  = u32 key size, u32 value size, u64 version, i64 deadline in ms (KV_NEVER: none), key, value
+ *   header   = u32 magic, u32 format, u64 index, i64 now in ns, u64 count, u64 zero
+ *   database = u64 number of entries, u64 index of its last SWAPDB, entries
+ *   entry    = u32 key size, u32 value size, u64 version, i64 deadline in ms (KV_NEVER: none),
+ *              in format 2: u32 use, u8 type, u8 encoding; key, value
+ *   item     = u32 key size, u32 value size, key, value
  *
- * The bytes are a function of the state alone, whatever happened while they were written. */
+ * The value of what is no string is a u64: so many items follow. What they mean stands in each type's header, and is
+ * part of the format. The bytes are a function of the state alone, whatever happened while they were written. */
 enum {
     CHECKPOINT_MAGIC = 0x31564b4c, /* "LKV1" */
-    CHECKPOINT_FORMAT = 1,
+    CHECKPOINT_FORMAT_STRINGS = 1,
+    CHECKPOINT_FORMAT_TYPES = 2,
     CHECKPOINT_HEADER_SIZE = 40,
-    CHECKPOINT_ENTRY_SIZE = 24,
+    CHECKPOINT_DATABASE_SIZE = 16,
+    CHECKPOINT_STRING_SIZE = 24,
+    CHECKPOINT_ENTRY_SIZE = 30,
+    CHECKPOINT_ITEM_SIZE = 8,
 };
 
 #endif

@@ -1,33 +1,72 @@
 /* The store: entries with their slots, deadlines, charges and old versions.
  *
- * All changes of entries go through kv_store_shape and kv_store_drop, so that each keeps the whole together: the
+ * All changes of entries go through shape and kv_store_drop, so that each keeps the whole together: the
  * table, the index of deadlines, the accounting, and the old version that a running checkpoint may still need. Both
  * first do everything that can fail, then what cannot. */
 #include "base/panic.h"
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_use.h"
+#include "service/kv/kv_value.h"
 
-enum {
-    RECLAIM_KEYS = 20, /* expired keys deleted in one delivery */
-};
+enum { ROW_CHARGE = 24 }; /* beside its items */
 
-struct spot kv_store_find(const struct kv *kv, struct span key)
+struct spot kv_store_find(const struct kv *kv, uint32_t db, struct span key)
 {
-    struct spot spot = {.key = key, .hash = kv_table_hash(kv->table, key)};
-    spot.block = kv_table_find(kv->table, spot.hash, key);
+    const struct table *table = kv->databases[db]->table;
+    struct spot spot = {.key = key, .hash = kv_table_hash(table, key), .db = db};
+    spot.block = kv_table_find(table, spot.hash, key);
     spot.entry = spot.block != NULL && entry_deadline_ms(spot.block) > kv->now_ms ? spot.block : NULL;
     return spot;
 }
 
-uint64_t kv_store_version(const struct kv *kv, struct span key)
+uint64_t kv_store_version(const struct kv *kv, uint32_t db, struct span key)
 {
-    struct spot spot = kv_store_find(kv, key);
-    return spot.entry == NULL ? 0 : spot.entry->version;
+    const struct entry *entry = kv_store_find(kv, db, key).entry;
+    return entry == NULL ? 0 : entry->version > kv->swapped[db] ? entry->version : kv->swapped[db];
 }
 
-static uint64_t charge_of(const struct entry *entry)
+/* ---- accounting ---- */
+
+static uint64_t block_charge(const struct entry *entry)
 {
     return entry == NULL ? 0 : entry_charge(entry->key_size, entry_value_size(entry), entry_deadline_ms(entry));
 }
+
+static uint64_t row_charge(struct items row)
+{
+    return row.root == NULL ? 0 : ROW_CHARGE + items_bytes(&row);
+}
+
+uint64_t kv_store_charge(struct kv *kv, const struct entry *entry)
+{
+    return entry == NULL ? 0 : block_charge(entry) + row_charge(entry_items(kv, entry));
+}
+
+static void charge(struct kv *kv, uint32_t db, uint64_t before, uint64_t after)
+{
+    kv->bytes += after - before;
+    kv->databases[db]->bytes += after - before;
+}
+
+/* The row of a spot's block begins or ceases to count, in the accounting and among those with fields that expire. */
+static void count_row(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
+{
+    struct items row = entry_items(kv, entry), *due = &kv->databases[spot->db]->due;
+    uint64_t bytes = row_charge(row), rank;
+    charge(kv, spot->db, counts ? 0 : bytes, counts ? bytes : 0);
+    int64_t due_ms = kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding);
+    if (due_ms == KV_NEVER)
+        return;
+    struct item_key key = kv_sorted_key((uint64_t)due_ms, entry_key(entry));
+    bool listed = items_search(due, &key, &rank, NULL);
+    invariant(listed != counts, "KV-STORE a hash whose fields expire is listed once");
+    if (counts)
+        items_insert(due, rank, &key, (struct span){0});
+    else
+        items_erase(due, rank, 1);
+    kv->timed |= 1u << spot->db;
+}
+
+/* ---- blocks ---- */
 
 /* A block may be used for a size that it holds without much waste. */
 static bool block_suits(const struct entry *block, size_t size)
@@ -37,17 +76,19 @@ static bool block_suits(const struct entry *block, size_t size)
 }
 
 /* Puts the deadline into the index, or takes it out, for a block that has the field if it needs it. */
-static void set_deadline(struct kv *kv, uint64_t hash, struct entry *entry, int64_t deadline_ms)
+static void set_deadline(struct kv *kv, const struct spot *spot, struct entry *entry, int64_t deadline_ms)
 {
+    struct deadlines *deadlines = &kv->databases[spot->db]->deadlines;
     int64_t before_ms = entry_deadline_ms(entry);
     if (before_ms == deadline_ms)
         return;
     if (before_ms == KV_NEVER)
-        kv_deadlines_add(&kv->deadlines, deadline_ms, hash, entry);
+        kv_deadlines_add(deadlines, deadline_ms, spot->hash, entry);
     else if (deadline_ms == KV_NEVER)
-        kv_deadlines_remove(&kv->deadlines, entry);
+        kv_deadlines_remove(deadlines, entry);
     else
-        kv_deadlines_move(&kv->deadlines, entry, deadline_ms);
+        kv_deadlines_move(deadlines, entry, deadline_ms);
+    kv->timed |= 1u << spot->db;
 }
 
 static void set_value_size(struct entry *entry, size_t value_size)
@@ -55,110 +96,159 @@ static void set_value_size(struct entry *entry, size_t value_size)
     entry->value_size_and_flag = (uint32_t)value_size | (entry->value_size_and_flag & ENTRY_FLAG_FIELD);
 }
 
-/* A new block with key and, if wanted, a field without a deadline. NULL when the heap is full. */
-static struct entry *make_block(struct kv *kv, struct span key, size_t value_size, bool field, size_t slack)
+static bool needs_field(size_t value_size, int64_t deadline_ms)
 {
-    struct entry *entry = heap_alloc(kv->heap, entry_block_size(key.size, value_size, field) + slack);
+    return deadline_ms != KV_NEVER || value_size >= ENTRY_LARGE;
+}
+
+struct entry *kv_store_block(struct kv *kv, size_t key_size, size_t value_size, int64_t deadline_ms)
+{
+    bool field = needs_field(value_size, deadline_ms);
+    struct entry *entry = heap_alloc(kv->heap, entry_block_size(key_size, value_size, field));
     if (entry == NULL)
         return NULL;
-    entry->key_size = (uint32_t)key.size;
+    memset(entry, 0, offsetof(struct entry, bytes));
+    entry->key_size = (uint32_t)key_size;
     entry->value_size_and_flag = (uint32_t)value_size | (field ? ENTRY_FLAG_FIELD : 0);
     if (field)
         *entry_field(entry) = (struct deadline_field){.at_ms = KV_NEVER};
-    if (key.size > 0)
-        memcpy(entry->bytes + entry_key_offset(entry), key.data, key.size);
     return entry;
 }
 
-/* Takes a block out of the index of deadlines but lets its field tell the deadline, for the checkpoint. */
-static void retire_deadline(struct kv *kv, struct entry *entry)
+bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t deadline_ms)
 {
-    int64_t at_ms = entry_deadline_ms(entry);
-    if (at_ms == KV_NEVER)
-        return;
-    kv_deadlines_remove(&kv->deadlines, entry);
-    entry_field(entry)->at_ms = at_ms;
+    struct database *database = kv->databases[db];
+    struct spot spot = kv_store_find(kv, db, entry_key(entry));
+    if (spot.block != NULL || (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&database->deadlines)) ||
+        !kv_table_insert(database->table, spot.hash, entry))
+        return false;
+    set_deadline(kv, &spot, entry, deadline_ms);
+    charge(kv, db, 0, block_charge(entry));
+    count_row(kv, &spot, entry, true);
+    return true;
 }
 
-/* Puts a new block in the place of the spot's old one, which goes to the checkpoint or away. False when the heap is
- * full, and then nothing has changed. */
-static bool exchange_block(struct kv *kv, struct spot *spot, struct entry *entry)
+/* The block of a spot has left the table. If the checkpoint has it, its field goes on telling the deadline. */
+static void retire(struct kv *kv, const struct spot *spot, bool kept)
 {
     struct entry *old = spot->block;
-    bool wanted = checkpoint_wants(kv, spot->hash, old);
-    if (wanted && !kv_checkpoint_keep(kv, spot->hash, old))
+    int64_t at_ms = entry_deadline_ms(old);
+    if (at_ms != KV_NEVER) {
+        kv_deadlines_remove(&kv->databases[spot->db]->deadlines, old);
+        entry_field(old)->at_ms = at_ms;
+    }
+    if (old->type != TYPE_STRING)
+        count_row(kv, spot, old, false);
+    if (!kept)
+        entry_free(&kv->pool, old);
+}
+
+/* Puts a new block in the place of the spot's old one, if any. False when the heap is full, and then nothing has
+ * changed. */
+static bool exchange_block(struct kv *kv, const struct spot *spot, struct entry *entry)
+{
+    struct table *table = kv->databases[spot->db]->table;
+    if (spot->block == NULL)
+        return kv_table_insert(table, spot->hash, entry);
+    bool wanted = checkpoint_wants(kv, spot);
+    if (wanted && !kv_checkpoint_keep(kv, spot))
         return false;
-    kv_table_replace(kv->table, spot->hash, old, entry);
-    retire_deadline(kv, old);
-    if (!wanted)
-        heap_free(kv->heap, old);
+    entry->noted = spot->block->noted;
+    kv_table_replace(table, spot->hash, spot->block, entry);
+    retire(kv, spot, wanted);
     return true;
 }
 
 /* A block that grows where nobody needs the old one: the heap may extend it in place. */
 static struct entry *grow_block(struct kv *kv, const struct spot *spot, size_t size)
 {
+    struct database *database = kv->databases[spot->db];
     struct entry *old = spot->block;
     bool indexed = entry_deadline_ms(old) != KV_NEVER;
     struct entry *entry = heap_resize(kv->heap, old, size);
     if (entry == NULL || entry == old)
         return entry;
-    kv_table_replace(kv->table, spot->hash, old, entry);
+    kv_table_replace(database->table, spot->hash, old, entry);
     if (indexed)
-        kv_deadlines_rehome(&kv->deadlines, entry);
+        kv_deadlines_rehome(&database->deadlines, entry);
     return entry;
 }
 
-/* A new block for the spot, entered everywhere but for its deadline. */
-static struct entry *place_block(struct kv *kv, struct spot *spot, size_t value_size, bool field, bool keep,
-                                 size_t slack)
+/* A new block for the spot, entered everywhere but for its deadline, that begins with `kept` bytes of the old value. */
+static struct entry *place_block(struct kv *kv, const struct spot *spot, size_t room, int64_t deadline_ms, size_t kept)
 {
-    struct entry *entry = make_block(kv, spot->key, value_size, field, slack);
+    struct entry *entry = kv_store_block(kv, spot->key.size, room, deadline_ms);
     if (entry == NULL)
         return NULL;
-    if (keep) {
-        struct span old = entry_value(spot->block);
-        memcpy(entry_value_bytes(entry), old.data, old.size < value_size ? old.size : value_size);
-    }
-    bool placed = spot->block != NULL ? exchange_block(kv, spot, entry) : kv_table_insert(kv->table, spot->hash, entry);
-    if (!placed) {
-        heap_free(kv->heap, entry);
-        return NULL;
-    }
-    return entry;
+    if (spot->key.size > 0)
+        memcpy(entry->bytes + entry_key_offset(entry), spot->key.data, spot->key.size);
+    if (kept > 0)
+        memcpy(entry_value_bytes(entry), entry_value(spot->block).data, kept);
+    if (exchange_block(kv, spot, entry))
+        return entry;
+    heap_free(kv->heap, entry);
+    return NULL;
 }
 
-struct entry *kv_store_shape(struct kv_call *call, struct spot *spot, size_t value_size, int64_t deadline_ms, bool keep)
+/* The block that a string of that size will have. */
+static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t value_size, int64_t deadline_ms,
+                               bool keep)
 {
-    struct kv *kv = call->kv;
     struct entry *old = spot->block;
-    uint64_t before = charge_of(old);
-    uint64_t after = entry_charge(spot->key.size, value_size, deadline_ms);
-    if (after > before && kv->bytes + (after - before) > call->bytes_max)
-        return NULL;
-    if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->deadlines))
-        return NULL;
-
-    bool field = deadline_ms != KV_NEVER || value_size >= ENTRY_LARGE;
-    bool in_place = old != NULL && (!field || entry_has_field(old)) && !checkpoint_wants(kv, spot->hash, old);
     bool grows = keep && value_size > entry_value_size(old);
-    struct entry *entry = old;
-    if (in_place && block_suits(old, entry_block_size(spot->key.size, value_size, entry_has_field(old))))
-        ;
-    else if (in_place && grows)
-        entry =
-            grow_block(kv, spot, entry_block_size(spot->key.size, value_size, entry_has_field(old)) + value_size / 8);
-    else
-        entry = place_block(kv, spot, value_size, field, keep, grows ? value_size / 8 : 0);
+    size_t slack = grows ? value_size / 8 : 0;
+    if (old != NULL && entry_root(old) == NULL && (entry_has_field(old) || !needs_field(value_size, deadline_ms)) &&
+        !checkpoint_wants(kv, spot)) {
+        size_t size = entry_block_size(spot->key.size, value_size, entry_has_field(old));
+        if (block_suits(old, size))
+            return old;
+        if (grows)
+            return grow_block(kv, spot, size + slack);
+    }
+    return place_block(kv, spot, value_size + slack, deadline_ms,
+                       grows  ? entry_value_size(old)
+                       : keep ? value_size
+                              : 0);
+}
+
+/* ---- changes ---- */
+
+static void note_expired(struct kv *kv, const struct spot *spot)
+{
+    kv->figures.expired++;
+    kv_notify(kv, spot, NOTIFY_EXPIRED, "expired");
+}
+
+/* Makes the key a string of that size and deadline, whose bytes the caller fills; with `keep`, it begins with what the
+ * old string and the new one have in common. NULL when the limit or the heap do not allow it. */
+static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, int64_t deadline_ms, bool keep,
+                           uint64_t bytes_max)
+{
+    uint64_t before = block_charge(spot->block), after = entry_charge(spot->key.size, value_size, deadline_ms);
+    if (after > before && kv->bytes + after - kv_store_charge(kv, spot->block) > bytes_max)
+        return NULL;
+    if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->databases[spot->db]->deadlines))
+        return NULL;
+    if (kv->undo.running && !keep)
+        kv_undo_note(kv, spot);
+    uint32_t use = kv_use_next(kv, spot, kv->index);
+    struct entry *entry = block_for(kv, spot, value_size, deadline_ms, keep);
     if (entry == NULL)
         return NULL;
+    entry_set_type(entry, TYPE_STRING, 0);
     set_value_size(entry, value_size);
-    set_deadline(kv, spot->hash, entry, deadline_ms);
+    set_deadline(kv, spot, entry, deadline_ms);
     entry->version = kv->index;
-    kv->bytes += after - before;
-    kv->figures.expired += old != NULL && spot->entry == NULL;
+    entry->use = use;
+    entry->noted |= kv->undo.running && !keep;
+    charge(kv, spot->db, before, after);
+    if (spot->entry == NULL && spot->block != NULL)
+        note_expired(kv, spot);
+    if (spot->entry == NULL)
+        kv_notify(kv, spot, NOTIFY_NEW, "new");
     spot->block = entry;
-    spot->entry = entry_deadline_ms(entry) > kv->now_ms ? entry : NULL;
+    spot->entry = deadline_ms > kv->now_ms ? entry : NULL;
+    kv_notice_key(kv, spot);
     return entry;
 }
 
@@ -166,7 +256,7 @@ const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span va
 {
     if (value.size > ENTRY_VALUE_SIZE_MAX)
         return KV_ERROR_SIZE;
-    struct entry *entry = kv_store_shape(call, spot, value.size, deadline_ms, false);
+    struct entry *entry = shape(call->kv, spot, value.size, deadline_ms, false, call->bytes_max);
     if (entry == NULL)
         return KV_ERROR_MEMORY;
     if (value.size > 0)
@@ -174,78 +264,92 @@ const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span va
     return NULL;
 }
 
+const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t value_size, uint64_t offset, uint64_t size)
+{
+    bool exists = spot->entry != NULL;
+    size_t old_size = exists ? entry_value_size(spot->entry) : 0;
+    if (value_size > ENTRY_VALUE_SIZE_MAX)
+        return KV_ERROR_SIZE;
+    if (exists && call->kv->undo.running)
+        kv_undo_note_patch(call->kv, spot, offset < value_size ? offset : value_size,
+                           value_size < old_size ? old_size : size);
+    struct entry *entry = shape(call->kv, spot, value_size, spot_deadline_ms(spot), exists, call->bytes_max);
+    if (entry == NULL)
+        return KV_ERROR_MEMORY;
+    if (value_size > old_size)
+        memset(entry_value_bytes(entry) + old_size, 0, value_size - old_size);
+    return NULL;
+}
+
+struct items kv_store_take_row(struct kv *kv, struct spot *spot)
+{
+    struct entry *entry = spot->entry;
+    struct items row = entry_items(kv, entry);
+    if (kv->undo.running) {
+        kv_undo_note(kv, spot);
+        entry->noted = true;
+    }
+    if (checkpoint_wants(kv, spot))
+        return items_copy(&row); /* the block stays as it is, until it is exchanged */
+    count_row(kv, spot, entry, false);
+    entry_set_root(entry, NULL);
+    return row;
+}
+
+void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum kv_type type, enum kv_encoding encoding,
+                       int64_t deadline_ms)
+{
+    struct entry *entry = shape(kv, spot, ENTRY_ROOT_SIZE, deadline_ms, false, UINT64_MAX);
+    invariant(entry != NULL, "KV-STORE room for a row was seen to");
+    entry_set_type(entry, type, encoding);
+    entry_set_root(entry, row.root);
+    count_row(kv, spot, entry, true);
+}
+
+const char *kv_store_copy(struct kv_call *call, struct spot *spot, const struct entry *source, int64_t deadline_ms)
+{
+    if (source->type == TYPE_STRING)
+        return kv_store_put(call, spot, entry_value(source), deadline_ms);
+    struct items row = entry_items(call->kv, source);
+    kv_store_give_row(call->kv, spot, items_copy(&row), (enum kv_type)source->type, (enum kv_encoding)source->encoding,
+                      deadline_ms);
+    return NULL;
+}
+
 const char *kv_store_expire(struct kv_call *call, struct spot *spot, int64_t deadline_ms)
 {
+    if (spot->entry->type != TYPE_STRING)
+        return kv_store_copy(call, spot, spot->entry, deadline_ms);
+    if (call->kv->undo.running)
+        kv_undo_note_patch(call->kv, spot, 0, 0);
     size_t size = entry_value_size(spot->entry);
-    return kv_store_shape(call, spot, size, deadline_ms, true) == NULL ? KV_ERROR_MEMORY : NULL;
+    return shape(call->kv, spot, size, deadline_ms, true, call->bytes_max) == NULL ? KV_ERROR_MEMORY : NULL;
 }
 
 const char *kv_store_drop(struct kv *kv, struct spot *spot)
 {
-    struct entry *old = spot->block;
-    if (old == NULL)
+    if (spot->block == NULL)
         return NULL;
-    bool wanted = checkpoint_wants(kv, spot->hash, old);
-    if (wanted && !kv_checkpoint_keep(kv, spot->hash, old))
+    bool wanted = checkpoint_wants(kv, spot);
+    if (wanted && !kv_checkpoint_keep(kv, spot))
         return KV_ERROR_MEMORY;
-    kv->figures.expired += spot->entry == NULL;
-    kv->bytes -= charge_of(old);
-    retire_deadline(kv, old);
-    kv_table_remove(kv->table, spot->hash, old);
-    if (!wanted)
-        heap_free(kv->heap, old);
+    if (kv->undo.running)
+        kv_undo_note(kv, spot);
+    if (spot->entry == NULL)
+        note_expired(kv, spot);
+    kv_notice_key(kv, spot);
+    charge(kv, spot->db, block_charge(spot->block), 0);
+    kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);
+    retire(kv, spot, wanted);
     spot->block = spot->entry = NULL;
     return NULL;
 }
 
 bool kv_store_has_room(struct kv *kv, uint64_t bytes)
 {
+    if (heap_size(kv->heap) - heap_extent(kv->heap) > 2 * bytes)
+        return true;
     void *probe = heap_alloc(kv->heap, bytes);
     heap_free(kv->heap, probe);
     return probe != NULL;
-}
-
-bool kv_store_flush(struct kv *kv)
-{
-    struct table *empty = kv_table_create(kv->heap, kv->spec->hash_key);
-    if (empty == NULL)
-        return false;
-    /* The table of a running checkpoint is discarded when that ends. */
-    if (!kv->checkpoint.running || kv->checkpoint.table != kv->table)
-        kv_store_discard(kv, kv->table);
-    kv->table = empty;
-    kv->bytes = 0;
-    kv_deadlines_clear(&kv->deadlines);
-    return true;
-}
-
-void kv_store_discard(struct kv *kv, struct table *table)
-{
-    if (table == NULL)
-        return;
-    table->next = kv->garbage;
-    kv->garbage = table;
-}
-
-void kv_store_reclaim(struct kv *kv)
-{
-    for (int i = 0; i < RECLAIM_KEYS; i++) {
-        const struct deadline *first = kv_deadlines_first(&kv->deadlines);
-        if (first == NULL || first->at_ms > kv->now_ms)
-            return;
-        struct spot spot = {.key = entry_key(first->entry), .hash = first->hash, .block = first->entry};
-        if (kv_store_drop(kv, &spot) != NULL)
-            return;
-    }
-}
-
-void kv_store_collect(struct kv *kv, uint64_t bytes)
-{
-    kv_deadlines_trim(&kv->deadlines);
-    while (kv->garbage != NULL && bytes > 0) {
-        struct table *table = kv->garbage;
-        struct table *next = table->next;
-        if (kv_table_free_some(table, &bytes))
-            kv->garbage = next;
-    }
 }

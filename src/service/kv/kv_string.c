@@ -1,15 +1,29 @@
 /* Commands that read and set whole values. */
 #include "service/kv/kv_option.h"
 
-/* The deadline of a key that may not exist. */
-static int64_t deadline_of(const struct spot *spot)
+/* Answers the value of a key; false after WRONGTYPE. */
+static bool answer_string(struct kv_call *call, const struct spot *spot)
 {
-    return spot->entry == NULL ? KV_NEVER : entry_deadline_ms(spot->entry);
+    kv_call_looked(call, spot);
+    if (!kv_call_holds(call, spot, TYPE_STRING))
+        return false;
+    kv_call_value(call, spot->entry);
+    return true;
+}
+
+/* False after an answered error. */
+static bool set_string(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
+{
+    if (kv_call_failed(call, kv_store_put(call, spot, value, deadline_ms)))
+        return false;
+    kv_notify(call->kv, spot, NOTIFY_STRING, "set");
+    return true;
 }
 
 void kv_get(struct kv_call *call)
 {
-    kv_call_value(call, kv_call_look(call).entry);
+    struct spot spot = kv_call_find(call, kv_call_next(call));
+    answer_string(call, &spot);
 }
 
 void kv_set(struct kv_call *call)
@@ -22,29 +36,31 @@ void kv_set(struct kv_call *call)
         return;
     if (options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms))
         return;
-    struct spot spot = kv_store_find(call->kv, key);
+    struct spot spot = kv_call_find(call, key);
     bool found = spot.entry != NULL;
-    if (options.get) {
-        kv_call_looked(call, &spot);
-        kv_call_value(call, spot.entry);
-    }
+    if (options.get && !answer_string(call, &spot))
+        return;
     if ((options.condition == CONDITION_NX && found) || (options.condition == CONDITION_XX && !found)) {
         if (!options.get)
             kv_call_value(call, NULL);
         return;
     }
     if (options.keep)
-        deadline_ms = deadline_of(&spot);
-    if (!kv_call_failed(call, kv_store_put(call, &spot, value, deadline_ms)) && !options.get)
+        deadline_ms = spot_deadline_ms(&spot);
+    if (!set_string(call, &spot, value, deadline_ms))
+        return;
+    if (options.expiry.given)
+        kv_notify(call->kv, &spot, NOTIFY_GENERIC, "expire");
+    if (!options.get)
         kv_call_ok(call);
 }
 
 void kv_setnx(struct kv_call *call)
 {
-    struct spot spot = kv_store_find(call->kv, kv_call_next(call));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
     if (spot.entry != NULL)
         kv_call_count(call, 0);
-    else if (!kv_call_failed(call, kv_store_put(call, &spot, kv_call_next(call), KV_NEVER)))
+    else if (set_string(call, &spot, kv_call_next(call), KV_NEVER))
         kv_call_count(call, 1);
 }
 
@@ -55,9 +71,11 @@ static void set_expiring(struct kv_call *call, enum kv_unit unit)
     int64_t deadline_ms;
     if (!kv_expiry_deadline(call, &expiry, &deadline_ms))
         return;
-    struct spot spot = kv_store_find(call->kv, key);
-    if (!kv_call_failed(call, kv_store_put(call, &spot, kv_call_next(call), deadline_ms)))
-        kv_call_ok(call);
+    struct spot spot = kv_call_find(call, key);
+    if (!set_string(call, &spot, kv_call_next(call), deadline_ms))
+        return;
+    kv_notify(call->kv, &spot, NOTIFY_GENERIC, "expire");
+    kv_call_ok(call);
 }
 
 void kv_setex(struct kv_call *call)
@@ -72,17 +90,16 @@ void kv_psetex(struct kv_call *call)
 
 void kv_getset(struct kv_call *call)
 {
-    struct spot spot = kv_call_look(call);
-    kv_call_value(call, spot.entry);
-    kv_call_failed(call, kv_store_put(call, &spot, kv_call_next(call), KV_NEVER));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
+    if (answer_string(call, &spot))
+        set_string(call, &spot, kv_call_next(call), KV_NEVER);
 }
 
 void kv_getdel(struct kv_call *call)
 {
-    struct spot spot = kv_call_look(call);
-    kv_call_value(call, spot.entry);
-    if (spot.entry != NULL)
-        kv_call_failed(call, kv_store_drop(call->kv, &spot));
+    struct spot spot = kv_call_find(call, kv_call_next(call));
+    if (answer_string(call, &spot))
+        kv_call_delete(call, &spot);
 }
 
 /* The deadline that GETEX leaves, or false when nothing is to be changed. */
@@ -90,7 +107,7 @@ static bool getex_changes(const struct kv_options *options, const struct spot *s
 {
     if (options->persist) {
         *deadline_ms = KV_NEVER;
-        return deadline_of(spot) != KV_NEVER;
+        return spot_deadline_ms(spot) != KV_NEVER;
     }
     return options->expiry.given;
 }
@@ -102,24 +119,28 @@ void kv_getex(struct kv_call *call)
     int64_t deadline_ms = KV_NEVER;
     if (!kv_options_read(call, true, &options))
         return;
-    struct spot spot = kv_store_find(call->kv, key);
+    struct spot spot = kv_call_find(call, key);
     kv_call_looked(call, &spot);
+    if (!kv_call_holds(call, &spot, TYPE_STRING))
+        return;
     if (spot.entry != NULL && options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms))
         return;
     kv_call_value(call, spot.entry);
     if (spot.entry == NULL || !getex_changes(&options, &spot, &deadline_ms))
         return;
     if (deadline_ms <= call->kv->now_ms)
-        kv_call_failed(call, kv_store_drop(call->kv, &spot));
-    else
-        kv_call_failed(call, kv_store_expire(call, &spot, deadline_ms));
+        kv_call_delete(call, &spot);
+    else if (!kv_call_failed(call, kv_store_expire(call, &spot, deadline_ms)))
+        kv_notify(call->kv, &spot, NOTIFY_GENERIC, options.persist ? "persist" : "expire");
 }
 
 void kv_mget(struct kv_call *call)
 {
     (void)reply_array(call->reply, call->argc);
-    for (uint32_t i = 0; i < call->argc; i++)
-        kv_get(call);
+    for (uint32_t i = 0; i < call->argc; i++) {
+        const struct entry *entry = kv_call_look(call).entry;
+        kv_call_value(call, entry != NULL && entry->type == TYPE_STRING ? entry : NULL);
+    }
 }
 
 /* What setting all pairs would fail on, found before any is set; NULL: nothing. */
@@ -140,15 +161,15 @@ static const char *pairs_error(const struct kv_call *call)
 static bool set_pairs(struct kv_call *call)
 {
     if (call->argc % 2 != 0) {
-        kv_call_error_named(call, "ERR wrong number of arguments for '", "' command");
+        kv_call_error_arity(call);
         return false;
     }
-    const char *error = pairs_error(call);
-    while (error == NULL && call->rest.size > 0) {
-        struct spot spot = kv_store_find(call->kv, kv_call_next(call));
-        error = kv_store_put(call, &spot, kv_call_next(call), KV_NEVER);
+    bool set = !kv_call_failed(call, pairs_error(call));
+    while (set && call->rest.size > 0) {
+        struct spot spot = kv_call_find(call, kv_call_next(call));
+        set = set_string(call, &spot, kv_call_next(call), KV_NEVER);
     }
-    return !kv_call_failed(call, error);
+    return set;
 }
 
 void kv_mset(struct kv_call *call)
@@ -161,7 +182,7 @@ void kv_msetnx(struct kv_call *call)
 {
     struct kv_call ahead = *call;
     while (call->argc % 2 == 0 && ahead.rest.size > 0) {
-        if (kv_store_find(call->kv, kv_call_next(&ahead)).entry != NULL) {
+        if (kv_call_find(call, kv_call_next(&ahead)).entry != NULL) {
             kv_call_count(call, 0);
             return;
         }

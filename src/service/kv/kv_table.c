@@ -82,6 +82,8 @@ static void segment_free_entries(struct table *table, struct segment *segment, u
         struct entry *entry = slot_entry(table->heap, segment->slots[i - 1]);
         uint64_t freed = heap_size_of(entry);
         *bytes -= freed < *bytes ? freed : *bytes;
+        if (table->pool != NULL)
+            items_clear(&(struct items){table->pool, entry_root(entry)});
         heap_free(table->heap, entry);
         segment->slots[i - 1] = 0;
         segment->count--;

@@ -34,7 +34,7 @@ struct table {
     uint64_t deepest;   /* segments whose own depth is the directory's */
     uint64_t count;     /* entries */
     uint64_t sweep;     /* kv_table_free_some: directory places still to be freed, plus one; 0 before it began */
-    struct table *next; /* in the list of those being freed */
+    struct item_pool *pool; /* kv_table_free_some: where the rows of entries go; NULL: they have none */
 };
 
 /* A place between two entries while the table does not change. */

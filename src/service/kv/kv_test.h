@@ -20,7 +20,7 @@
 #include "contract/command.h"
 #include "service/commands.h"
 #include "service/kv/kv.h"
-#include "service/kv/kv_state.h"
+#include "service/kv/kv_call.h"
 
 struct kv_test {
     struct group_spec spec;
@@ -32,6 +32,8 @@ struct kv_test {
     int64_t now_ns;
     int64_t tick_at_ns;
     uint64_t random;
+    uint16_t flags; /* enum kv_flag, of the commands that are run */
+    uint32_t level; /* 0: the newest */
     bool elsewhere; /* the client is another node's */
     bool admitted;  /* that node has seen to its limit */
 };
@@ -56,8 +58,8 @@ static inline struct kv_test *kv_test_new(size_t heap_bytes, uint64_t bytes_max)
 
 static inline void kv_test_free(struct kv_test *test)
 {
-    kv_table_check(test->kv->table);
-    kv_deadlines_check(&test->kv->deadlines);
+    kv_table_check(test->kv->databases[0]->table);
+    kv_deadlines_check(&test->kv->databases[0]->deadlines);
     heap_check(test->heap);
     heap_destroy_system(test->heap);
     heap_destroy_system(test->other);
@@ -81,9 +83,11 @@ static inline void kv_test_deliver(struct kv_test *test, bool read)
                                 .time_ns = test->now_ns,
                                 .random = test->random,
                                 .admitted = test->admitted,
+                                .level = test->level,
                                 .asked_here = !test->elsewhere};
     bool whole = command_open(buffer_span(&test->command), &delivery.command);
     assert_true(whole);
+    delivery.command.flags |= test->flags;
     if (!read)
         test->index++;
     delivery.index = test->index;
@@ -113,12 +117,26 @@ static inline uint32_t kv_test_words(const char *line)
     return count;
 }
 
+/* The command that a line begins with, also a subcommand or an internal one; or NULL. */
+static inline const struct command_spec *kv_test_spec(const char *line)
+{
+    struct span name = kv_test_word(&line);
+    const struct command_spec *spec = command_find(name);
+    for (uint16_t op = OP_TYPES_FIRST; spec == NULL && op < OP_END; op++)
+        if (command_of_service(op) != NULL && kv_argument_is(name, command_of_service(op)->name))
+            return command_of_service(op);
+    const struct command_spec *sub = spec != NULL && spec->kind == COMMAND_FRONT
+                                         ? command_find_sub(spec, kv_test_word(&line))
+                                         : NULL;
+    return sub != NULL ? sub : spec;
+}
+
 /* Encodes a line into `out`. */
 static inline void kv_test_encode(struct buffer *out, const char *line)
 {
     uint32_t count = kv_test_words(line);
-    struct span name = kv_test_word(&line);
-    const struct command_spec *spec = command_find(name);
+    const struct command_spec *spec = kv_test_spec(line);
+    (void)kv_test_word(&line);
     size_t begin = command_begin(out, spec == NULL ? 9999 : spec->op, 0, count - 1);
     for (uint32_t i = 1; i < count; i++)
         command_argument(out, kv_test_word(&line));
@@ -130,8 +148,7 @@ static inline const char *kv_test_run(struct kv_test *test, const char *line)
 {
     buffer_clear(&test->command);
     kv_test_encode(&test->command, line);
-    const char *at = line;
-    const struct command_spec *spec = command_find(kv_test_word(&at));
+    const struct command_spec *spec = kv_test_spec(line);
     kv_test_deliver(test, spec != NULL && (spec->kind == COMMAND_READ || spec->op == OP_WATCH));
     struct buffer *reply = &test->reply;
     size_t to = 0;

@@ -1,0 +1,213 @@
+/* Arguments, keys and answers of a command (kv_call.h). */
+#include "service/kv/kv_call.h"
+
+#include "base/panic.h"
+#include "contract/text.h"
+#include "service/kv/kv_use.h"
+
+struct kv_call kv_call_own(struct kv *kv, uint32_t db)
+{
+    return (struct kv_call){.kv = kv,
+                            .admitted = true,
+                            .typed = kv->typed,
+                            .time_ms = kv->now_ms,
+                            .random = kv->index,
+                            .db = db,
+                            .bytes_max = UINT64_MAX};
+}
+
+struct span kv_call_next(struct kv_call *call)
+{
+    struct span argument = {0};
+    argument_next(&call->rest, &argument);
+    return argument;
+}
+
+struct spot kv_call_look(struct kv_call *call)
+{
+    struct spot spot = kv_call_find(call, kv_call_next(call));
+    kv_call_looked(call, &spot);
+    return spot;
+}
+
+void kv_call_looked(struct kv_call *call, const struct spot *spot)
+{
+    struct service_figures *figures = &call->kv->figures;
+    figures->hits += call->kv->asked_here && spot->entry != NULL;
+    figures->misses += call->kv->asked_here && spot->entry == NULL;
+    if (spot->entry == NULL)
+        kv_notify(call->kv, spot, NOTIFY_MISS, "keymiss");
+}
+
+bool kv_call_holds(struct kv_call *call, const struct spot *spot, enum kv_type type)
+{
+    return spot->entry == NULL || spot->entry->type == type || !kv_call_failed(call, KV_ERROR_TYPE);
+}
+
+const char *kv_type_name(enum kv_type type)
+{
+    static const char *const names[TYPE_COUNT] = {"string", "list", "set", "zset", "hash", "stream"};
+    return names[type];
+}
+
+bool kv_call_delete(struct kv_call *call, struct spot *spot)
+{
+    if (spot->entry == NULL)
+        return true;
+    if (kv_call_failed(call, kv_store_drop(call->kv, spot)))
+        return false;
+    kv_notify(call->kv, spot, NOTIFY_GENERIC, "del");
+    return true;
+}
+
+static uint8_t upper_of(uint8_t c)
+{
+    return c >= 'a' && c <= 'z' ? (uint8_t)(c - ('a' - 'A')) : c;
+}
+
+bool kv_argument_is(struct span argument, const char *word)
+{
+    size_t i = 0;
+    for (; i < argument.size && word[i] != '\0'; i++)
+        if (upper_of(argument.data[i]) != upper_of((uint8_t)word[i]))
+            return false;
+    return i == argument.size && word[i] == '\0';
+}
+
+void kv_call_ok(struct kv_call *call)
+{
+    (void)reply_simple(call->reply, "OK");
+}
+
+void kv_call_error(struct kv_call *call, const char *text)
+{
+    (void)reply_error(call->reply, text);
+}
+
+bool kv_call_failed(struct kv_call *call, const char *error)
+{
+    if (error == NULL)
+        return false;
+    call->reply->size = call->reply_begin;
+    kv_call_error(call, error);
+    return true;
+}
+
+void kv_call_value(struct kv_call *call, const struct entry *entry)
+{
+    if (entry == NULL)
+        (void)reply_null(call->reply);
+    else
+        (void)reply_bulk(call->reply, entry_value(entry));
+}
+
+void kv_call_count(struct kv_call *call, int64_t value)
+{
+    (void)reply_integer(call->reply, value);
+}
+
+void kv_call_bulk(struct kv_call *call, struct span bytes)
+{
+    (void)reply_bulk(call->reply, bytes);
+}
+
+void kv_call_array(struct kv_call *call, uint64_t count)
+{
+    (void)reply_array(call->reply, count);
+}
+
+void kv_call_null(struct kv_call *call)
+{
+    (void)reply_null(call->reply);
+}
+
+void kv_call_null_array(struct kv_call *call)
+{
+    (void)reply_append(call->reply, span_string(call->resp3 ? "_\r\n" : "*-1\r\n"));
+}
+
+bool kv_call_integer(struct kv_call *call, struct span text, int64_t *out)
+{
+    if (number_parse_i64(text, out))
+        return true;
+    kv_call_error(call, KV_ERROR_INTEGER);
+    return false;
+}
+
+bool kv_call_between(struct kv_call *call, struct span text, int64_t min, int64_t max, const char *error, int64_t *out)
+{
+    bool number = number_parse_i64(text, out);
+    if (number && *out >= min && *out <= max)
+        return true;
+    char range[128];
+    struct text line = text_begin(range, sizeof range);
+    text_add(&line, "ERR value is out of range, value must between ");
+    text_add_i64(&line, min);
+    text_add(&line, " and ");
+    text_add_i64(&line, max);
+    kv_call_error(call, error != NULL ? error : number ? range : KV_ERROR_INTEGER);
+    return false;
+}
+
+bool kv_call_double(struct kv_call *call, struct span text, double *out)
+{
+    if (number_parse_double(text, out))
+        return true;
+    kv_call_error(call, KV_ERROR_FLOAT);
+    return false;
+}
+
+uint64_t kv_call_random(struct kv_call *call, uint64_t bound)
+{
+    call->random = hash_mix(call->random, call->kv->spec->hash_key[0]);
+    return call->random % bound;
+}
+
+bool kv_call_room(struct kv_call *call, uint64_t bytes)
+{
+    enum { ROOM_MIN = 128 << 10 };
+    bool room = bytes <= call->kv->admitted_max && kv_store_has_room(call->kv, bytes + ROOM_MIN);
+    return room || !kv_call_failed(call, KV_ERROR_MEMORY);
+}
+
+void kv_call_error_with(struct kv_call *call, const char *head, struct span word, const char *tail)
+{
+    enum { WORD_SIZE_MAX = 128 };
+    char error[512];
+    struct text line = text_begin(error, sizeof error);
+    text_add(&line, head);
+    for (size_t i = 0; i < word.size && i < WORD_SIZE_MAX && word.data[i] != '\0'; i++)
+        text_add_bytes(&line, (const char *)word.data + i, 1);
+    text_add(&line, tail);
+    kv_call_error(call, error);
+}
+
+void kv_call_error_named(struct kv_call *call, const char *head, const char *tail)
+{
+    kv_call_error_with(call, head, span_string(call->spec->name), tail);
+}
+
+void kv_call_error_arity(struct kv_call *call)
+{
+    kv_call_error_named(call, "ERR wrong number of arguments for '", "' command");
+}
+
+void kv_call_head_insert(struct kv_call *call, size_t begin, size_t end)
+{
+    struct buffer *reply = call->reply;
+    uint8_t head[96];
+    size_t head_size = reply->size - end;
+    if (head_size == 0)
+        return;
+    invariant(head_size <= sizeof head, "KV-CALL a head is short");
+    memcpy(head, reply->data + end, head_size);
+    memmove(reply->data + begin + head_size, reply->data + begin, end - begin);
+    memcpy(reply->data + begin, head, head_size);
+}
+
+void kv_call_array_insert(struct kv_call *call, size_t begin, uint64_t count)
+{
+    size_t end = call->reply->size;
+    kv_call_array(call, count);
+    kv_call_head_insert(call, begin, end);
+}

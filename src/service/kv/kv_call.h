@@ -1,0 +1,135 @@
+/* What the function of a command sees: its arguments, its keys, its answer. */
+#ifndef LOCKSTEP_SERVICE_KV_CALL_H
+#define LOCKSTEP_SERVICE_KV_CALL_H
+
+#include "base/number.h"
+#include "contract/reply.h"
+#include "service/commands.h"
+#include "service/kv/kv_notice.h"
+#include "service/kv/kv_state.h"
+
+struct kv_call {
+    struct kv *kv;
+    struct buffer *reply;
+    bool read;       /* executed by this member alone, outside the order: it must change nothing */
+    bool nested;     /* inside a transaction or a script */
+    bool admitted;   /* delivery.admitted */
+    bool typed;      /* the group has agreed on LEVEL_TYPES; else every answer must be that of the first release */
+    int64_t time_ms; /* for printing a time to live; at least now_ms */
+    uint64_t random;
+
+    /* kv_execute makes these of the command: */
+    const struct command *command;
+    const struct command_spec *spec;
+    struct span rest; /* arguments not yet taken */
+    uint32_t argc;    /* arguments in all, without the name or a subcommand's */
+    uint32_t db;
+    bool resp3;         /* only where the answer's shape depends on it: the front translates types */
+    uint64_t bytes_max; /* that this command may fill the store up to */
+    size_t reply_begin; /* where its answer begins */
+};
+
+#define KV_ERROR_SYNTAX "ERR syntax error"
+#define KV_ERROR_INTEGER "ERR value is not an integer or out of range"
+#define KV_ERROR_FLOAT "ERR value is not a valid float"
+#define KV_ERROR_OVERFLOW "ERR increment or decrement would overflow"
+#define KV_ERROR_SIZE "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
+#define KV_ERROR_OFFSET "ERR offset is out of range"
+#define KV_ERROR_POSITIVE "ERR value is out of range, must be positive"
+#define KV_ERROR_NO_KEY "ERR no such key"
+#define KV_ERROR_CURSOR "ERR invalid cursor"
+#define KV_ERROR_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
+#define KV_ERROR_MEMORY "OOM command not allowed when used memory > 'maxmemory'."
+
+/* Executes a command and appends its answer. The first fields of `call` are set (kv.c). */
+void kv_execute(struct kv_call *call, const struct command *command);
+
+/* A call in which the service acts by itself, under no limit; who wants answers sets `reply`. */
+struct kv_call kv_call_own(struct kv *kv, uint32_t db);
+
+/* --- arguments. What returns false has answered with an error. --- */
+
+/* The next argument; empty when there is none. `rest` may be kept and put back, to read again. */
+struct span kv_call_next(struct kv_call *call);
+static inline bool kv_call_more(const struct kv_call *call)
+{
+    return call->rest.size > 0;
+}
+
+/* True when an argument is this word, in any case. */
+bool kv_argument_is(struct span argument, const char *word);
+
+bool kv_call_integer(struct kv_call *call, struct span text, int64_t *out);
+/* `error`, unless NULL, is the answer to whatever is wrong. */
+bool kv_call_between(struct kv_call *call, struct span text, int64_t min, int64_t max, const char *error, int64_t *out);
+bool kv_call_double(struct kv_call *call, struct span text, double *out);
+
+/* A number below `bound`, which is not 0; in an update the same on all members. */
+uint64_t kv_call_random(struct kv_call *call, uint64_t bound);
+
+/* There is room for a few times the size of every command. One that makes more out of what is stored asks first. */
+bool kv_call_room(struct kv_call *call, uint64_t bytes);
+
+/* --- keys --- */
+
+static inline struct spot kv_call_find(const struct kv_call *call, struct span key)
+{
+    return kv_store_find(call->kv, call->db, key);
+}
+
+/* Finds the key that is the next argument, for a client that wants to know its value: that is a hit or a miss. */
+struct spot kv_call_look(struct kv_call *call);
+/* The same for a key that was found already. */
+void kv_call_looked(struct kv_call *call, const struct spot *spot);
+
+/* True when the key is absent or of that type; else WRONGTYPE is the whole answer. */
+bool kv_call_holds(struct kv_call *call, const struct spot *spot, enum kv_type type);
+
+/* As TYPE says it. */
+const char *kv_type_name(enum kv_type type);
+
+/* Deletes a key and notifies "del", if it exists. False after an answered error. */
+bool kv_call_delete(struct kv_call *call, struct spot *spot);
+
+/* --- answers. They ignore a full reply heap, since the command has taken effect by then. --- */
+
+void kv_call_ok(struct kv_call *call);
+void kv_call_error(struct kv_call *call, const char *text);
+void kv_call_value(struct kv_call *call, const struct entry *entry); /* a string; null for NULL */
+void kv_call_count(struct kv_call *call, int64_t value);
+void kv_call_bulk(struct kv_call *call, struct span bytes);
+void kv_call_array(struct kv_call *call, uint64_t count);
+void kv_call_null(struct kv_call *call);
+void kv_call_null_array(struct kv_call *call); /* RESP2 has two nulls */
+
+/* True when there is an error: it becomes the whole answer, in place of what was answered already. */
+bool kv_call_failed(struct kv_call *call, const char *error);
+
+/* Errors of head, at most 128 bytes of a word or else the command's name, tail. */
+void kv_call_error_with(struct kv_call *call, const char *head, struct span word, const char *tail);
+void kv_call_error_named(struct kv_call *call, const char *head, const char *tail);
+void kv_call_error_arity(struct kv_call *call);
+
+/* Moves the short head that was appended since the answer had `end` bytes before what was since it had `begin`. */
+void kv_call_head_insert(struct kv_call *call, size_t begin, size_t end);
+/* Puts the head of an array of `count` values there. */
+void kv_call_array_insert(struct kv_call *call, size_t begin, uint64_t count);
+
+/* --- one function for each command of the service --- */
+
+#define KV_DECLARE_UPDATE(name) void kv_##name(struct kv_call *call);
+#define KV_DECLARE_READ(name) void kv_##name(struct kv_call *call);
+#define KV_DECLARE_FRONT(name)
+#define COMMAND(id, name, op, kind, ...) KV_DECLARE_##kind(name)
+#define SUBCOMMAND(...)
+#define DOTTED(...)
+#define NESTED(container, id, parent, name, op, kind, ...) KV_DECLARE_##kind(parent##_##name)
+#define INTERNAL(id, name, op, kind, arity) KV_DECLARE_##kind(name)
+#include "service/commands.def"
+#undef COMMAND
+#undef SUBCOMMAND
+#undef DOTTED
+void kv_exec(struct kv_call *call);
+void kv_watch(struct kv_call *call);
+
+#endif

@@ -1,0 +1,74 @@
+/* Databases as wholes. One that is flushed is put aside, and freed piece by piece once nobody uses it. */
+#include "service/kv/kv_notice.h"
+
+struct database *kv_database_create(struct kv *kv, uint64_t count)
+{
+    struct database *database = heap_alloc(kv->heap, sizeof *database);
+    struct table *table = database == NULL ? NULL : kv_table_create_sized(kv->heap, kv->spec->hash_key, count);
+    if (table == NULL) {
+        heap_free(kv->heap, database);
+        return NULL;
+    }
+    table->pool = &kv->pool;
+    *database = (struct database){.table = table, .due.pool = &kv->pool, .uses.pool = &kv->pool, .users = 1};
+    kv_deadlines_init(&database->deadlines, kv->heap);
+    return database;
+}
+
+void kv_database_release(struct kv *kv, struct database *database)
+{
+    if (database == NULL || --database->users > 0)
+        return;
+    items_clear(&database->due);
+    database->next = kv->garbage;
+    kv->garbage = database;
+}
+
+void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
+{
+    if (kv->undo.running)
+        kv_undo_note_database(kv, db);
+    kv->bytes += database->bytes - kv->databases[db]->bytes;
+    kv_database_release(kv, kv->databases[db]);
+    kv->databases[db] = database;
+    kv->timed |= 1u << db;
+}
+
+bool kv_database_flush(struct kv *kv, uint32_t db)
+{
+    if (kv->databases[db]->table->count > 0) {
+        struct database *empty = kv_database_create(kv, 0);
+        if (empty == NULL)
+            return false;
+        kv_database_replace(kv, db, empty);
+    }
+    kv_notice_database(kv, db);
+    return true;
+}
+
+void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other)
+{
+    struct database *first = kv->databases[one], *second = kv->databases[other];
+    first->users++;
+    second->users++;
+    kv_database_replace(kv, one, second);
+    kv_database_replace(kv, other, first);
+    kv->swapped[one] = kv->swapped[other] = kv->index;
+    kv_notice_database(kv, one);
+    kv_notice_database(kv, other);
+}
+
+void kv_collect(struct kv *kv, uint64_t bytes)
+{
+    if (kv->pool.garbage != NULL)
+        items_collect(&kv->pool, bytes);
+    while (kv->garbage != NULL && bytes > 0) {
+        struct database *database = kv->garbage;
+        if (!kv_deadlines_free_some(&database->deadlines))
+            return;
+        if (!kv_table_free_some(database->table, &bytes))
+            continue;
+        kv->garbage = database->next;
+        heap_free(kv->heap, database);
+    }
+}

@@ -1,0 +1,81 @@
+/* Deleting what has expired: keys, and fields of hashes. Both are absent from their deadline on; here they go, a few
+ * with each update, in an order that is a function of the state. */
+#include "service/kv/kv_value.h"
+
+enum {
+    RECLAIM_KEYS = 20, /* of a database, deleted in one delivery */
+    RECLAIM_FIELDS = 64,
+};
+
+static void reclaim_keys(struct kv *kv, uint32_t db)
+{
+    for (int i = 0; i < RECLAIM_KEYS; i++) {
+        const struct deadline *first = kv_deadlines_first(&kv->databases[db]->deadlines);
+        if (first == NULL || first->at_ms > kv->now_ms)
+            return;
+        struct spot spot = {.key = entry_key(first->entry), .hash = first->hash, .block = first->entry, .db = db};
+        if (kv_store_drop(kv, &spot) != NULL)
+            return;
+    }
+}
+
+static int64_t fields_due_ms(const struct database *database)
+{
+    return database->due.root == NULL ? KV_NEVER : (int64_t)item_key_number(items_at(&database->due, 0).key, 1, 8);
+}
+
+/* Erases expired fields of a hash while the budget lasts. */
+static void reclaim_hash(struct kv *kv, const struct spot *spot, int *budget)
+{
+    struct kv_value hash = kv_value_at(kv, spot, TYPE_HASH);
+    for (; *budget > 0 && kv_value_first_deadline_ms(&hash.items, hash.type, hash.encoding) <= kv->now_ms; --*budget) {
+        struct items *row = kv_value_edit(&hash);
+        struct item_key named = kv_named_key(kv, kv_key_name(items_at(row, 0).key, SORTED_HEAD_SIZE));
+        uint64_t rank;
+        if (items_search(row, &named, &rank, NULL))
+            items_erase(row, rank, 1);
+        items_erase(row, 0, 1);
+    }
+    kv_value_done(&hash, "hexpired");
+}
+
+static void reclaim_fields(struct kv *kv, uint32_t db)
+{
+    for (int budget = RECLAIM_FIELDS; budget > 0 && fields_due_ms(kv->databases[db]) <= kv->now_ms; budget--) {
+        struct items due = items_copy(&kv->databases[db]->due); /* the key is borrowed from it */
+        struct spot spot = kv_store_find(kv, db, kv_key_name(items_at(&due, 0).key, SORTED_HEAD_SIZE));
+        if (spot.entry != NULL)
+            reclaim_hash(kv, &spot, &budget);
+        else
+            (void)kv_store_drop(kv, &spot);
+        items_clear(&due);
+    }
+}
+
+void kv_reclaim(struct kv *kv)
+{
+    for (uint32_t timed = kv->timed; timed != 0; timed &= timed - 1) {
+        uint32_t db = (uint32_t)__builtin_ctz(timed);
+        struct database *database = kv->databases[db];
+        reclaim_keys(kv, db);
+        reclaim_fields(kv, db);
+        kv_deadlines_trim(&database->deadlines);
+        if (database->deadlines.count == 0 && database->due.root == NULL)
+            kv->timed &= ~(1u << db);
+    }
+}
+
+int64_t kv_reclaim_due_ms(const struct kv *kv)
+{
+    int64_t due_ms = KV_NEVER;
+    for (uint32_t timed = kv->timed; timed != 0; timed &= timed - 1) {
+        const struct database *database = kv->databases[__builtin_ctz(timed)];
+        const struct deadline *first = kv_deadlines_first(&database->deadlines);
+        int64_t fields_ms = fields_due_ms(database);
+        if (first != NULL && first->at_ms < due_ms)
+            due_ms = first->at_ms;
+        if (fields_ms < due_ms)
+            due_ms = fields_ms;
+    }
+    return due_ms;
+}

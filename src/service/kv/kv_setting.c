@@ -1,0 +1,57 @@
+/* Replicated settings (kv_setting.h). Those that were set are items of the own row "settings": name, decimal value. */
+#include "service/kv/kv_value.h"
+
+#define SPEC(constant, ...) [constant] = {__VA_ARGS__},
+const struct kv_setting_spec kv_setting_specs[KV_SETTING_COUNT] = {KV_SETTING_LIST(SPEC)};
+
+void kv_settings_load(struct kv *kv)
+{
+    struct kv_value row = kv_value_own(kv, "settings");
+    for (size_t i = 0; i < KV_SETTING_COUNT; i++) {
+        uint64_t rank;
+        struct item item;
+        if (!items_find(&row.items, span_string(kv_setting_specs[i].name), &rank, &item) ||
+            !number_parse_i64(item.value, &kv->settings[i]))
+            kv->settings[i] = kv_setting_specs[i].usual;
+    }
+}
+
+static bool pair_read(struct kv_call *call)
+{
+    struct span name = kv_call_next(call), text = kv_call_next(call);
+    int64_t value;
+    for (const struct kv_setting_spec *spec = kv_setting_specs; spec < kv_setting_specs + KV_SETTING_COUNT; spec++)
+        if (span_equal(name, span_string(spec->name)))
+            return kv_call_between(call, text, spec->min, spec->max, NULL, &value);
+    kv_call_error_with(call, "ERR there is no setting '", name, "'");
+    return false;
+}
+
+void kv_configure(struct kv_call *call)
+{
+    struct span pairs = call->rest;
+    while (kv_call_more(call))
+        if (!pair_read(call))
+            return;
+    struct kv_value row = kv_value_own(call->kv, "settings");
+    for (call->rest = pairs; kv_call_more(call);) {
+        struct item_key name = {.tail = kv_call_next(call)};
+        uint64_t rank;
+        if (items_search(&row.items, &name, &rank, NULL))
+            items_assign(kv_value_edit(&row), rank, kv_call_next(call));
+        else
+            items_insert(kv_value_edit(&row), rank, &name, kv_call_next(call));
+    }
+    kv_value_done(&row, NULL);
+    kv_settings_load(call->kv);
+    kv_call_ok(call);
+}
+
+void kv_settings(struct kv_call *call)
+{
+    (void)reply_map(call->reply, KV_SETTING_COUNT);
+    for (size_t i = 0; i < KV_SETTING_COUNT; i++) {
+        kv_call_bulk(call, span_string(kv_setting_specs[i].name));
+        kv_call_count(call, call->kv->settings[i]);
+    }
+}

@@ -1,0 +1,131 @@
+/* Taking changes back. Before the store changes something it notes a step here; undoing does the opposite of each, last
+ * first, through the store again. A row is kept by sharing it, and of a string that is patched only the bytes that
+ * change: so a step costs what the change does. */
+#include "base/panic.h"
+#include "service/kv/kv_call.h"
+
+enum step_kind { WAS_ABSENT, WAS_WHOLE, WAS_PATCHED, WAS_DATABASE };
+
+struct undo_step {
+    struct undo_step *before;
+    enum step_kind kind;
+    uint32_t db;
+    struct database *database; /* that had this number then */
+    struct entry *old;         /* the key, with its value or the bytes under the patch */
+    int64_t deadline_ms;
+    uint64_t value_size, offset; /* of what is patched */
+};
+
+enum { STEP_CHARGE = 128 };
+
+static struct undo_step *step_add(struct kv *kv, enum step_kind kind, const struct spot *spot, struct span bytes)
+{
+    struct undo_step *step = heap_alloc(kv->heap, sizeof *step);
+    struct entry *old = kv_store_block(kv, spot->key.size, bytes.size, KV_NEVER);
+    invariant(step != NULL && old != NULL, "KV-UNDO the heap has the room that the limit of the data leaves");
+    if (spot->key.size > 0)
+        memcpy(old->bytes + entry_key_offset(old), spot->key.data, spot->key.size);
+    if (bytes.size > 0)
+        memcpy(entry_value_bytes(old), bytes.data, bytes.size);
+    *step = (struct undo_step){.before = kv->undo.last,
+                               .kind = kind,
+                               .db = spot->db,
+                               .database = kv->databases[spot->db],
+                               .old = old,
+                               .deadline_ms = spot->block == NULL ? KV_NEVER : entry_deadline_ms(spot->block)};
+    step->database->users++;
+    kv->undo.last = step;
+    kv->undo.bytes += STEP_CHARGE + spot->key.size + bytes.size;
+    return step;
+}
+
+void kv_undo_note(struct kv *kv, const struct spot *spot)
+{
+    if (spot->block != NULL && spot->block->noted)
+        return;
+    if (spot->block == NULL) {
+        step_add(kv, WAS_ABSENT, spot, (struct span){0});
+        return;
+    }
+    struct entry *old = step_add(kv, WAS_WHOLE, spot, entry_value(spot->block))->old;
+    old->type = spot->block->type;
+    old->encoding = spot->block->encoding;
+    struct items row = entry_items(kv, old);
+    (void)items_copy(&row);
+}
+
+void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset, uint64_t size)
+{
+    if (spot->entry->noted)
+        return;
+    struct span value = entry_value(spot->entry);
+    offset = offset < value.size ? offset : value.size;
+    size = size < value.size - offset ? size : value.size - offset;
+    struct undo_step *step = step_add(kv, WAS_PATCHED, spot, span_of(value.data + offset, size));
+    step->value_size = value.size;
+    step->offset = offset;
+}
+
+void kv_undo_note_database(struct kv *kv, uint32_t db)
+{
+    enum { EMPTY_DATABASE_CHARGE = 5 << 10 };
+    step_add(kv, WAS_DATABASE, &(struct spot){.db = db}, (struct span){0});
+    kv->undo.bytes += EMPTY_DATABASE_CHARGE;
+}
+
+void kv_undo_begin(struct kv *kv)
+{
+    invariant(!kv->undo.running, "KV-UNDO one at a time");
+    kv->undo = (struct kv_undo){.running = true, .notices_size = kv->notices.size};
+}
+
+static const char *unpatch(struct kv_call *call, struct spot *spot, const struct undo_step *step)
+{
+    struct span bytes = entry_value(step->old);
+    const char *error = kv_store_expire(call, spot, step->deadline_ms);
+    if (error == NULL)
+        error = kv_store_patch(call, spot, step->value_size, step->offset, bytes.size);
+    if (error == NULL)
+        memcpy(entry_value_bytes(spot->entry) + step->offset, bytes.data, bytes.size);
+    return error;
+}
+
+static void take_back(struct kv *kv, const struct undo_step *step)
+{
+    if (step->kind == WAS_DATABASE) {
+        step->database->users++;
+        kv_database_replace(kv, step->db, step->database);
+        return;
+    }
+    struct kv_call call = kv_call_own(kv, step->db);
+    struct spot spot = kv_call_find(&call, entry_key(step->old));
+    const char *error = step->kind == WAS_ABSENT  ? kv_store_drop(kv, &spot)
+                        : step->kind == WAS_WHOLE ? kv_store_copy(&call, &spot, step->old, step->deadline_ms)
+                                                  : unpatch(&call, &spot, step);
+    invariant(error == NULL, "KV-UNDO there is room for what was there");
+}
+
+static void step_free(struct kv *kv, struct undo_step *step)
+{
+    const struct table *table = step->database->table;
+    struct span key = entry_key(step->old);
+    struct entry *entry = kv_table_find(table, kv_table_hash(table, key), key);
+    if (entry != NULL)
+        entry->noted = false;
+    kv_database_release(kv, step->database);
+    entry_free(&kv->pool, step->old);
+    heap_free(kv->heap, step);
+}
+
+void kv_undo_end(struct kv *kv, bool keep)
+{
+    kv->undo.running = false;
+    for (struct undo_step *step; (step = kv->undo.last) != NULL;) {
+        kv->undo.last = step->before;
+        if (!keep)
+            take_back(kv, step);
+        step_free(kv, step);
+    }
+    if (!keep)
+        kv->notices.size = kv->undo.notices_size;
+}
