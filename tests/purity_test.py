@@ -31,8 +31,8 @@ ALLOWED = {
     "__udivti3", "__umodti3", "__divti3", "__modti3", "__multi3", "__popcountdi2",
 }
 
-# What only the named object may need: a pure function of ISA-L.
-ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi"}}
+# What only the named object may need: pure functions of ISA-L and LibLZF.
+ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi"}, "rdb.c.o": {"crc64_jones_refl", "lzf_decompress"}}
 
 WRITABLE_TYPES = set("DdBbCGgSs")
 

@@ -1,0 +1,106 @@
+/* The words of RDB, Redis' format for snapshots and for the payloads of DUMP and FUNCTION DUMP.
+ *
+ *   length  = 00 and 6 bits | 01 and 14 bits | 0x80 and 32 bits | 0x81 and 64 bits; the highest first
+ *   string  = length, bytes | 0xc0, 0xc1 or 0xc2 and an integer of 1, 2 or 4 bytes | 0xc3, length packed, length, LZF
+ *   payload = body, u16 version, u64 checksum of both
+ *
+ * The body of DUMP is a type and its value; that of FUNCTION DUMP is RDB_FUNCTION and a string for each library.
+ * Reader and writer remember a failure, so their users ask once. */
+#ifndef LOCKSTEP_SERVICE_KV_DUMP_RDB_H
+#define LOCKSTEP_SERVICE_KV_DUMP_RDB_H
+
+#include "base/buffer.h"
+
+enum {
+    RDB_VERSION_WRITTEN = 10, /* Redis 7.0 */
+    RDB_VERSION_REDIS = 12,   /* the last that is known of Redis */
+    RDB_VERSION_VALKEY = 80,  /* Valkey 9 */
+    RDB_TRAILER_SIZE = 10,
+    RDB_STRING_SIZE_MAX = 512 << 20,
+};
+
+/* What a record begins with. */
+enum rdb_tag {
+    RDB_STRING,
+    RDB_LIST,
+    RDB_SET,
+    RDB_ZSET_TEXT,
+    RDB_HASH,
+    RDB_ZSET,
+    RDB_MODULE_DRAFT,
+    RDB_MODULE,
+    RDB_HASH_ZIPMAP = 9,
+    RDB_LIST_ZIPLIST,
+    RDB_SET_INTSET,
+    RDB_ZSET_ZIPLIST,
+    RDB_HASH_ZIPLIST,
+    RDB_LIST_ZIPLISTS,
+    RDB_STREAM_1,
+    RDB_HASH_LISTPACK,
+    RDB_ZSET_LISTPACK,
+    RDB_LIST_LISTPACKS,
+    RDB_STREAM_2,
+    RDB_SET_LISTPACK,
+    RDB_STREAM_3,
+    RDB_HASH_TIMED, /* in Valkey; Redis means something else by it */
+    RDB_SLOT_SIZES = 244,
+    RDB_FUNCTION,
+    RDB_FUNCTION_DRAFT,
+    RDB_MODULE_DATA,
+    RDB_IDLE,
+    RDB_FREQUENCY,
+    RDB_REMARK,
+    RDB_DATABASE_SIZES,
+    RDB_DEADLINE_MS,
+    RDB_DEADLINE_S,
+    RDB_DATABASE,
+    RDB_END,
+};
+
+/* CRC-64/Jones, continued from `seed`, which is 0 to begin. */
+uint64_t rdb_checksum(uint64_t seed, struct span bytes);
+
+static inline bool rdb_version_is_known(unsigned version)
+{
+    return version <= RDB_VERSION_REDIS || version == RDB_VERSION_VALKEY;
+}
+
+/* After a failure all that is read is zero or empty, and nothing is left. */
+struct rdb_reader {
+    struct span rest;
+    unsigned version;
+    bool failed;
+    bool cut; /* it failed for want of bytes */
+};
+
+/* Stands before the body of a payload. False when its version or its checksum is wrong. */
+bool rdb_open_payload(struct span payload, struct rdb_reader *out);
+
+/* Fails unless that holds. True when nothing has failed. */
+bool rdb_require(struct rdb_reader *reader, bool holds);
+
+struct span rdb_read_bytes(struct rdb_reader *reader, uint64_t size);
+/* Of 1 to 8 bytes, the lowest first. */
+uint64_t rdb_read_unsigned(struct rdb_reader *reader, unsigned size);
+int64_t rdb_read_signed(struct rdb_reader *reader, unsigned size);
+/* The highest first. */
+uint64_t rdb_read_big_endian(struct rdb_reader *reader, unsigned size);
+uint64_t rdb_read_length(struct rdb_reader *reader);
+/* It lies in what is read or else in `scratch`, which is overwritten; it is at most 88 times as long as it was there. */
+struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch);
+
+struct rdb_writer {
+    struct buffer *out; /* appended to */
+    bool failed;        /* its heap was full */
+};
+
+void rdb_write_bytes(struct rdb_writer *writer, struct span bytes);
+void rdb_write_unsigned(struct rdb_writer *writer, uint64_t number, unsigned size);
+void rdb_write_big_endian(struct rdb_writer *writer, uint64_t number, unsigned size);
+void rdb_write_length(struct rdb_writer *writer, uint64_t length);
+/* Never packed: what LZF makes of it differs between builds, and members must agree on answers. */
+void rdb_write_string(struct rdb_writer *writer, struct span string);
+/* Makes a payload of what the buffer holds from `begin` on. */
+void rdb_write_trailer(struct rdb_writer *writer, size_t begin, unsigned version);
+
+#endif
