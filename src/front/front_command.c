@@ -41,37 +41,83 @@ static void reply_tips(struct buffer *reply, unsigned bits)
             reply_text(reply, command_tip_text(place));
 }
 
-/* Where the keys are: one range that begins at an index. */
-static void reply_key_specs(struct buffer *reply, const struct command_spec *spec)
+static void reply_field(struct buffer *reply, const char *name, int64_t value)
 {
-    if (spec->first_key == 0) {
-        (void)reply_set(reply, 0);
-        return;
-    }
-    (void)reply_set(reply, 1);
+    reply_text(reply, name);
+    (void)reply_integer(reply, value);
+}
+
+/* One of the two steps of a key specification; so many fields must follow. */
+static void reply_step(struct buffer *reply, const char *step, const char *type, uint64_t fields)
+{
+    reply_text(reply, step);
+    (void)reply_map(reply, 2);
+    reply_text(reply, "type");
+    reply_text(reply, type);
+    reply_text(reply, "spec");
+    (void)reply_map(reply, fields);
+}
+
+/* Begins a key specification: at a place, or behind a keyword that is looked for from there on. */
+static void reply_search(struct buffer *reply, uint32_t use, const char *keyword, int64_t place)
+{
     (void)reply_map(reply, 3);
     reply_text(reply, "flags");
-    reply_bits(reply, spec->key_flags, command_key_text, "");
-    reply_text(reply, "begin_search");
-    (void)reply_map(reply, 2);
-    reply_text(reply, "type");
-    reply_text(reply, "index");
-    reply_text(reply, "spec");
-    (void)reply_map(reply, 1);
-    reply_text(reply, "index");
-    (void)reply_integer(reply, spec->first_key);
-    reply_text(reply, "find_keys");
-    (void)reply_map(reply, 2);
-    reply_text(reply, "type");
-    reply_text(reply, "range");
-    reply_text(reply, "spec");
-    (void)reply_map(reply, 3);
-    reply_text(reply, "lastkey");
-    (void)reply_integer(reply, spec->last_key < 0 ? spec->last_key : spec->last_key - spec->first_key);
-    reply_text(reply, "keystep");
-    (void)reply_integer(reply, spec->key_step);
-    reply_text(reply, "limit");
-    (void)reply_integer(reply, 0);
+    reply_bits(reply, use, command_key_text, "");
+    if (keyword == NULL) {
+        reply_step(reply, "begin_search", "index", 1);
+        reply_field(reply, "index", place);
+        return;
+    }
+    reply_step(reply, "begin_search", "keyword", 2);
+    reply_text(reply, "keyword");
+    reply_text(reply, keyword);
+    reply_field(reply, "startfrom", place);
+}
+
+static void reply_range(struct buffer *reply, int last, int step, int limit)
+{
+    reply_step(reply, "find_keys", "range", 3);
+    reply_field(reply, "lastkey", last);
+    reply_field(reply, "keystep", step);
+    reply_field(reply, "limit", limit);
+}
+
+static void reply_fixed_keys(struct buffer *reply, const struct command_spec *spec, int first, int last)
+{
+    reply_search(reply, command_key_use(spec, first == spec->first_key), NULL, first);
+    reply_range(reply, last < 0 ? last : last - first, spec->key_step, 0);
+}
+
+static void reply_keys_after(struct buffer *reply, const struct command_spec *spec, const char *keyword, bool half)
+{
+    reply_search(reply, command_key_use(spec, false), keyword, command_option_place(spec));
+    reply_range(reply, half ? -1 : 0, 1, half ? 2 : 0);
+}
+
+static void reply_key_specs(struct buffer *reply, const struct command_spec *spec)
+{
+    uint32_t more = spec->key_flags & KEYS_MOVABLE;
+    bool split = spec->first_key != spec->last_key && command_key_use(spec, true) != command_key_use(spec, false);
+    bool distances = more == KEYS_AFTER_STORE && spec->group == GROUP_GEO;
+    (void)reply_set(reply, (uint64_t)(spec->first_key != 0) + split + (more != 0) + distances);
+    if (spec->first_key != 0)
+        reply_fixed_keys(reply, spec, spec->first_key, split ? spec->first_key : spec->last_key);
+    if (split)
+        reply_fixed_keys(reply, spec, spec->first_key + 1, spec->last_key);
+    if (more == KEYS_AFTER_STREAMS) {
+        reply_keys_after(reply, spec, "STREAMS", true);
+    } else if (more == KEYS_AFTER_STORE) {
+        reply_keys_after(reply, spec, "STORE", false);
+    } else if (more != 0) {
+        reply_search(reply, command_key_use(spec, false), NULL, more == KEYS_COUNTED_AT_1 ? 1 : 2);
+        reply_step(reply, "find_keys", "keynum", 3);
+        reply_field(reply, "keynumidx", 0);
+        reply_field(reply, "firstkey", 1);
+        reply_field(reply, "keystep", 1);
+    }
+    if (distances)
+        reply_keys_after(reply, spec, "STOREDIST", false);
 }
 
 static uint64_t subcommand_count(const struct command_spec *parent)
@@ -228,7 +274,7 @@ static bool passes(const struct command_spec *spec, enum filter_kind kind, struc
 {
     switch (kind) {
     case FILTER_NONE:
-        return spec->parent == 0;
+        return true;
     case FILTER_PATTERN:
         return front_glob(text, span_string(spec->name));
     case FILTER_CATEGORY:
@@ -270,73 +316,63 @@ void front_command_list(struct front_call *call, struct buffer *reply)
 
 /* ---- GETKEYS ---- */
 
-/* The keys of a whole command behind the first two words: how many, and where the next one is. NULL: `reply` has the
- * error. */
-static const struct command_spec *keys_of(const struct front_call *call, struct resp_command *inner, int64_t *count,
-                                          struct buffer *reply)
+/* Of the whole command that is asked about. NULL: `reply` has the error. */
+static const struct command_spec *spec_of(const struct resp_command *inner, struct buffer *reply)
 {
-    *inner = call->words;
-    inner->pieces += 2;
-    inner->count -= 2;
     const struct command_spec *spec = command_find(resp_argument(inner, 0));
-    if (spec == NULL) {
+    if (spec != NULL && inner->count > 1 && command_is_container(spec))
+        spec = command_find_sub(spec, resp_argument(inner, 1));
+    if (spec == NULL)
         (void)reply_error(reply, "ERR Invalid command specified");
-        return NULL;
-    }
-    if (spec->first_key == 0) {
+    else if (!command_has_keys(spec) || (spec->key_flags & KEY_NOT_KEY) != 0)
         (void)reply_error(reply, "ERR The command has no key arguments");
-        return NULL;
-    }
-    int64_t last = spec->last_key < 0 ? (int64_t)inner->count + spec->last_key : spec->last_key;
-    if (!command_arity_suits(spec, inner->count) || last >= (int64_t)inner->count) {
+    else if (!command_arity_suits(spec, inner->count))
         (void)reply_error(reply, "ERR Invalid number of arguments specified for command");
-        return NULL;
-    }
-    *count = last < spec->first_key ? 0 : (last - spec->first_key) / spec->key_step + 1;
-    return spec;
+    else
+        return spec;
+    return NULL;
 }
 
-static struct span key_at(const struct command_spec *spec, const struct resp_command *inner, int64_t place)
+/* SET reads its key only with the option GET. */
+static uint32_t use_of(const struct command_spec *spec, const struct resp_command *inner, bool first)
 {
-    return resp_argument(inner, (uint32_t)(spec->first_key + place * spec->key_step));
+    bool reads = spec->op != OP_SET;
+    for (uint32_t i = 3; !reads && i < inner->count; i++)
+        reads = front_same(resp_argument(inner, i), "get");
+    return reads ? command_key_use(spec, first) & ~(uint32_t)KEY_VARIABLE_FLAGS : KEY_OW | KEY_UPDATE;
 }
 
 void front_command_getkeys(struct front_call *call, struct buffer *reply)
 {
-    struct resp_command inner;
-    int64_t count;
-    const struct command_spec *spec = keys_of(call, &inner, &count, reply);
+    struct resp_command inner = {call->words.base, call->words.pieces + 2, call->words.count - 2, 0};
+    const struct command_spec *spec = spec_of(&inner, reply);
     if (spec == NULL)
         return;
-    (void)reply_array(reply, (uint64_t)count);
-    for (int64_t i = 0; i < count; i++)
-        (void)reply_bulk(reply, key_at(spec, &inner, i));
-}
-
-/* SET alone does more with its key when it has an option: GET. */
-static unsigned flags_of(const struct command_spec *spec, const struct resp_command *inner)
-{
-    if ((spec->key_flags & KEY_VARIABLE_FLAGS) == 0)
-        return spec->key_flags;
-    for (uint32_t i = 3; i < inner->count; i++)
-        if (front_same(resp_argument(inner, i), "get"))
-            return KEY_RW | KEY_ACCESS | KEY_UPDATE;
-    return KEY_OW | KEY_UPDATE;
-}
-
-void front_command_getkeysandflags(struct front_call *call, struct buffer *reply)
-{
-    struct resp_command inner;
-    int64_t count;
-    const struct command_spec *spec = keys_of(call, &inner, &count, reply);
-    if (spec == NULL)
-        return;
-    (void)reply_array(reply, (uint64_t)count);
-    for (int64_t i = 0; i < count; i++) {
-        (void)reply_array(reply, 2);
-        (void)reply_bulk(reply, key_at(spec, &inner, i));
-        reply_bits(reply, flags_of(spec, &inner), command_key_text, "");
+    bool with_use = call->spec->op == OP_COMMAND_GETKEYSANDFLAGS;
+    struct command_keys keys = command_keys_begin(spec, inner.count - 1);
+    struct buffer *found = &call->front->text;
+    size_t count = 0, last_begin = 0;
+    buffer_clear(found);
+    for (uint32_t place = 1; place < inner.count; place++) {
+        if (!command_keys_take(&keys, resp_argument(&inner, place)))
+            continue;
+        if (count == 2 && (spec->key_flags & KEYS_AFTER_STORE) != 0)
+            found->size = last_begin; /* the last STORE counts */
+        else
+            count++;
+        last_begin = found->size;
+        if (with_use)
+            (void)reply_array(found, 2);
+        (void)reply_bulk(found, resp_argument(&inner, place));
+        if (with_use)
+            reply_bits(found, use_of(spec, &inner, count == 1), command_key_text, "");
     }
+    if ((keys.malformed || count == 0) && (spec->flags & CMD_NO_MANDATORY_KEYS) == 0) {
+        (void)reply_error(reply, "ERR Invalid arguments specified for command");
+        return;
+    }
+    (void)reply_array(reply, count);
+    (void)reply_append(reply, buffer_span(found));
 }
 
 void front_command_help(struct front_call *call, struct buffer *reply)

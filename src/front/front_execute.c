@@ -39,7 +39,7 @@ static const struct {
     {OP_COMMAND_DOCS, front_command_docs},
     {OP_COMMAND_LIST, front_command_list},
     {OP_COMMAND_GETKEYS, front_command_getkeys},
-    {OP_COMMAND_GETKEYSANDFLAGS, front_command_getkeysandflags},
+    {OP_COMMAND_GETKEYSANDFLAGS, front_command_getkeys},
     {OP_COMMAND_HELP, front_command_help},
     {OP_LASTSAVE, front_lastsave},
     {OP_CONFIG_GET, front_config_get},
@@ -70,7 +70,7 @@ front_plain *front_plain_of(uint16_t op)
     for (size_t i = 0; i < sizeof plain_commands / sizeof plain_commands[0]; i++)
         if (plain_commands[i].op == op)
             return plain_commands[i].plain;
-    return NULL;
+    return strstr(command_by_op(op)->name, "|help") != NULL ? front_help : NULL;
 }
 
 static front_control *control_of(uint16_t op)
@@ -163,14 +163,25 @@ void front_wrong_subcommand(struct front_call *call, struct buffer *reply)
     (void)resp_error_write(reply, buffer_span(text));
 }
 
-static bool has_subcommands(const struct command_spec *spec)
+void front_help(struct front_call *call, struct buffer *reply)
 {
-    if (spec->kind != COMMAND_FRONT)
-        return false;
-    const struct command_spec *at = spec;
-    while ((at = command_following(at)) != NULL && at->parent != spec->op)
-        ;
-    return at != NULL;
+    const struct command_spec *parent = command_by_op(call->spec->parent);
+    struct buffer *text = &call->front->text;
+    uint64_t lines = 1;
+    buffer_clear(text);
+    front_print(text, "+");
+    print_upper(text, span_string(parent->name));
+    front_print(text, " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:\r\n");
+    for (const struct command_spec *sub = NULL; (sub = command_following(sub)) != NULL;) {
+        if (sub->parent != parent->op)
+            continue;
+        front_print(text, "+");
+        print_upper(text, span_string(sub->name + strlen(parent->name) + 1));
+        front_print(text, "\r\n+    %s.\r\n", sub->summary);
+        lines += 2;
+    }
+    (void)reply_array(reply, lines);
+    (void)reply_append(reply, buffer_span(text));
 }
 
 const struct command_spec *front_resolve(struct front *front, const struct resp_command *words, struct buffer *reply)
@@ -180,7 +191,7 @@ const struct command_spec *front_resolve(struct front *front, const struct resp_
         unknown_command(front, words, reply);
         return NULL;
     }
-    if (words->count >= 2 && has_subcommands(spec)) {
+    if (words->count >= 2 && spec->kind == COMMAND_FRONT && command_is_container(spec)) {
         const struct command_spec *sub = command_find_sub(spec, resp_argument(words, 1));
         if (sub == NULL) {
             unknown_subcommand(front, spec, resp_argument(words, 1), reply);

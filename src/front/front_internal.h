@@ -150,6 +150,8 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
 /* The spec of the words, its subcommand resolved, and its arity checked; NULL: `reply` has the error. */
 const struct command_spec *front_resolve(struct front *front, const struct resp_command *words, struct buffer *reply);
 front_plain *front_plain_of(uint16_t op);
+/* HELP of any container, from the table. */
+front_plain front_help;
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 
@@ -301,7 +303,7 @@ bool front_client_set_text(struct connection *connection, char **field, struct s
 /* front_info.c, front_status.c, front_command.c, front_config.c */
 front_plain front_info, front_role, front_time, front_lockstep_status, front_lockstep_help;
 front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
-    front_command_getkeys, front_command_getkeysandflags, front_command_help, front_lastsave;
+    front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;
 /* The error for a subcommand whose arguments it does not have, in Redis' words. */
 void front_wrong_subcommand(struct front_call *call, struct buffer *reply);

@@ -111,14 +111,19 @@ const char *front_route(struct front *front, const struct command_spec *spec, co
 {
     const struct directory *directory = node_directory(front->node);
     *group = 0;
-    if (directory->count == 0 || spec->first_key == 0)
+    if (directory->count == 0 || !command_has_keys(spec))
         return NULL;
-    int64_t last = spec->last_key < 0 ? (int64_t)words->count + spec->last_key : spec->last_key;
-    for (int64_t place = spec->first_key; place <= last && place < (int64_t)words->count; place += spec->key_step) {
-        uint32_t owner = group_of_key(directory, resp_argument(words, (uint32_t)place));
-        if (place > spec->first_key && owner != *group)
+    struct command_keys keys = command_keys_begin(spec, words->count - 1);
+    uint32_t first = 0;
+    for (uint32_t place = 1; place < words->count; place++) {
+        if (!command_keys_take(&keys, resp_argument(words, place)))
+            continue;
+        uint32_t owner = group_of_key(directory, resp_argument(words, place));
+        if (first == 0)
+            first = place;
+        else if (owner != *group)
             return front_crossing(front, *group, owner);
         *group = owner;
     }
-    return front_reach(front, *group, resp_argument(words, (uint32_t)spec->first_key));
+    return front_reach(front, *group, resp_argument(words, first));
 }

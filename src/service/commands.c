@@ -25,7 +25,7 @@ enum { NAME_SIZE_MAX = 24 };
                    .first_key = (first),                                                                               \
                    .last_key = (last),                                                                                 \
                    .key_step = (step),                                                                                 \
-                   .flags = (flag_bits),                                                                               \
+                   .flags = (flag_bits) | (((key_bits)&KEYS_MOVABLE) ? CMD_MOVABLEKEYS : 0),                                                                            \
                    .acl = (acl_bits) | ACL_IMPLIED(flag_bits),                                                         \
                    .tips = (tip_bits),                                                                                 \
                    .key_flags = (key_bits),                                                                            \
@@ -123,23 +123,44 @@ const struct command_spec *command_find(struct span name)
     return op == 0 ? NULL : &specs[op];
 }
 
+bool command_word_is(struct span word, const char *text)
+{
+    for (size_t i = 0; i < word.size; i++)
+        if (text[i] == '\0' || upper_of(word.data[i]) != upper_of((uint8_t)text[i]))
+            return false;
+    return text[word.size] == '\0';
+}
+
+#define COMMAND(...)
+#define DOTTED(...)
+
+bool command_is_container(const struct command_spec *spec)
+{
+    bool found = false; /* the compiler keeps one comparison for each container */
+#define SUBCOMMAND(container, ...) found |= spec->op == OP_##container;
+#include "service/commands.def"
+#undef SUBCOMMAND
+    return found;
+}
+
 const struct command_spec *command_find_sub(const struct command_spec *parent, struct span name)
 {
+    static const struct {
+        uint16_t parent, op;
+    } subcommands[] = {
+#define SUBCOMMAND(container, id, text, op, ...) {OP_##container, (op)},
+#include "service/commands.def"
+#undef SUBCOMMAND
+    };
     size_t skip = strlen(parent->name) + 1;
-    for (const struct command_spec *spec = parent; (spec = command_following(spec));) {
-        if (spec->parent != parent->op)
-            continue; /* later subcommands have whatever op was free */
-        const char *text = spec->name + skip;
-        if (strlen(text) != name.size)
-            continue;
-        size_t same = 0;
-        while (same < name.size && upper_of(name.data[same]) == upper_of((uint8_t)text[same]))
-            same++;
-        if (same == name.size)
-            return spec;
-    }
+    for (size_t i = 0; i < sizeof subcommands / sizeof subcommands[0]; i++)
+        if (subcommands[i].parent == parent->op && command_word_is(name, specs[subcommands[i].op].name + skip))
+            return &specs[subcommands[i].op];
     return NULL;
 }
+
+#undef COMMAND
+#undef DOTTED
 
 const struct command_spec *command_by_op(uint16_t op)
 {

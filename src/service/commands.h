@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "contract/command.h"
 
 /* Op numbers: OP_GET, OP_CLIENT_ID, … Those below 16 belong to the contract (OP_TICK). */
 enum command_op {
@@ -100,6 +101,14 @@ enum command_more_keys {
     KEYS_COUNTED_AT_2 = 1 << 17,  /* the second */
     KEYS_AFTER_STREAMS = 1 << 18, /* half of what follows the option STREAMS */
     KEYS_AFTER_STORE = 1 << 19,   /* what follows the option STORE or STOREDIST */
+    KEYS_MOVABLE = KEYS_COUNTED_AT_1 | KEYS_COUNTED_AT_2 | KEYS_AFTER_STREAMS | KEYS_AFTER_STORE,
+    /* What is done with the keys behind the first, where that differs: */
+    KEYS_THEN_READ = 1 << 20,
+    KEYS_THEN_ADDED_TO = 1 << 21,
+    KEYS_THEN_REPLACED = 1 << 22,
+    /* A command without keys goes to the group `default`, unless it concerns (front/front_everywhere.c): */
+    KEYS_OF_ALL_GROUPS = 1 << 23,  /* a whole database */
+    KEYS_OF_GROUPS_HERE = 1 << 24, /* what each group has a copy of, such as scripts */
 };
 
 #define COMMAND_GROUP_LIST(X)                                                                                          \
@@ -152,6 +161,8 @@ const struct command_spec *command_find(struct span name);
 /* The subcommand of that name ("ID"), in any case, of a container; NULL when there is none. */
 const struct command_spec *command_find_sub(const struct command_spec *parent, struct span name);
 
+bool command_is_container(const struct command_spec *spec);
+
 /* The command or subcommand with that op; NULL when there is none. */
 const struct command_spec *command_by_op(uint16_t op);
 
@@ -167,6 +178,36 @@ static inline bool command_arity_suits(const struct command_spec *spec, uint64_t
 {
     return spec->arity >= 0 ? words == (uint64_t)spec->arity : words >= (uint64_t)-spec->arity;
 }
+
+/* A walk over the keys of a command, whose arguments may be anything:
+ *
+ *     struct command_keys keys = command_keys_of(spec, command);
+ *     for (struct span key; command_keys_next(&keys, &key);) */
+struct command_keys {
+    const struct command_spec *spec;
+    struct span rest;
+    uint32_t argc, place;          /* of the argument taken last; 1 is the first behind the (container's) name */
+    uint32_t more_first, more_end; /* the keys that an argument has announced */
+    uint32_t option_place;         /* no option stands before it */
+    bool malformed;                /* a count of keys is none, or too high */
+};
+struct command_keys command_keys_of(const struct command_spec *spec, const struct command *command);
+bool command_keys_next(struct command_keys *keys, struct span *key);
+/* For arguments that are not encoded: each is given in turn. True when it is a key. */
+struct command_keys command_keys_begin(const struct command_spec *spec, uint32_t argc);
+bool command_keys_take(struct command_keys *keys, struct span argument);
+/* What is done with the first key, or with one behind it: KEY_… */
+uint32_t command_key_use(const struct command_spec *spec, bool first);
+/* The first place at which STREAMS or STORE is an option. */
+uint32_t command_option_place(const struct command_spec *spec);
+
+static inline bool command_has_keys(const struct command_spec *spec)
+{
+    return spec->first_key != 0 || (spec->key_flags & KEYS_MOVABLE) != 0;
+}
+
+/* Equal but for the case of ASCII letters. */
+bool command_word_is(struct span word, const char *text);
 
 /* Texts of single bits (place 0 is bit 0), NULL behind the last. */
 const char *command_flag_text(unsigned place);

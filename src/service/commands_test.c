@@ -77,7 +77,7 @@ static void test_rules(void **state)
         assert_int_equal(writes, (spec->acl & ACL_WRITE) != 0);
         assert_true(((spec->acl & ACL_FAST) != 0) != ((spec->acl & ACL_SLOW) != 0));
         assert_int_equal(spec->first_key != 0, spec->key_step != 0);
-        assert_int_equal(spec->first_key != 0 || (spec->flags & CMD_MOVABLEKEYS) != 0, spec->key_flags != 0);
+        assert_int_equal(command_has_keys(spec), command_key_use(spec, true) != 0);
         assert_true(spec->arity != 0 && strlen(spec->since) >= 5);
         assert_true(strlen(spec->summary) > 5 && strlen(spec->complexity) > 3);
     }

@@ -9,14 +9,11 @@ enum { WATCH_HEAD_SIZE = 12 };
 static const struct directory_group *owner_of_keys(const struct directory *directory, const struct command *command)
 {
     const struct command_spec *spec = command_by_op(command->op);
-    if (spec == NULL || spec->first_key == 0)
+    if (spec == NULL)
         return NULL;
-    int64_t last = spec->last_key < 0 ? (int64_t)command->argc + 1 + spec->last_key : spec->last_key;
-    struct span rest = command->arguments, argument;
-    for (int64_t place = 1; place <= last && argument_next(&rest, &argument); place++) {
-        if (place < spec->first_key || (place - spec->first_key) % spec->key_step != 0)
-            continue;
-        const struct directory_group *owner = directory_owner(directory, argument);
+    struct command_keys keys = command_keys_of(spec, command);
+    for (struct span key; command_keys_next(&keys, &key);) {
+        const struct directory_group *owner = directory_owner(directory, key);
         if (owner != NULL)
             return owner;
     }
