@@ -29,8 +29,6 @@ def included(match: re.Match[str]) -> str:
 
 def entries(text):
     """Each entry as a dictionary. Arguments are split at commas outside of string literals."""
-    text = re.sub(r'^#include "(.*)"', included, text, flags=re.M)
-    text = re.sub(r"^NESTED\((\w+, \w+), (\w+), (\w+),", r'SUBCOMMAND(\1, "\2|\3",', text, flags=re.M)
     text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
     literal = r'"(?:[^"\\]|\\.)*"'
     for match in re.finditer(r"^(COMMAND|SUBCOMMAND|DOTTED)\(((?:%s|[^\")])*)\)" % literal, text, flags=re.M):
@@ -89,6 +87,8 @@ def table(listed):
 def document():
     with open(DEFINITION, encoding="utf-8") as file:
         text = file.read()
+    text = re.sub(r'^#include "(.*)"', included, text, flags=re.M)
+    text = re.sub(r"^NESTED\((\w+, \w+), (\w+), (\w+),", r'SUBCOMMAND(\1, "\2|\3",', text, flags=re.M)
     listed = list(entries(text))
     declared = len(re.findall(r"^(?:COMMAND|SUBCOMMAND|DOTTED)\(", re.sub(r"/\*.*?\*/", "", text, flags=re.S), flags=re.M))
     if len(listed) != declared or len({entry["op"] for entry in listed}) != declared:
