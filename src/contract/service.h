@@ -45,6 +45,7 @@ struct service_out {
     struct service_call *calls;
     uint32_t call_count, call_capacity;
     const struct voice *voice; /* for a service that hears; NULL in reads, and where the group cannot speak */
+    bool reports;              /* set by a read: there is something for `upkeep` to say */
 };
 #define SERVICE_NO_TICK INT64_MAX
 
@@ -56,9 +57,10 @@ enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
     uint64_t hits, misses; /* keys that this node's clients looked for, and found or not */
-    uint64_t expired;      /* keys removed because their time was over */
-    uint64_t expiring;     /* keys that have a deadline */
-    int64_t left_ms;       /* that these have left on average, from a sample */
+    uint64_t evicted;
+    uint64_t expired;  /* keys removed because their time was over */
+    uint64_t expiring; /* keys that have a deadline */
+    int64_t left_ms;   /* that these have left on average, from a sample */
 };
 
 struct service {
@@ -95,6 +97,12 @@ struct service {
     uint64_t (*item_count)(const void *self);
     /* NULL: it has none. */
     void (*figures)(const void *self, struct service_figures *out);
+
+    /* Of a service that can evict; else NULL. Has it something to evict now? */
+    bool (*evicts)(const void *self);
+    /* Appends the command with which this member tells the others of its reads, and asks that all evict down to
+     * `bytes_max`. False when `out` is full. */
+    bool (*upkeep)(void *self, uint64_t bytes_max, struct buffer *out);
 };
 
 #endif

@@ -394,10 +394,10 @@ bool node_waits(const struct node *node, char *out, size_t size)
     return false;
 }
 
-bool node_is_full(const struct node *node, uint64_t bytes_max)
+enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     (void)node;
-    return bytes_max != 0 && bytes_max < 12345;
+    return bytes_max != 0 && bytes_max < 12345 ? MEMORY_FULL : MEMORY_ROOM;
 }
 
 bool node_group_status(const struct node *node, uint32_t group, struct node_group_status *out)

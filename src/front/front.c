@@ -338,12 +338,19 @@ static void sweep(struct front *front)
     }
 }
 
+void front_look_at_memory(struct front *front)
+{
+    enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
+    front->full = memory == MEMORY_FULL;
+    front->memory_flags = front->full ? KV_FLAG_FULL : memory == MEMORY_EVICTS ? KV_FLAG_EVICT : 0;
+}
+
 bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
 {
     front->now_ns = now_ns;
     front->wall_ns = wall_ns;
     front->handed_in = false;
-    front->full = node_is_full(front->node, front->options.memory_bytes_max);
+    front_look_at_memory(front);
     front_rates_turn(front);
     front_wait_turn(front);
     resume_all(front);

@@ -354,7 +354,7 @@ static bool set_own(struct front *front, const struct own_parameter *parameter, 
         ok = parsed && in_range(value, parsed, number, 0, INT64_MAX, why) && is_within_agreed(front, number, why);
         if (ok && commit) {
             front->options.memory_bytes_max = number;
-            front->full = node_is_full(front->node, number);
+            front_look_at_memory(front);
         }
         return ok;
     case PARAMETER_PORT:

@@ -321,6 +321,7 @@ static enum front_outcome submit(struct front_call *call)
         return reject(call, error);
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
+    read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
     if (!front_may_submit(connection, group, read))
         return FRONT_STALL;
     if (front_encoded_size(&call->words, 1) > front->command_bytes_max)

@@ -151,15 +151,15 @@ static void section_stats(struct front *front, struct buffer *out)
                 (unsigned long long)counters->refused_connections);
     front_print(out,
                 "client_output_buffer_limit_disconnections:%llu\r\nprotocol_errors:%llu\r\n"
-                "http_requests_refused:%llu\r\ntotal_error_replies:%llu\r\nevicted_keys:0\r\n"
+                "http_requests_refused:%llu\r\ntotal_error_replies:%llu\r\n"
                 "pubsub_channels:0\r\npubsub_patterns:0\r\nlatest_fork_usec:0\r\n",
                 (unsigned long long)counters->closed_slow, (unsigned long long)counters->protocol_errors,
                 (unsigned long long)counters->http_requests, (unsigned long long)front->errors);
     struct service_figures figures;
     if (front_service_figures(front, &figures))
-        front_print(out, "expired_keys:%llu\r\nkeyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n",
-                    (unsigned long long)figures.expired, (unsigned long long)figures.hits,
-                    (unsigned long long)figures.misses);
+        front_print(out, "expired_keys:%llu\r\nevicted_keys:%llu\r\nkeyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n",
+                    (unsigned long long)figures.expired, (unsigned long long)figures.evicted,
+                    (unsigned long long)figures.hits, (unsigned long long)figures.misses);
 }
 
 static void section_replication(struct front *front, struct buffer *out)

@@ -102,6 +102,7 @@ struct front {
     uint64_t ties; /* that were made so far */
     struct connection_queue queues[LIST_COUNT];
 
+    uint16_t memory_flags;     /* enum kv_flag */
     bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
     bool handed_in;            /* something went to the node since front_turn began */
     uint64_t command_bytes_max; /* of the group's specification */
@@ -155,10 +156,13 @@ front_plain front_help;
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 
+/* Sets `full` and `memory_flags`. */
+void front_look_at_memory(struct front *front);
+
 /* What a command of the key-value service takes along from its connection. */
 static inline uint16_t front_flags(const struct connection *connection)
 {
-    return (uint16_t)(connection->db | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
+    return (uint16_t)(connection->db | connection->front->memory_flags | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
                       (connection->no_touch ? KV_FLAG_NO_TOUCH : 0));
 }
 /* The number of words from `first` on, encoded. */

@@ -244,11 +244,11 @@ static uint64_t exec_size(const struct transaction *transaction)
            (uint64_t)transaction->count * ARGUMENT_HEADER_SIZE;
 }
 
-static bool exec_encode(struct buffer *out, const struct transaction *transaction)
+static bool exec_encode(struct buffer *out, const struct transaction *transaction, uint16_t flags)
 {
     if (!buffer_reserve(out, (size_t)exec_size(transaction)))
         return false;
-    size_t at = command_begin(out, OP_EXEC, 0, 1 + transaction->count - transaction->local_count);
+    size_t at = command_begin(out, OP_EXEC, flags, 1 + transaction->count - transaction->local_count);
     (void)command_argument(out, buffer_span(&transaction->watched));
     struct span rest = buffer_span(&transaction->queued);
     struct command command;
@@ -271,7 +271,7 @@ static enum front_outcome exec_submit(struct front_call *call)
     struct transaction *transaction = connection->transaction;
     uint32_t group = group_of(transaction);
     struct buffer *bundle = node_request_begin(front->node, group, false);
-    bool ok = exec_encode(bundle, transaction);
+    bool ok = exec_encode(bundle, transaction, front_flags(call->connection));
     uint32_t sequence = ok ? connection_slot_add(connection, SLOT_UPDATE, MEANING_EXEC, &ok) : 0;
     if (!ok) {
         node_request_abandon(front->node, group, false);

@@ -150,6 +150,7 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         out->hits += figures.hits;
         out->misses += figures.misses;
         out->expired += figures.expired;
+        out->evicted += figures.evicted;
         if (group != 0)
             continue;
         out->expiring = figures.expiring;
@@ -165,6 +166,7 @@ bool front_service_figures(const struct front *front, struct service_figures *ou
     out->hits = since(out->hits, before->hits);
     out->misses = since(out->misses, before->misses);
     out->expired = since(out->expired, before->expired);
+    out->evicted = since(out->evicted, before->evicted);
     return any;
 }
 

@@ -204,20 +204,6 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
     return true;
 }
 
-bool node_is_full(const struct node *node, uint64_t bytes_max)
-{
-    bool own_regions = node->options->region_make != NULL;
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < node->member_count && (bytes_max != 0 || own_regions); i++) {
-        const struct member *member = node->members[i];
-        bytes += member->service->bytes_used(member->service_self);
-        /* A quarter is left for what a checkpoint keeps, and for what other nodes admit. */
-        if (own_regions && heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3)
-            return true;
-    }
-    return bytes_max != 0 && bytes > bytes_max;
-}
-
 bool node_service_figures(const struct node *node, uint32_t group, struct service_figures *out)
 {
     const struct member *member = node_member_of(node, group);

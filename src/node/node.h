@@ -348,8 +348,13 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
 /* The groups that this node knows of, in the youngest version that it has noted durably; empty without a directory. At a
  * client's node: as it last heard. */
 const struct directory *node_directory(const struct node *node);
-/* More data than `bytes_max` (0: no limit) is held here by all groups together, or nearly what there is memory for. */
-bool node_is_full(const struct node *node, uint64_t bytes_max);
+/* How the data of all groups here stands to `bytes_max` (0: no limit). Asked once a turn; it sets eviction going. */
+enum node_memory {
+    MEMORY_ROOM,
+    MEMORY_EVICTS, /* it is more, and the largest group that can evict does */
+    MEMORY_FULL,   /* none can; or it is nearly what there is memory for */
+};
+enum node_memory node_memory(struct node *node, uint64_t bytes_max);
 /* Is there a member of that group here now? Requests may be begun for such groups only. */
 bool node_hosts(const struct node *node, uint32_t group);
 /* The number of the place-th group that is hosted here, ascending; false behind the last. */

@@ -261,6 +261,7 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
     size_t from = reply->size;
     member->service->deliver(member->service_self, &delivery, &out);
     tamper_answer(member, &delivery, reply, from);
+    member->upkeep.reports |= out.reports;
     member->node->counters.reads++;
     return true;
 }

@@ -259,6 +259,12 @@ struct member {
     int64_t tick_at_ns;
     bool tick_pending;
     int64_t tick_again_at_ns; /* monotone: no tick is proposed before */
+    struct upkeep {
+        bool evicting, reports; /* what there is to propose (node_memory.c) */
+        uint64_t bytes_max;
+        uint64_t next_number; /* behind that of the last proposal */
+        int64_t proposed_ns;
+    } upkeep;
     struct buffer reply;
     struct random random;
 
@@ -580,6 +586,8 @@ uint32_t member_level_written(const struct member *member);
 uint32_t node_level(const struct node *node);
 void member_level_turn(struct member *member);
 int64_t member_level_next_ns(const struct member *member);
+void member_upkeep_turn(struct member *member);
+int64_t member_upkeep_next_ns(const struct member *member);
 /* The command LEVEL, in its place in the order. */
 void member_level_raise(struct member *member, const struct command *command);
 

@@ -382,6 +382,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         struct member *member = node->members[i];
         tick_if_due(member);
         member_level_turn(member);
+        member_upkeep_turn(member);
         member_speech_turn(member);
         member_requests_expire(member);
         member_requests_turn(member);
@@ -442,6 +443,7 @@ int64_t node_next_timer_ns(const struct node *node)
         next = earlier(next, member->clients.again_at_ns);
         next = earlier(next, tick_in_monotone(member));
         next = earlier(next, member_level_next_ns(member));
+        next = earlier(next, member_upkeep_next_ns(member));
         next = earlier(next, member_speech_next_ns(member));
         next = earlier(next, member_adopt_next_ns(member));
         next = earlier(next, member_checkpoint_next_ns(member));

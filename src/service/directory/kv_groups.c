@@ -328,6 +328,16 @@ static void groups_figures(const void *service, struct service_figures *out)
     kv_service.figures(((const struct kv_groups *)service)->kv, out);
 }
 
+static bool groups_evicts(const void *service)
+{
+    return kv_service.evicts(((const struct kv_groups *)service)->kv);
+}
+
+static bool groups_upkeep(void *service, uint64_t bytes_max, struct buffer *out)
+{
+    return kv_service.upkeep(((struct kv_groups *)service)->kv, bytes_max, out);
+}
+
 const struct service kv_groups_service = {
     .name = "kv+groups",
     .needs_order = ORDER_TOTAL,
@@ -345,4 +355,6 @@ const struct service kv_groups_service = {
     .bytes_used = groups_bytes_used,
     .item_count = groups_item_count,
     .figures = groups_figures,
+    .evicts = groups_evicts,
+    .upkeep = groups_upkeep,
 };

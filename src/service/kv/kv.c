@@ -9,6 +9,7 @@
 #include "service/kv/kv.h"
 
 #include "service/kv/kv_call.h"
+#include "service/kv/kv_evict.h"
 
 enum { COLLECT_BYTES = 32 << 10 }; /* of discarded memory freed with each update, and twice its own size */
 
@@ -93,6 +94,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     kv->heap = heap;
     kv->spec = spec;
     kv->pool.heap = heap;
+    buffer_init(&kv->read_keys, heap);
     buffer_init(&kv->notices, heap);
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
         if ((kv->databases[db] = kv_database_create(kv, 0)) == NULL)
@@ -153,6 +155,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     };
     if (delivery->command.op == OP_TICK)
         kv_call_null(&call);
+    else if (kv->settings[KV_POLICY] != POLICY_NOEVICTION && !delivery->read)
+        kv_execute_evicting(&call, &delivery->command);
     else
         kv_execute(&call, &delivery->command);
     if (!delivery->read) {
@@ -160,6 +164,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         kv_collect(kv, COLLECT_BYTES + 2 * (uint64_t)delivery->command.whole.size);
     }
     out->tick_at_ns = tick_wanted_ns(kv);
+    out->reports = kv->read_count > 0;
 }
 
 static uint64_t digest_bytes(const struct kv *kv, uint64_t digest, struct span bytes)
@@ -241,4 +246,6 @@ const struct service kv_service = {
     .bytes_used = kv_bytes_used,
     .item_count = kv_item_count,
     .figures = kv_figures,
+    .evicts = kv_evicts,
+    .upkeep = kv_upkeep_propose,
 };

@@ -3,7 +3,7 @@
 
 #include "base/panic.h"
 #include "contract/text.h"
-#include "service/kv/kv_use.h"
+#include "service/kv/kv_evict.h"
 
 struct kv_call kv_call_own(struct kv *kv, uint32_t db)
 {
@@ -30,6 +30,14 @@ struct spot kv_call_look(struct kv_call *call)
     return spot;
 }
 
+/* Asking whether a key is there, of which type, or until when, is no use of it. */
+static bool uses_keys(const struct kv_call *call)
+{
+    bool asks_about = call->spec->group == GROUP_GENERIC &&
+                      ((call->spec->flags & CMD_FAST) != 0 || call->spec->parent != 0);
+    return call->spec->op == OP_TOUCH || (!asks_about && (call->command->flags & KV_FLAG_NO_TOUCH) == 0);
+}
+
 void kv_call_looked(struct kv_call *call, const struct spot *spot)
 {
     struct service_figures *figures = &call->kv->figures;
@@ -37,6 +45,8 @@ void kv_call_looked(struct kv_call *call, const struct spot *spot)
     figures->misses += call->kv->asked_here && spot->entry == NULL;
     if (spot->entry == NULL)
         kv_notify(call->kv, spot, NOTIFY_MISS, "keymiss");
+    else if ((!call->read || call->kv->settings[KV_POLICY] != POLICY_NOEVICTION) && uses_keys(call))
+        kv_evict_note_use(call, spot);
 }
 
 bool kv_call_holds(struct kv_call *call, const struct spot *spot, enum kv_type type)

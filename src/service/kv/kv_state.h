@@ -96,6 +96,8 @@ struct kv {
 
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
+    struct buffer read_keys; /* since the last report, as arguments (kv_evict.h) */
+    uint32_t read_count;
     bool asked_here;           /* the present delivery counts for them */
     const struct voice *voice; /* of the present delivery */
     struct buffer notices;     /* of the present delivery (kv_notice.h) */

@@ -4,10 +4,10 @@
  *     ENCODING_INDEXED   SECTION_SORTED, ordered score, member -> nothing, or one byte if the score is -0
  *                        SECTION_NAMED, hash, member -> short score
  *
- * In both, a member's rank is that of its first item. An ordered score is the double's bits, all inverted if it is below
- * 0, else with the first set. A short score is a little-endian number: of 8 bytes, the double's bits; of fewer,
- * digits << 3 | negative << 2 | decimals, which stands for digits / 10^decimals. No score is NaN, and a packed one is not
- * -0, as in Redis. A set becomes indexed when it passes a limit of zset-max-listpack-*, and stays so. */
+ * In both, a member's rank is that of its first item. An ordered score is the double's bits, all inverted if it is
+ * below 0, else with the first set. A short score is a little-endian number: of 8 bytes, the double's bits; of fewer,
+ * digits << 3 | negative << 2 | decimals, which stands for digits / 10^decimals. No score is NaN, and a packed one is
+ * not -0, as in Redis. A set becomes indexed when it passes a limit of zset-max-listpack-*, and stays so. */
 #ifndef LOCKSTEP_SERVICE_KV_ZSET_KV_ZSET_H
 #define LOCKSTEP_SERVICE_KV_ZSET_KV_ZSET_H
 
@@ -44,7 +44,8 @@ void kv_zset_erase(struct kv_value *zset, uint64_t rank, uint64_t count);
 /* Lays it out in that encoding, whatever the limits. */
 void kv_zset_convert(struct kv_value *zset, enum kv_encoding encoding);
 
-/* kv_zset_insert into a fresh set that is made out of stored ones, if there is room; else false, and OOM is the answer. */
+/* kv_zset_insert into a fresh set that is made out of stored ones, if there is room; else false, and OOM is the answer.
+ */
 bool kv_zset_gather(struct kv_call *call, struct kv_value *fresh, struct kv_scored scored);
 /* Stores such a set, and answers its size. */
 void kv_zset_store(struct kv_call *call, struct span key, struct kv_value *fresh, const char *event);

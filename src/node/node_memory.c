@@ -1,0 +1,72 @@
+/* The limit of this node's data, and what it proposes to keep it (service.upkeep).
+ *
+ * The limit is each node's own, so any node that is over it proposes: a size to evict down to, which is harmless when
+ * several say it. One proposal of a member is on its way at a time. */
+#include "base/time.h"
+#include "node/node_internal.h"
+
+enum { EVICT_EVERY_MS = 1, REPORT_EVERY_MS = 100 };
+
+static uint64_t bytes_of(const struct member *member)
+{
+    return member->service->bytes_used(member->service_self);
+}
+
+static bool evicts(const struct member *member)
+{
+    return member->service->evicts != NULL && member->service->evicts(member->service_self);
+}
+
+enum node_memory node_memory(struct node *node, uint64_t bytes_max)
+{
+    bool own_regions = node->options->region_make != NULL, cramped = false;
+    struct member *largest = NULL;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        member->upkeep.evicting = false;
+        /* A quarter is left for what a checkpoint keeps, and for what other nodes admit. */
+        cramped |= own_regions && heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3;
+        if (bytes_max == 0)
+            continue;
+        bytes += bytes_of(member);
+        if (evicts(member) && (largest == NULL || bytes_of(member) > bytes_of(largest)))
+            largest = member;
+    }
+    if (bytes <= bytes_max)
+        return cramped ? MEMORY_FULL : MEMORY_ROOM;
+    if (largest == NULL)
+        return MEMORY_FULL;
+    uint64_t others = bytes - bytes_of(largest);
+    largest->upkeep.evicting = true;
+    largest->upkeep.bytes_max = bytes_max > others ? bytes_max - others : 0;
+    return cramped ? MEMORY_FULL : MEMORY_EVICTS;
+}
+
+int64_t member_upkeep_next_ns(const struct member *member)
+{
+    const struct upkeep *upkeep = &member->upkeep;
+    if (!(upkeep->evicting || upkeep->reports) || member->lanes[0].first_incomplete < upkeep->next_number ||
+        member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
+        return INT64_MAX;
+    return upkeep->proposed_ns + (upkeep->evicting ? EVICT_EVERY_MS : REPORT_EVERY_MS) * NS_PER_MS;
+}
+
+void member_upkeep_turn(struct member *member)
+{
+    struct node *node = member->node;
+    struct upkeep *upkeep = &member->upkeep;
+    uint32_t group = member->spec->group;
+    if (member_upkeep_next_ns(member) > node->now_ns)
+        return;
+    upkeep->proposed_ns = node->now_ns;
+    if (!node_request_room(node, group, false))
+        return;
+    struct buffer *out = node_request_begin(node, group, false);
+    if (member->service->upkeep(member->service_self, upkeep->evicting ? upkeep->bytes_max : UINT64_MAX, out))
+        node_request_commit(node, group, false, NODE_COOKIE_OWN);
+    else
+        node_request_abandon(node, group, false);
+    upkeep->next_number = member->lanes[0].next_number;
+    upkeep->evicting = upkeep->reports = false;
+}
