@@ -52,7 +52,7 @@ struct service_out {
 /* The command that the node whose member orders proposes when a tick is due; it has no arguments. Its answer goes
  * nowhere. Op numbers below 16 belong to the contract. LEVEL (u32) raises the group's level; node/ executes it, and no
  * service hears of it, nor of those behind it (node/node_speech.h). */
-enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP_SERVICE_FIRST = 16 };
+enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP_DOUBT, OP_SERVICE_FIRST = 16 };
 
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
@@ -75,6 +75,9 @@ struct service {
     void (*deliver)(void *self, const struct delivery *delivery, struct service_out *out);
     /* Of a service that speaks (contract/speech.h); else NULL. */
     void (*hear)(void *self, const struct news *news, struct service_out *out);
+    /* It speaks from LEVEL_TYPES on, and has neither voice nor news before the first request that names its connection:
+     * a group that never gets one pays nothing. */
+    bool speaks_on_demand;
 
     /* A checkpoint of the state as of checkpoint_begin, written piece by piece while deliveries go on: node/ calls
      * checkpoint_next until it returns false, each call appends some bytes (about `bytes` of them) to `out`; a piece

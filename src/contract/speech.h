@@ -53,6 +53,9 @@ struct voice {
     void (*push)(void *context, const struct asker_id *to, struct span value);
     /* The call's number; 0: it is over one of the limits above, and is not made. */
     uint64_t (*call)(void *context, uint32_t to, struct span command);
+    /* False: nobody waits under that ticket, or its node is in doubt; a reply might be lost. NEWS_VIEW ends a doubt.
+     * Only the nodes of a service that speaks on demand are ever in doubt. */
+    bool (*reaches)(void *context, const struct ticket *ticket);
 };
 
 struct view_member {
@@ -62,7 +65,7 @@ struct view_member {
 
 enum news_kind {
     NEWS_LEFT,   /* a connection that was held or listened has ended, or its node has left the view */
-    NEWS_VIEW,   /* a member's node has come, has started again, or was given up */
+    NEWS_VIEW,   /* a member's node has come, has started again, is out of doubt, or was given up */
     NEWS_ANSWER, /* to a call */
 };
 

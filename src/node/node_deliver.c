@@ -144,7 +144,7 @@ static void execute_update(struct member *member, const struct effect_deliver *d
                                 .admitted = member->admits && bundle->level >= LEVEL_LIVES,
                                 .asked_here = own(member, bundle),
                                 .command = *command};
-    if (member->service->hear == NULL && command->op >= OP_SERVICE_FIRST)
+    if (!member_hears(member) && command->op >= OP_SERVICE_FIRST)
         member_execute(member, &delivery);
     else
         member_speech_execute(member, &delivery, bundle->incarnation);

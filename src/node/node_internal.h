@@ -470,6 +470,11 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
 
 /* node_speech.c, node_tie.c, node_call.c */
 void member_speech_init(struct member *member);
+/* False: its plain commands need no voice, and no view is kept. */
+static inline bool member_hears(const struct member *member)
+{
+    return member->service->speaks_on_demand ? member->speech.ledger.count > 0 : member->service->hear != NULL;
+}
 /* In the place of member_execute, for a service that speaks and for the contract's own commands. */
 void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation);
 void member_speech_turn(struct member *member);

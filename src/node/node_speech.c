@@ -21,15 +21,21 @@ bool member_takes_words(const struct member *member)
     return member->spec->served_by == NULL && speech_suits(member->protocol) && member_level(member) >= LEVEL_SPEECH;
 }
 
+static bool may_speak(const struct member *member)
+{
+    return member->service->hear != NULL && member_takes_words(member) &&
+           (!member->service->speaks_on_demand || member_level(member) >= LEVEL_TYPES);
+}
+
 static bool speaks(const struct member *member)
 {
-    return member->service->hear != NULL && member_takes_words(member);
+    return (member_hears(member) || member->speech.ties.count > 0) && may_speak(member);
 }
 
 bool node_speaks(const struct node *node, uint32_t group)
 {
     const struct member *member = node_member_of(node, group);
-    return member != NULL && speaks(member);
+    return member != NULL && may_speak(member);
 }
 
 void member_speech_init(struct member *member)
@@ -38,7 +44,7 @@ void member_speech_init(struct member *member)
     member->speech = (struct speech){
         .ledger = {.heap = heap},
         .ties = {.heap = heap},
-        .voice = {member, member_hold, member_reply_later, member_listen, member_push, member_call},
+        .voice = {member, member_hold, member_reply_later, member_listen, member_push, member_call, member_reaches},
     };
 }
 
@@ -255,12 +261,14 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
         member_execute(member, delivery);
         return;
     }
-    struct word word;
+    struct word word = {0};
     bool of_member = spec_member_place(member->spec, delivery->origin) >= 0;
     member->speech.delivery = delivery;
-    if (of_member && speaks(member))
+    bool is_word = of_member && read_word(&delivery->command, &word);
+    bool names_connection = is_word && (word.op == OP_FROM || word.op == OP_ENDED);
+    if (of_member && (member_hears(member) || names_connection) && may_speak(member))
         member_view_enter(member, delivery->origin, incarnation);
-    if (of_member && read_word(&delivery->command, &word))
+    if (is_word)
         execute_word(member, &word);
     else
         member_execute(member, delivery);

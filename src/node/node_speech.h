@@ -20,6 +20,7 @@ enum row_kind {
     ROW_CALL,    /* who is called; number; bytes: what is asked. Until it is answered */
     ROW_CALLER,  /* who has called; value: its last call; bytes: the answer to that */
     ROW_HEARSAY, /* who: a node; number, value: index and time at which it said what too few have; bytes: its digest */
+    ROW_DOUBT,   /* who: a node of the view that may be gone; index: since when */
 };
 
 enum asker_flag {
@@ -77,9 +78,10 @@ void member_view_gone(struct member *member, const struct word *word);
 bool member_view_is_here(const struct member *member, uint32_t node);
 void member_view_turn(struct member *member);
 
-/* node_ticket.c: four functions of struct voice, whose context is the member */
+/* node_ticket.c: functions of struct voice, whose context is the member */
 bool member_hold(void *context, struct ticket *out);
 bool member_reply_later(void *context, const struct ticket *ticket, struct span value);
+bool member_reaches(void *context, const struct ticket *ticket);
 bool member_listen(void *context, struct asker_id *out);
 void member_push(void *context, const struct asker_id *to, struct span value);
 void member_askers_ended(struct member *member, const struct word *word);

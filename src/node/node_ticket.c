@@ -35,12 +35,26 @@ bool member_hold(void *context, struct ticket *out)
     return true;
 }
 
+/* NULL: nobody waits under it. */
+static struct row *holder_of(const struct member *member, const struct ticket *ticket)
+{
+    struct row *row = row_of(member, &ticket->asker);
+    return row != NULL && (row->flags & ASKER_WAITS) != 0 && row->index == ticket->index ? row : NULL;
+}
+
+bool member_reaches(void *context, const struct ticket *ticket)
+{
+    const struct member *member = context;
+    return holder_of(member, ticket) != NULL &&
+           ledger_find(&member->speech.ledger, ROW_DOUBT, ticket->asker.node, 0) == NULL;
+}
+
 bool member_reply_later(void *context, const struct ticket *ticket, struct span value)
 {
     struct member *member = context;
     struct ledger *ledger = &member->speech.ledger;
-    struct row *row = row_of(member, &ticket->asker);
-    if (row == NULL || (row->flags & ASKER_WAITS) == 0 || row->index != ticket->index)
+    struct row *row = holder_of(member, ticket);
+    if (row == NULL)
         return false;
     row->flags &= ~(uint32_t)ASKER_WAITS;
     if (!member_lacks(member, ABLATION_REPLY_NOT_KEPT))
