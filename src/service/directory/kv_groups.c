@@ -213,6 +213,11 @@ static void groups_deliver(void *service, const struct delivery *delivery, struc
     (void)reply_error(out->reply, why);
 }
 
+static void groups_hear(void *service, const struct news *news, struct service_out *out)
+{
+    kv_service.hear(((struct kv_groups *)service)->kv, news, out);
+}
+
 /* ---- checkpoints ---- */
 
 static void groups_checkpoint_begin(void *service)
@@ -345,6 +350,8 @@ const struct service kv_groups_service = {
     .needs_durable = false,
     .create = groups_create,
     .deliver = groups_deliver,
+    .hear = groups_hear,
+    .speaks_on_demand = true,
     .checkpoint_begin = groups_checkpoint_begin,
     .checkpoint_next = groups_checkpoint_next,
     .checkpoint_end = groups_checkpoint_end,

@@ -9,6 +9,7 @@
 #include "service/kv/kv.h"
 
 #include "service/kv/kv_call.h"
+#include "service/kv/wait/kv_wait.h"
 #include "service/kv/kv_evict.h"
 
 enum { COLLECT_BYTES = 32 << 10 }; /* of discarded memory freed with each update, and twice its own size */
@@ -100,6 +101,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
         if ((kv->databases[db] = kv_database_create(kv, 0)) == NULL)
             return NULL; /* the rest goes with the heap */
     kv_settings_load(kv);
+    kv_wait_load(kv);
     /* Three eighths of the heap: blocks may be three eighths larger than what they hold, and as much again may be kept
      * as old versions for a checkpoint. */
     uint64_t heap_bytes = spec->tuning.service_heap_bytes != 0 ? spec->tuning.service_heap_bytes : heap_size(heap);
@@ -128,13 +130,32 @@ static void advance(struct kv *kv, const struct delivery *delivery)
     }
 }
 
-/* The time of the tick that is wanted: when the first key expires. */
+/* The time of the tick that is wanted: when the first key expires, or the first waiter's time is over. */
 static int64_t tick_wanted_ns(const struct kv *kv)
 {
     int64_t due_ms = kv_reclaim_due_ms(kv);
-    if (due_ms >= SERVICE_NO_TICK / NS_PER_MS)
-        return SERVICE_NO_TICK;
+    if (due_ms > kv->waiting.due_ns / NS_PER_MS)
+        return kv->waiting.due_ns;
     return due_ms <= kv->now_ms ? kv->now_ns : due_ms * NS_PER_MS;
+}
+
+static void finish_update(struct kv *kv, uint64_t command_size)
+{
+    kv_reclaim(kv);
+    if (kv->waiting.count > 0)
+        kv_wait_serve(kv);
+    kv_collect(kv, COLLECT_BYTES + 2 * command_size);
+}
+
+static void kv_hear(void *self, const struct news *news, struct service_out *out)
+{
+    struct kv *kv = self;
+    kv->asked_here = false;
+    kv->voice = out->voice;
+    advance(kv, &(struct delivery){.index = news->index, .time_ns = news->time_ns});
+    kv_wait_hear(kv, news);
+    finish_update(kv, 0);
+    out->tick_at_ns = tick_wanted_ns(kv);
 }
 
 static void kv_deliver(void *self, const struct delivery *delivery, struct service_out *out)
@@ -159,10 +180,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         kv_execute_evicting(&call, &delivery->command);
     else
         kv_execute(&call, &delivery->command);
-    if (!delivery->read) {
-        kv_reclaim(kv);
-        kv_collect(kv, COLLECT_BYTES + 2 * (uint64_t)delivery->command.whole.size);
-    }
+    if (!delivery->read)
+        finish_update(kv, delivery->command.whole.size);
     out->tick_at_ns = tick_wanted_ns(kv);
     out->reports = kv->read_count > 0;
 }
@@ -236,6 +255,8 @@ const struct service kv_service = {
     .needs_durable = false,
     .create = kv_create,
     .deliver = kv_deliver,
+    .hear = kv_hear,
+    .speaks_on_demand = true,
     .checkpoint_begin = kv_checkpoint_begin,
     .checkpoint_next = kv_checkpoint_next,
     .checkpoint_end = kv_checkpoint_end,

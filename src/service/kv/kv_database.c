@@ -1,5 +1,6 @@
 /* Databases as wholes. One that is flushed is put aside, and freed piece by piece once nobody uses it. */
 #include "service/kv/kv_notice.h"
+#include "service/kv/wait/kv_wait.h"
 
 struct database *kv_database_create(struct kv *kv, uint64_t count)
 {
@@ -32,6 +33,8 @@ void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
     kv_database_release(kv, kv->databases[db]);
     kv->databases[db] = database;
     kv->timed |= 1u << db;
+    if (kv->waiting.count > 0)
+        kv_wait_stir_database(kv, db);
 }
 
 bool kv_database_flush(struct kv *kv, uint32_t db)

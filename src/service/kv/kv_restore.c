@@ -6,6 +6,7 @@
  * string is filled in the block where it will stay, so it is copied once. The number of entries sizes a table, so they
  * go in without splits. */
 #include "service/kv/kv_state.h"
+#include "service/kv/wait/kv_wait.h"
 
 enum { ITEM_ROOM = 64 << 10 };
 
@@ -143,6 +144,7 @@ void kv_restore_begin(void *self)
     struct kv *kv = self;
     kv_checkpoint_end(kv);
     restore_close(kv);
+    kv->waiting.count = 0;
     kv->restore = (struct kv_restore){.running = true, .row.pool = &kv->pool, .item.heap = kv->heap};
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         kv->restore.failed |= !kv_database_flush(kv, db);
@@ -182,5 +184,6 @@ bool kv_restore_end(void *self)
     bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL;
     restore_close(kv);
     kv_settings_load(kv);
+    kv_wait_load(kv);
     return whole;
 }

@@ -75,6 +75,18 @@ struct kv_undo {
     size_t notices_size;
 };
 
+/* What is at hand of the waiters, which are rows of the own database (wait/kv_waiter.h). */
+struct kv_waiting {
+    uint64_t count;
+    int64_t due_ns;     /* the first deadline, or SERVICE_NO_TICK */
+    struct items lines; /* borrowed */
+    /* Within a delivery: */
+    struct items stirred, marked; /* keys to be served: as they changed, and ascending */
+    uint32_t stirred_databases;   /* a bit for each */
+    bool serving;                 /* the command that runs is a waiter's */
+    bool quiet;                   /* changes stir nothing */
+};
+
 struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
@@ -93,6 +105,7 @@ struct kv {
     struct kv_checkpoint checkpoint;
     struct kv_restore restore;
     struct kv_undo undo;
+    struct kv_waiting waiting;
 
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;

@@ -6,6 +6,7 @@
 #include "base/panic.h"
 #include "service/kv/kv_use.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/wait/kv_wait.h"
 
 enum { ROW_CHARGE = 24 }; /* beside its items */
 
@@ -213,6 +214,13 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
 
 /* ---- changes ---- */
 
+static void note_changed(struct kv *kv, const struct spot *spot)
+{
+    kv_notice_key(kv, spot);
+    if (kv->waiting.count > 0)
+        kv_wait_stir(kv, spot);
+}
+
 static void note_expired(struct kv *kv, const struct spot *spot)
 {
     kv->figures.expired++;
@@ -248,7 +256,7 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
         kv_notify(kv, spot, NOTIFY_NEW, "new");
     spot->block = entry;
     spot->entry = deadline_ms > kv->now_ms ? entry : NULL;
-    kv_notice_key(kv, spot);
+    note_changed(kv, spot);
     return entry;
 }
 
@@ -337,7 +345,7 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
         kv_undo_note(kv, spot);
     if (spot->entry == NULL)
         note_expired(kv, spot);
-    kv_notice_key(kv, spot);
+    note_changed(kv, spot);
     charge(kv, spot->db, block_charge(spot->block), 0);
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);
     retire(kv, spot, wanted);

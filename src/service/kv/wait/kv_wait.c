@@ -1,0 +1,198 @@
+/* Waiting and being served (kv_wait.h).
+ *
+ * Keys that change while somebody waits for them are *stirred*, and served in that order when the delivery is over. A
+ * waiter that is served may stir others, as BLMOVE does. What a command stirred that then waits is forgotten, so each
+ * round of that takes a waiter away, and it ends. */
+#include "service/kv/wait/kv_waiter.h"
+
+static const char cannot_wait[] = "ERR there is nothing to take, and the command cannot wait here: that takes a "
+                                  "connection to a member of a group with quorums, at most 65536 of them a node";
+
+/* ---- stirred keys ---- */
+
+static struct item_key stirred_key(const struct spot *spot)
+{
+    struct item_key key = {.tail = spot->key};
+    item_key_add(&key, spot->db, 1);
+    return key;
+}
+
+void kv_wait_stir(struct kv *kv, const struct spot *spot)
+{
+    struct kv_waiting *waiting = &kv->waiting;
+    if (waiting->quiet || !kv_waiter_wants(kv, spot))
+        return;
+    struct item_key key = stirred_key(spot);
+    uint64_t rank;
+    if (items_search(&waiting->marked, &key, &rank, NULL))
+        return;
+    items_insert(&waiting->marked, rank, &key, (struct span){0});
+    items_insert(&waiting->stirred, items_count(&waiting->stirred), &key, (struct span){0});
+}
+
+void kv_wait_stir_database(struct kv *kv, uint32_t db)
+{
+    kv->waiting.stirred_databases |= 1u << db;
+}
+
+static void stir_keys_of_databases(struct kv *kv)
+{
+    for (uint64_t rank = 0; kv->waiting.stirred_databases != 0 && rank < kv->waiting.count; rank++) {
+        struct waiter waiter = kv_waiter_at(kv, rank);
+        uint32_t db = waiter.flags & KV_FLAG_DATABASE;
+        for (struct span key; (kv->waiting.stirred_databases >> db & 1) != 0 && argument_next(&waiter.keys, &key);) {
+            struct spot spot = kv_store_find(kv, db, key);
+            kv_wait_stir(kv, &spot);
+        }
+    }
+    kv->waiting.stirred_databases = 0;
+}
+
+static void unstir(struct kv_waiting *waiting, uint64_t place)
+{
+    uint64_t rank;
+    (void)items_search(&waiting->marked, &(struct item_key){.tail = items_at(&waiting->stirred, place).key}, &rank, NULL);
+    items_erase(&waiting->marked, rank, 1);
+    items_erase(&waiting->stirred, place, 1);
+}
+
+static void unstir_from(struct kv_waiting *waiting, uint64_t place)
+{
+    while (items_count(&waiting->stirred) > place)
+        unstir(waiting, place);
+}
+
+void kv_value_done_quietly(struct kv_value *value, const char *event)
+{
+    value->kv->waiting.quiet = true;
+    kv_value_done(value, event);
+    value->kv->waiting.quiet = false;
+}
+
+/* ---- waiting ---- */
+
+static struct waiter waiter_for(const struct kv_call *call, const struct kv_wait *wait)
+{
+    int64_t now_ns = call->kv->now_ns;
+    bool ends = wait->timeout_ms > 0 && wait->timeout_ms < (SERVICE_NO_TICK - now_ns) / NS_PER_MS;
+    struct span behind = wait->keys, key;
+    for (uint32_t i = 0; i < wait->count; i++)
+        (void)argument_next(&behind, &key);
+    return (struct waiter){
+        .deadline_ns = ends ? now_ns + wait->timeout_ms * NS_PER_MS : SERVICE_NO_TICK,
+        .keys = span_of(wait->keys.data, wait->keys.size - behind.size),
+        .command = wait->command.size > 0 ? wait->command : call->command->whole,
+        .flags = call->command->flags,
+        .type = (uint8_t)wait->type,
+        .needs_key = wait->needs_key,
+    };
+}
+
+bool kv_wait(struct kv_call *call, const struct kv_wait *wait)
+{
+    enum { COPIES = 8, KEY_ROOM = 256 };
+    struct kv *kv = call->kv;
+    if (call->nested)
+        return false;
+    call->reply->size = call->reply_begin;
+    if (kv->waiting.serving)
+        return true;
+    struct waiter waiter = waiter_for(call, wait);
+    if (!kv_call_room(call, COPIES * (uint64_t)waiter.command.size + KEY_ROOM * (uint64_t)wait->count))
+        return true;
+    if (kv->voice == NULL || !kv->voice->hold(kv->voice->context, &waiter.ticket))
+        return kv_call_failed(call, cannot_wait);
+    unstir_from(&kv->waiting, 0);
+    kv_waiter_add(kv, &waiter);
+    return true;
+}
+
+/* ---- answering ---- */
+
+static void release(struct kv *kv, const struct waiter *waiter, struct span answer)
+{
+    (void)kv->voice->reply(kv->voice->context, &waiter->ticket, answer);
+    kv_waiter_remove(kv, waiter);
+}
+
+static void time_out(struct kv *kv, const struct waiter *waiter)
+{
+    release(kv, waiter, span_string((waiter->flags & KV_FLAG_RESP3) != 0 ? "_\r\n" : "*-1\r\n"));
+}
+
+static void execute_again(struct kv *kv, const struct waiter *waiter)
+{
+    uint64_t stirred = items_count(&kv->waiting.stirred);
+    struct buffer reply = {.heap = kv->heap};
+    struct kv_call call = kv_call_own(kv, 0);
+    struct command command = {0};
+    (void)command_open(waiter->command, &command);
+    command.flags = waiter->flags;
+    call.reply = &reply;
+    kv->waiting.serving = true;
+    kv_execute(&call, &command);
+    kv->waiting.serving = false;
+    if (reply.size > 0)
+        release(kv, waiter, buffer_span(&reply));
+    else
+        unstir_from(&kv->waiting, stirred);
+    buffer_free(&reply);
+}
+
+/* The line stands still at a waiter that may be gone, until NEWS_VIEW says whether it is. */
+static void serve_line(struct kv *kv, struct spot spot, uint8_t line)
+{
+    struct waiter waiter = {0};
+    while (kv_waiter_behind(kv, &spot, line, waiter.ticket.index, &waiter)) {
+        spot = kv_store_find(kv, spot.db, spot.key);
+        bool there = spot.entry != NULL && spot.entry->type == waiter.type;
+        if (there == (line == LINE_NEEDS_KEY) || !kv->voice->reaches(kv->voice->context, &waiter.ticket))
+            return;
+        execute_again(kv, &waiter);
+    }
+}
+
+static void serve_first_key(struct kv *kv)
+{
+    struct items kept = items_copy(&kv->waiting.stirred); /* the key must stay where it is while others are stirred */
+    struct span name = items_at(&kept, 0).key;
+    struct spot spot = kv_store_find(kv, name.data[0], kv_key_name(name, 1));
+    if (spot.entry != NULL)
+        serve_line(kv, spot, spot.entry->type);
+    serve_line(kv, spot, LINE_NEEDS_KEY);
+    items_clear(&kept);
+    unstir(&kv->waiting, 0);
+}
+
+void kv_wait_serve(struct kv *kv)
+{
+    for (struct waiter waiter; kv_waiter_overdue(kv, &waiter);)
+        time_out(kv, &waiter);
+    stir_keys_of_databases(kv);
+    while (items_count(&kv->waiting.stirred) > 0)
+        serve_first_key(kv);
+}
+
+void kv_wait_hear(struct kv *kv, const struct news *news)
+{
+    struct waiter waiter;
+    if (news->kind == NEWS_LEFT && kv_waiter_of(kv, news->left, &waiter))
+        kv_waiter_remove(kv, &waiter);
+    if (news->kind == NEWS_VIEW && kv->waiting.count > 0)
+        kv->waiting.stirred_databases = UINT32_MAX;
+}
+
+/* Arguments: node, connection, TIMEOUT or ERROR. Answers whether it waited. */
+void kv_unblock(struct kv_call *call)
+{
+    int64_t node, connection;
+    if (!kv_call_integer(call, kv_call_next(call), &node) || !kv_call_integer(call, kv_call_next(call), &connection))
+        return;
+    struct waiter waiter;
+    bool waits = !call->nested && kv_waiter_of(call->kv, (struct asker_id){(uint32_t)node, (uint64_t)connection}, &waiter);
+    if (waits && kv_argument_is(kv_call_next(call), "ERROR"))
+        release(call->kv, &waiter, span_string("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"));
+    else if (waits)
+        time_out(call->kv, &waiter);
+    kv_call_count(call, waits);
+}

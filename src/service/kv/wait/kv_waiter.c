@@ -1,0 +1,167 @@
+/* The rows of waiters (kv_waiter.h). */
+#include "service/kv/wait/kv_waiter.h"
+
+#include "base/panic.h"
+
+enum { RECORD_HEAD_SIZE = 24, ASKER_SIZE = 12, PLACE_KEY_SIZE = 9, PLACE_LINE_SIZE = 10, PLACE_HEAD_SIZE = 18 };
+
+static const char WAITERS[] = "waiters", LINES[] = "lines", TIMEOUTS[] = "timeouts";
+
+static struct item_key asker_key(struct asker_id asker)
+{
+    struct item_key key = {0};
+    item_key_add(&key, asker.node, 4);
+    item_key_add(&key, asker.connection, 8);
+    return key;
+}
+
+static struct item_key place_key(const struct spot *spot, uint8_t line, uint64_t index)
+{
+    struct item_key key = {.tail = spot->key};
+    item_key_add(&key, spot->db, 1);
+    item_key_add(&key, spot->hash, 8);
+    item_key_add(&key, line, 1);
+    item_key_add(&key, index, 8);
+    return key;
+}
+
+void kv_wait_load(struct kv *kv)
+{
+    struct items waiters = kv_value_own(kv, WAITERS).items, timeouts = kv_value_own(kv, TIMEOUTS).items;
+    kv->waiting.stirred.pool = kv->waiting.marked.pool = &kv->pool;
+    kv->waiting.count = items_count(&waiters);
+    kv->waiting.lines = kv_value_own(kv, LINES).items;
+    kv->waiting.due_ns =
+        items_count(&timeouts) == 0 ? SERVICE_NO_TICK : (int64_t)item_key_number(items_at(&timeouts, 0).key, 0, 8);
+}
+
+/* ---- changing ---- */
+
+/* Sees to it that the item is there, or with an empty value that it is not. A command may name a key twice. */
+static void set_item(struct kv *kv, const char *name, struct item_key key, struct span value)
+{
+    struct kv_value row = kv_value_own(kv, name);
+    uint64_t rank;
+    bool found = items_search(&row.items, &key, &rank, NULL);
+    if (!found && value.size > 0)
+        items_insert(kv_value_edit(&row), rank, &key, value);
+    if (found && value.size == 0)
+        items_erase(kv_value_edit(&row), rank, 1);
+    kv_value_done(&row, NULL);
+}
+
+/* The record comes last, since the waiter may lie in it. */
+static void set_items(struct kv *kv, const struct waiter *waiter, struct span asker, struct span record)
+{
+    uint64_t index = waiter->ticket.index;
+    for (struct span rest = waiter->keys, key; argument_next(&rest, &key);) {
+        struct spot spot = kv_store_find(kv, waiter->flags & KV_FLAG_DATABASE, key);
+        set_item(kv, LINES, place_key(&spot, waiter->type, index), asker);
+        if (waiter->needs_key)
+            set_item(kv, LINES, place_key(&spot, LINE_NEEDS_KEY, index), asker);
+    }
+    if (waiter->deadline_ns != SERVICE_NO_TICK) {
+        struct item_key key = {0};
+        item_key_add(&key, (uint64_t)waiter->deadline_ns, 8);
+        item_key_add(&key, index, 8);
+        set_item(kv, TIMEOUTS, key, asker);
+    }
+    set_item(kv, WAITERS, asker_key(waiter->ticket.asker), record);
+    kv_wait_load(kv);
+}
+
+void kv_waiter_add(struct kv *kv, const struct waiter *waiter)
+{
+    size_t size = RECORD_HEAD_SIZE + waiter->keys.size + waiter->command.size;
+    uint8_t asker[ASKER_SIZE], *record = heap_alloc(kv->heap, size);
+    invariant(record != NULL, "KV-WAIT room for a waiter was seen to");
+    store_u32(asker, waiter->ticket.asker.node);
+    store_u64(asker + 4, waiter->ticket.asker.connection);
+    store_u64(record, waiter->ticket.index);
+    store_u64(record + 8, (uint64_t)waiter->deadline_ns);
+    store_u32(record + 16, (uint32_t)waiter->keys.size);
+    store_u16(record + 20, waiter->flags);
+    record[22] = waiter->type;
+    record[23] = waiter->needs_key;
+    memcpy(record + RECORD_HEAD_SIZE, waiter->keys.data, waiter->keys.size);
+    memcpy(record + RECORD_HEAD_SIZE + waiter->keys.size, waiter->command.data, waiter->command.size);
+    set_items(kv, waiter, span_of(asker, sizeof asker), span_of(record, size));
+    heap_free(kv->heap, record);
+}
+
+void kv_waiter_remove(struct kv *kv, const struct waiter *waiter)
+{
+    set_items(kv, waiter, (struct span){0}, (struct span){0});
+}
+
+/* ---- finding ---- */
+
+static struct waiter waiter_in(struct item item)
+{
+    const uint8_t *record = item.value.data;
+    size_t keys_size = load_u32(record + 16);
+    return (struct waiter){
+        .ticket = {{(uint32_t)item_key_number(item.key, 0, 4), item_key_number(item.key, 4, 8)}, load_u64(record)},
+        .deadline_ns = (int64_t)load_u64(record + 8),
+        .keys = span_of(record + RECORD_HEAD_SIZE, keys_size),
+        .command = kv_key_name(item.value, RECORD_HEAD_SIZE + keys_size),
+        .flags = load_u16(record + 20),
+        .type = record[22],
+        .needs_key = record[23] != 0,
+    };
+}
+
+struct waiter kv_waiter_at(struct kv *kv, uint64_t rank)
+{
+    struct items waiters = kv_value_own(kv, WAITERS).items;
+    return waiter_in(items_at(&waiters, rank));
+}
+
+bool kv_waiter_of(struct kv *kv, struct asker_id asker, struct waiter *out)
+{
+    struct items waiters = kv_value_own(kv, WAITERS).items;
+    struct item_key key = asker_key(asker);
+    struct item item;
+    uint64_t rank;
+    if (!items_search(&waiters, &key, &rank, &item))
+        return false;
+    *out = waiter_in(item);
+    return true;
+}
+
+static bool waiter_named_by(struct kv *kv, struct item item, struct waiter *out)
+{
+    return kv_waiter_of(kv, (struct asker_id){load_u32(item.value.data), load_u64(item.value.data + 4)}, out);
+}
+
+bool kv_waiter_overdue(struct kv *kv, struct waiter *out)
+{
+    if (kv->waiting.due_ns > kv->now_ns || kv->waiting.due_ns == SERVICE_NO_TICK)
+        return false;
+    struct items timeouts = kv_value_own(kv, TIMEOUTS).items;
+    return waiter_named_by(kv, items_at(&timeouts, 0), out);
+}
+
+/* The first place of the same key from `from` on, among those that share so many bytes with it. */
+static bool find_place(const struct kv *kv, struct item_key from, size_t shared, struct item *out)
+{
+    uint64_t rank;
+    (void)items_search(&kv->waiting.lines, &from, &rank, NULL);
+    struct items_cursor cursor = items_from(&kv->waiting.lines, rank);
+    while (items_next(&cursor, out) && memcmp(out->key.data, from.head, shared) == 0)
+        if (span_equal(kv_key_name(out->key, PLACE_HEAD_SIZE), from.tail))
+            return true;
+    return false;
+}
+
+bool kv_waiter_behind(struct kv *kv, const struct spot *spot, uint8_t line, uint64_t index, struct waiter *out)
+{
+    struct item place;
+    return find_place(kv, place_key(spot, line, index + 1), PLACE_LINE_SIZE, &place) && waiter_named_by(kv, place, out);
+}
+
+bool kv_waiter_wants(const struct kv *kv, const struct spot *spot)
+{
+    struct item place;
+    return spot->db != KV_OWN && find_place(kv, place_key(spot, 0, 0), PLACE_KEY_SIZE, &place);
+}

@@ -1,0 +1,38 @@
+/* How waiters are stored: three rows of the service's own. Private to this directory.
+ *
+ *   waiters     node (4), connection (8)  ->  u64 index, i64 deadline in ns, u32 size of the keys, u16 flags, u8 type,
+ *                                             u8 needs its key; the keys, as arguments; the command
+ *   lines       database (1), hash of the key (8), line (1), index (8), key  ->  u32 node, u64 connection
+ *   timeouts    deadline (8), index (8)  ->  the same
+ *
+ * A key has a line for each type, and one for those that need it. */
+#ifndef LOCKSTEP_SERVICE_KV_WAITER_H
+#define LOCKSTEP_SERVICE_KV_WAITER_H
+
+#include "service/kv/wait/kv_wait.h"
+
+enum { LINE_NEEDS_KEY = 0xff };
+
+struct waiter {
+    struct ticket ticket;
+    int64_t deadline_ns; /* SERVICE_NO_TICK: none */
+    struct span keys, command;
+    uint16_t flags; /* of the command */
+    uint8_t type;
+    bool needs_key;
+};
+
+void kv_waiter_add(struct kv *kv, const struct waiter *waiter);
+void kv_waiter_remove(struct kv *kv, const struct waiter *waiter);
+
+/* False: there is none. What these find is valid until a waiter is added or removed. */
+bool kv_waiter_of(struct kv *kv, struct asker_id asker, struct waiter *out);
+bool kv_waiter_overdue(struct kv *kv, struct waiter *out);
+/* The first in a line of a key that came after an index. */
+bool kv_waiter_behind(struct kv *kv, const struct spot *spot, uint8_t line, uint64_t index, struct waiter *out);
+struct waiter kv_waiter_at(struct kv *kv, uint64_t rank);
+
+/* False: nobody waits for that key. */
+bool kv_waiter_wants(const struct kv *kv, const struct spot *spot);
+
+#endif
