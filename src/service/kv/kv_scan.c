@@ -5,6 +5,7 @@
  * whole walk is returned exactly once, whatever grows or shrinks meanwhile. */
 #include "service/kv/kv_glob.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/set/kv_set.h"
 
 enum {
     CURSOR_SHIFT = 11, /* of a 64-bit hash */
@@ -157,6 +158,20 @@ static uint64_t rank_of_cursor(const struct items *items, uint64_t cursor)
     return rank;
 }
 
+/* Its members are no items. */
+static void scan_integers(struct kv_call *call, const struct kv_value *set, struct span pattern)
+{
+    struct kv_set_cursor cursor = kv_set_from(set, 0);
+    uint64_t found = 0;
+    for (struct span member; kv_set_next(&cursor, &member);) {
+        if (matches(pattern, member)) {
+            kv_call_bulk(call, member);
+            found++;
+        }
+    }
+    scan_end(call, 0, found);
+}
+
 void kv_value_scan(struct kv_call *call, const struct kv_scanner *scanner)
 {
     struct span key = kv_call_next(call);
@@ -165,6 +180,10 @@ void kv_value_scan(struct kv_call *call, const struct kv_scanner *scanner)
     if (!scan_begin(call, &scan) || !kv_value_look(call, key, scanner->type, &value) ||
         (value.spot.entry != NULL && !options_read(call, scanner, &scan)))
         return;
+    if (value.encoding == ENCODING_INTEGERS) {
+        scan_integers(call, &value, scan.pattern);
+        return;
+    }
     bool indexed = value.encoding == ENCODING_INDEXED;
     struct items_cursor cursor = items_from(&value.items, indexed ? rank_of_cursor(&value.items, scan.cursor) : 0);
     int64_t left = scan.count < SCAN_COUNT_MAX ? scan.count : SCAN_COUNT_MAX;

@@ -1,0 +1,154 @@
+/* Commands on the members of a set. */
+#include "service/kv/kv_draw.h"
+#include "service/kv/set/kv_set.h"
+
+static void change_each(struct kv_call *call, bool (*change)(struct kv_value *set, struct span member))
+{
+    struct kv_value set;
+    int64_t changed = 0;
+    if (!kv_value_find(call, kv_call_next(call), TYPE_SET, &set))
+        return;
+    while (kv_call_more(call))
+        changed += change(&set, kv_call_next(call));
+    kv_value_done(&set, call->spec->name);
+    kv_call_count(call, changed);
+}
+
+void kv_sadd(struct kv_call *call)
+{
+    change_each(call, kv_set_add);
+}
+
+void kv_srem(struct kv_call *call)
+{
+    change_each(call, kv_set_remove);
+}
+
+void kv_smove(struct kv_call *call)
+{
+    struct span from_key = kv_call_next(call), to_key = kv_call_next(call), member = kv_call_next(call);
+    struct kv_value from, to;
+    if (!kv_value_find(call, from_key, TYPE_SET, &from))
+        return;
+    if (from.spot.entry == NULL || span_equal(from_key, to_key)) {
+        kv_call_count(call, kv_set_has(&from, member));
+        return;
+    }
+    if (!kv_value_find(call, to_key, TYPE_SET, &to))
+        return;
+    bool moved = kv_set_remove(&from, member);
+    kv_value_done(&from, "srem");
+    if (moved && kv_set_add(&to, member))
+        kv_value_done(&to, "sadd");
+    kv_call_count(call, moved);
+}
+
+static bool answer_rank(struct kv_call *call, const struct kv_value *set, uint64_t rank, bool paired)
+{
+    (void)paired;
+    struct kv_set_cursor cursor = kv_set_from(set, rank);
+    struct span member;
+    if (!kv_set_next(&cursor, &member))
+        return false;
+    kv_call_bulk(call, member);
+    return true;
+}
+
+static void pop_one(struct kv_call *call, struct kv_value *set)
+{
+    uint64_t rank = kv_call_random(call, kv_set_count(set));
+    (void)answer_rank(call, set, rank, false);
+    kv_set_erase(set, rank);
+}
+
+static void pop_many(struct kv_call *call, struct kv_value *set, uint64_t count)
+{
+    if (count >= kv_set_count(set)) {
+        kv_set_answer(call, set);
+        items_clear(kv_value_edit(set));
+        return;
+    }
+    (void)reply_set(call->reply, count);
+    while (count-- > 0)
+        pop_one(call, set);
+}
+
+void kv_spop(struct kv_call *call)
+{
+    struct span key = kv_call_next(call);
+    struct kv_value set;
+    bool counted = kv_call_more(call);
+    int64_t count = 0;
+    if (kv_call_failed(call, call->argc > 2 ? KV_ERROR_SYNTAX : NULL) ||
+        (counted && !kv_call_between(call, kv_call_next(call), 0, INT64_MAX, KV_ERROR_POSITIVE, &count)) ||
+        !kv_value_find(call, key, TYPE_SET, &set))
+        return;
+    if (counted)
+        pop_many(call, &set, (uint64_t)count);
+    else if (kv_set_count(&set) > 0)
+        pop_one(call, &set);
+    else
+        kv_call_null(call);
+    kv_value_done(&set, "spop");
+}
+
+/* ---- reads ---- */
+
+static bool look(struct kv_call *call, struct kv_value *set)
+{
+    return kv_value_look(call, kv_call_next(call), TYPE_SET, set);
+}
+
+void kv_scard(struct kv_call *call)
+{
+    struct kv_value set;
+    if (look(call, &set))
+        kv_call_count(call, (int64_t)kv_set_count(&set));
+}
+
+void kv_sismember(struct kv_call *call)
+{
+    struct kv_value set;
+    if (look(call, &set))
+        kv_call_count(call, kv_set_has(&set, kv_call_next(call)));
+}
+
+void kv_smismember(struct kv_call *call)
+{
+    struct kv_value set;
+    if (!look(call, &set))
+        return;
+    kv_call_array(call, call->argc - 1);
+    while (kv_call_more(call))
+        kv_call_count(call, kv_set_has(&set, kv_call_next(call)));
+}
+
+void kv_smembers(struct kv_call *call)
+{
+    struct kv_value set;
+    if (look(call, &set))
+        kv_set_answer(call, &set);
+}
+
+void kv_srandmember(struct kv_call *call)
+{
+    struct span key = kv_call_next(call);
+    struct kv_draw draw;
+    struct kv_value set;
+    if (kv_draw_read(call, NULL, &draw) && kv_value_look(call, key, TYPE_SET, &set))
+        kv_draw_answer(call, &draw,
+                       &(struct kv_urn){.value = &set, .count = kv_set_count(&set), .answer = answer_rank});
+}
+
+static unsigned answer_item(struct kv_call *call, const struct kv_value *set, struct span name, struct item item,
+                            bool bare)
+{
+    (void)set, (void)item, (void)bare;
+    kv_call_bulk(call, name);
+    return 1;
+}
+
+void kv_sscan(struct kv_call *call)
+{
+    kv_value_scan(call, &(struct kv_scanner){.type = TYPE_SET, .answer = answer_item});
+}
