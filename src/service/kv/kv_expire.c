@@ -1,13 +1,6 @@
 /* Commands on expiry. Deadlines are wall times in milliseconds; what a client gives relative to now is made absolute
  * by the agreed time of the update, so all members hold the same deadline. */
-#include "service/kv/kv_call.h"
-
-enum expire_condition {
-    ONLY_WITHOUT = 1 << 0, /* NX: if the key does not expire */
-    ONLY_WITH = 1 << 1,    /* XX: if it does */
-    ONLY_LATER = 1 << 2,   /* GT */
-    ONLY_EARLIER = 1 << 3, /* LT */
-};
+#include "service/kv/kv_option.h"
 
 static unsigned condition_of(struct span word)
 {
@@ -30,8 +23,7 @@ static void unsupported_option(struct kv_call *call, struct span word)
     kv_call_error(call, text);
 }
 
-/* Reads the conditions to the end of the arguments; false after an answered error. */
-static bool conditions_read(struct kv_call *call, unsigned *out)
+bool kv_expire_conditions_read(struct kv_call *call, unsigned *out)
 {
     *out = 0;
     while (call->rest.size > 0) {
@@ -52,7 +44,7 @@ static bool conditions_read(struct kv_call *call, unsigned *out)
 }
 
 /* A key that does not expire has the latest deadline of all, for GT and LT. */
-static bool conditions_hold(unsigned conditions, int64_t present_ms, int64_t wanted_ms)
+bool kv_expire_conditions_hold(unsigned conditions, int64_t present_ms, int64_t wanted_ms)
 {
     if ((conditions & ONLY_WITHOUT) && present_ms != KV_NEVER)
         return false;
@@ -77,7 +69,7 @@ static void expire(struct kv_call *call, bool relative, int64_t unit_ms)
     struct span number = kv_call_next(call);
     unsigned conditions;
     int64_t value;
-    if (!conditions_read(call, &conditions) || !kv_call_integer(call, number, &value))
+    if (!kv_expire_conditions_read(call, &conditions) || !kv_call_integer(call, number, &value))
         return;
     int64_t base_ms = relative ? call->kv->now_ms : 0;
     if (value > INT64_MAX / unit_ms || value < INT64_MIN / unit_ms || value * unit_ms > INT64_MAX - base_ms) {
@@ -86,7 +78,7 @@ static void expire(struct kv_call *call, bool relative, int64_t unit_ms)
     }
     int64_t deadline_ms = value * unit_ms + base_ms;
     struct spot spot = kv_call_find(call, key);
-    if (spot.entry == NULL || !conditions_hold(conditions, entry_deadline_ms(spot.entry), deadline_ms)) {
+    if (spot.entry == NULL || !kv_expire_conditions_hold(conditions, entry_deadline_ms(spot.entry), deadline_ms)) {
         kv_call_count(call, 0);
         return;
     }
@@ -127,19 +119,25 @@ void kv_persist(struct kv_call *call)
 
 enum { ANSWER_NO_KEY = -2, ANSWER_NO_DEADLINE = -1 };
 
-/* Answers the deadline, or what is left until it, in units rounded to the nearest as Redis does. */
-static void answer_deadline(struct kv_call *call, bool left, int64_t unit_ms)
+void kv_expire_answer(struct kv_call *call, int64_t at_ms, bool left, int64_t unit_ms)
 {
-    const struct entry *entry = kv_call_look(call).entry;
-    int64_t at_ms = entry == NULL ? 0 : entry_deadline_ms(entry);
-    if (entry == NULL || at_ms == KV_NEVER) {
-        kv_call_count(call, entry == NULL ? ANSWER_NO_KEY : ANSWER_NO_DEADLINE);
+    if (at_ms == KV_NEVER) {
+        kv_call_count(call, ANSWER_NO_DEADLINE);
         return;
     }
     if (left)
         at_ms = at_ms > call->time_ms ? at_ms - call->time_ms : 0;
     /* (at + unit / 2) / unit, without overflow. */
     kv_call_count(call, at_ms / unit_ms + (at_ms % unit_ms + unit_ms / 2) / unit_ms);
+}
+
+static void answer_deadline(struct kv_call *call, bool left, int64_t unit_ms)
+{
+    const struct entry *entry = kv_call_look(call).entry;
+    if (entry == NULL)
+        kv_call_count(call, ANSWER_NO_KEY);
+    else
+        kv_expire_answer(call, entry_deadline_ms(entry), left, unit_ms);
 }
 
 void kv_ttl(struct kv_call *call)

@@ -54,12 +54,25 @@ static bool getex_word(struct span word, struct kv_options *options)
     return true;
 }
 
-bool kv_options_read(struct kv_call *call, bool getex, struct kv_options *out)
+static bool hsetex_word(struct span word, struct kv_options *options)
+{
+    if (kv_argument_is(word, "FNX") && options->field_condition != CONDITION_XX)
+        options->field_condition = CONDITION_NX;
+    else if (kv_argument_is(word, "FXX") && options->field_condition != CONDITION_NX)
+        options->field_condition = CONDITION_XX;
+    else
+        return set_word(word, options) && !options->get;
+    return true;
+}
+
+bool kv_options_read(struct kv_call *call, enum kv_options_of command, struct kv_options *out)
 {
     *out = (struct kv_options){.condition = CONDITION_NONE};
     while (call->rest.size > 0) {
         struct span word = kv_call_next(call);
-        bool known = getex ? getex_word(word, out) : set_word(word, out);
+        bool known = command == OPTIONS_SET     ? set_word(word, out)
+                     : command == OPTIONS_GETEX ? getex_word(word, out)
+                                                : hsetex_word(word, out);
         if (!known && !out->keep && !out->persist)
             known = expiry_read(call, word, &out->expiry);
         if (!known) {

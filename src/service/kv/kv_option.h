@@ -17,19 +17,36 @@ struct kv_expiry {
 enum kv_condition { CONDITION_NONE, CONDITION_NX, CONDITION_XX };
 
 struct kv_options {
-    enum kv_condition condition;
+    enum kv_condition condition, field_condition;
     bool get;     /* answer the old value */
     bool keep;    /* keep the old deadline */
     bool persist; /* take the deadline away */
     struct kv_expiry expiry;
 };
 
-/* Reads the options of SET, or those of GETEX, to the end of the arguments. Answers a syntax error when they are
- * wrong. */
-bool kv_options_read(struct kv_call *call, bool getex, struct kv_options *out);
+enum kv_options_of { OPTIONS_SET, OPTIONS_GETEX, OPTIONS_HSETEX };
+
+/* Reads the options of a command to the end of the arguments. Answers a syntax error when they are wrong. */
+bool kv_options_read(struct kv_call *call, enum kv_options_of command, struct kv_options *out);
 
 /* The deadline that an expiry gives: what is relative becomes absolute by the agreed time. Answers an error when it is
  * no number, not positive, or too large. */
 bool kv_expiry_deadline(struct kv_call *call, const struct kv_expiry *expiry, int64_t *out_ms);
+
+/* --- What EXPIRE and TTL share with their like for fields (kv_expire.c) --- */
+
+enum expire_condition {
+    ONLY_WITHOUT = 1 << 0, /* NX: if the key does not expire */
+    ONLY_WITH = 1 << 1,    /* XX: if it does */
+    ONLY_LATER = 1 << 2,   /* GT */
+    ONLY_EARLIER = 1 << 3, /* LT */
+};
+
+/* Reads the conditions to the end of the arguments; false after an answered error. */
+bool kv_expire_conditions_read(struct kv_call *call, unsigned *out);
+bool kv_expire_conditions_hold(unsigned conditions, int64_t present_ms, int64_t wanted_ms);
+
+/* Answers a deadline, or what is left until it, in units rounded to the nearest as Redis does; -1 for KV_NEVER. */
+void kv_expire_answer(struct kv_call *call, int64_t at_ms, bool left, int64_t unit_ms);
 
 #endif

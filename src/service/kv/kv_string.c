@@ -32,7 +32,7 @@ void kv_set(struct kv_call *call)
     struct span value = kv_call_next(call);
     struct kv_options options;
     int64_t deadline_ms = KV_NEVER;
-    if (!kv_options_read(call, false, &options))
+    if (!kv_options_read(call, OPTIONS_SET, &options))
         return;
     if (options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms))
         return;
@@ -117,7 +117,7 @@ void kv_getex(struct kv_call *call)
     struct span key = kv_call_next(call);
     struct kv_options options;
     int64_t deadline_ms = KV_NEVER;
-    if (!kv_options_read(call, true, &options))
+    if (!kv_options_read(call, OPTIONS_GETEX, &options))
         return;
     struct spot spot = kv_call_find(call, key);
     kv_call_looked(call, &spot);

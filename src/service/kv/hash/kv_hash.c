@@ -170,3 +170,12 @@ bool kv_hash_remove(struct kv_value *hash, struct span name)
     move_deadline(&hash->items, name, place.field.deadline_ms, KV_NEVER);
     return true;
 }
+
+void kv_hash_answer(struct kv_call *call, const struct kv_value *hash, struct span name)
+{
+    struct kv_field field;
+    if (kv_hash_get(hash, name, &field))
+        kv_call_bulk(call, field.value);
+    else
+        kv_call_null(call);
+}

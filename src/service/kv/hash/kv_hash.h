@@ -44,4 +44,7 @@ bool kv_hash_remove(struct kv_value *hash, struct span name);
 /* Before so many fields are put: takes the encoding that they are likely to need. */
 void kv_hash_expect(struct kv_value *hash, uint64_t count);
 
+/* Answers the value of a field, or null. */
+void kv_hash_answer(struct kv_call *call, const struct kv_value *hash, struct span name);
+
 #endif
