@@ -14,6 +14,7 @@
 #include "base/heap.h"
 #include "contract/address.h"
 #include "contract/command.h"
+#include "contract/notice.h"
 #include "contract/protocol.h"
 #include "contract/spec.h"
 #include "contract/speech.h"
@@ -45,6 +46,8 @@ struct service_out {
     struct service_call *calls;
     uint32_t call_count, call_capacity;
     const struct voice *voice; /* for a service that hears; NULL in reads, and where the group cannot speak */
+    uint8_t notices_wanted;    /* enum notices_wanted */
+    struct notices notices;    /* may be set by a delivery; they live until the next */
     bool reports;              /* set by a read: there is something for `upkeep` to say */
 };
 #define SERVICE_NO_TICK INT64_MAX

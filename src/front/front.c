@@ -78,7 +78,12 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     buffer_init(&front->text, heap);
     buffer_init(&front->other, heap);
     front->next_client_id = (uint64_t)options->number << CLIENT_ID_BITS;
-    node_set_door(node, &(struct node_door){front, options->number, front_answer, front_ordered, front_tied});
+    front->door = (struct node_door){.context = front,
+                                     .number = options->number,
+                                     .answer = front_answer,
+                                     .ordered = front_ordered,
+                                     .tied = front_tied};
+    node_set_door(node, &front->door);
     return front;
 }
 

@@ -85,6 +85,7 @@ struct slowlog {
 struct front {
     struct heap *heap;
     struct node *node;
+    struct node_door door;
     struct front_options options;
     struct resp_limits limits;
     uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */

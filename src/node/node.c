@@ -154,6 +154,9 @@ void node_set_door(struct node *node, const struct node_door *door)
 {
     invariant(door->number < NODE_DOORS_MAX, "a node has at most 32 fronts");
     node->doors[door->number] = *door;
+    node->notices_wanted = 0;
+    for (uint32_t number = 0; number < NODE_DOORS_MAX; number++)
+        node->notices_wanted |= node->doors[number].notices_wanted;
 }
 
 void node_set_observer(struct node *node, const struct node_observer *observer) { node->observer = *observer; }

@@ -73,6 +73,10 @@ struct node_door {
     void (*ordered)(void *context, uint64_t cookie);
     /* May be NULL where no request is tied. */
     void (*tied)(void *context, uint64_t connection, enum tie_news news, struct span bytes);
+    /* Of a delivery in any group here, which node `origin` asked for: under `cookie` if through this door, else that is
+     * 0. Also called by node_read_local; never while none are wanted. A door is set again to want others. */
+    void (*noticed)(void *context, const struct notices *notices, uint32_t origin, uint64_t cookie);
+    uint8_t notices_wanted;
 };
 
 /* A service's call to something outside. It comes again, also at other nodes, until node_connector_answer has reached

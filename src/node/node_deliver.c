@@ -81,6 +81,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
                               .tick_at_ns = member->tick_at_ns,
                               .calls = calls,
                               .call_capacity = DELIVER_CALLS_MAX,
+                              .notices_wanted = member->node->notices_wanted,
                               .voice = member->speech.delivery != NULL ? &member->speech.voice : NULL};
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
@@ -94,6 +95,8 @@ void member_execute(struct member *member, const struct delivery *delivery)
     member->service->deliver(member->service_self, delivery, &out);
     if (heap_refused(member->service_heap) > 0 && starves(member))
         stop_starved(member);
+    else if (out.notices.list.size > 0 || out.notices.missed)
+        member_notices_tell(member, delivery, &out.notices);
     tamper_answer(member, delivery, &member->reply, 0);
     member->tick_at_ns = out.tick_at_ns;
     queue_calls(member, &out);
@@ -144,10 +147,12 @@ static void execute_update(struct member *member, const struct effect_deliver *d
                                 .admitted = member->admits && bundle->level >= LEVEL_LIVES,
                                 .asked_here = own(member, bundle),
                                 .command = *command};
+    member->asked_number = delivery.asked_here && !delivery.read ? bundle->first_number + (index - deliver->index) : 0;
     if (!member_hears(member) && command->op >= OP_SERVICE_FIRST)
         member_execute(member, &delivery);
     else
         member_speech_execute(member, &delivery, bundle->incarnation);
+    member->asked_number = 0;
     struct node *node = member->node;
     node->counters.updates++;
     if (node->observer.applied != NULL)
@@ -257,9 +262,12 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
                                 .level = member_level(member),
                                 .asked_here = origin == member->node->options->id};
     if (!command_open(command_bytes, &delivery.command)) return false;
-    struct service_out out = {.reply = reply, .tick_at_ns = member->tick_at_ns};
+    struct service_out out = {
+        .reply = reply, .tick_at_ns = member->tick_at_ns, .notices_wanted = member->node->notices_wanted};
     size_t from = reply->size;
     member->service->deliver(member->service_self, &delivery, &out);
+    if (out.notices.list.size > 0 || out.notices.missed)
+        member_notices_tell(member, &delivery, &out.notices);
     tamper_answer(member, &delivery, reply, from);
     member->upkeep.reports |= out.reports;
     member->node->counters.reads++;
@@ -287,7 +295,9 @@ static void deliver_reads(struct member *member, const struct effect_deliver *de
         for (; number < last && lane->first_incomplete < complete && command_next(&rest, &command); number++) {
             if (!lane_waiting(lane, number)) continue;
             buffer_clear(&member->reply);
+            member->asked_number = number;
             member_read(member, command.whole, deliver->time_ns, member->node->options->id, &member->reply);
+            member->asked_number = 0;
             struct answer answer = {.kind = ANSWER_VALUE,
                                     .bytes = {member->reply.data, member->reply.size},
                                     .index = member->state_index};

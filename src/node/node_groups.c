@@ -254,6 +254,7 @@ static void drop_member(struct node *node, uint32_t place)
     answer_all(member, &member->lanes[1]);
     answer_counts(member);
     member_ties_drop(member);
+    member_notices_dropped(member);
     if (disk_holds(member)) node->leaving[node->leaving_count++] = member;
     else member_end(member);
 }

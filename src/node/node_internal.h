@@ -303,6 +303,7 @@ struct member {
     struct checkpoint_head serving_head;
 
     struct speech speech;
+    uint64_t asked_number; /* of the own request that is being executed; else 0 */
 };
 
 /* A message too large for one frame: one copy for all its receivers. */
@@ -390,6 +391,7 @@ struct node {
     struct disk *disk;
     struct wal *wal;
     struct node_door doors[NODE_DOORS_MAX];
+    uint8_t notices_wanted; /* by any of them */
     struct answering {
         struct lane *lane; /* NULL: the door is told nothing now */
         uint64_t number;
@@ -729,5 +731,13 @@ static inline void node_answer(struct node *node, uint64_t cookie, const struct 
         door->answer(door->context, cookie, answer);
 }
 void node_fail(struct node *node, const char *format, const char *what, int error);
+
+/* node_notice.c */
+/* Without a delivery: of news. */
+void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices);
+/* It has gone past deliveries. */
+void member_notices_missed(struct member *member);
+/* Its keys are gone with it. */
+void member_notices_dropped(struct member *member);
 
 #endif

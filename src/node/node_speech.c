@@ -202,10 +202,13 @@ bool member_believes(struct member *member, const struct word *word)
 
 void member_hear(struct member *member, struct news news)
 {
-    struct service_out out = {.tick_at_ns = member->tick_at_ns, .voice = &member->speech.voice};
+    struct service_out out = {.tick_at_ns = member->tick_at_ns,
+                              .voice = &member->speech.voice,
+                              .notices_wanted = member->node->notices_wanted};
     news.index = member->speech.delivery->index;
     news.time_ns = member->speech.delivery->time_ns;
     member->service->hear(member->service_self, &news, &out);
+    member_notices_tell(member, NULL, &out.notices);
     member->tick_at_ns = out.tick_at_ns;
 }
 

@@ -9,6 +9,7 @@
 #include "service/kv/kv.h"
 
 #include "service/kv/kv_call.h"
+#include "service/kv/listen/kv_listen.h"
 #include "service/kv/wait/kv_wait.h"
 #include "service/kv/kv_evict.h"
 
@@ -83,7 +84,11 @@ void kv_execute(struct kv_call *call, const struct command *command)
         (void)kv_call_next(call);
         call->argc--;
     }
-    if (admit(call))
+    if (!admit(call))
+        return;
+    if (call->kv->telling.wanted != 0)
+        kv_notice_execute(call, function);
+    else
         function(call);
 }
 
@@ -141,6 +146,7 @@ static int64_t tick_wanted_ns(const struct kv *kv)
 
 static void finish_update(struct kv *kv, uint64_t command_size)
 {
+    kv->telling.phase = AFTER_COMMAND;
     kv_reclaim(kv);
     if (kv->waiting.count > 0)
         kv_wait_serve(kv);
@@ -151,10 +157,14 @@ static void kv_hear(void *self, const struct news *news, struct service_out *out
 {
     struct kv *kv = self;
     kv->asked_here = false;
+    kv_notices_begin(kv, out);
     kv->voice = out->voice;
     advance(kv, &(struct delivery){.index = news->index, .time_ns = news->time_ns});
     kv_wait_hear(kv, news);
+    if (news->kind == NEWS_LEFT)
+        kv_listen_left(kv, &news->left);
     finish_update(kv, 0);
+    kv_notices_end(kv, out);
     out->tick_at_ns = tick_wanted_ns(kv);
 }
 
@@ -162,6 +172,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
 {
     struct kv *kv = self;
     kv->asked_here = delivery->asked_here;
+    kv_notices_begin(kv, out);
     kv->voice = out->voice;
     if (!delivery->read)
         advance(kv, delivery);
@@ -182,6 +193,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         kv_execute(&call, &delivery->command);
     if (!delivery->read)
         finish_update(kv, delivery->command.whole.size);
+    kv_notices_end(kv, out);
     out->tick_at_ns = tick_wanted_ns(kv);
     out->reports = kv->read_count > 0;
 }

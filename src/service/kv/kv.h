@@ -12,6 +12,7 @@ enum kv_flag {
     KV_FLAG_DATABASE = KV_DATABASES - 1, /* a mask */
     KV_FLAG_RESP3 = 1 << 4,
     KV_FLAG_NO_TOUCH = 1 << 5, /* what it reads does not count as used */
+    KV_FLAG_TRACKED = 1 << 10, /* its client may cache what it reads (NOTICE_READ) */
     KV_FLAG_FULL = 1 << 6,     /* the node that took it is over its limit, and has nothing to evict */
     KV_FLAG_EVICT = 1 << 14,   /* it is over its limit, and has */
 };

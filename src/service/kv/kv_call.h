@@ -74,6 +74,8 @@ bool kv_call_room(struct kv_call *call, uint64_t bytes);
 
 static inline struct spot kv_call_find(const struct kv_call *call, struct span key)
 {
+    if ((call->kv->telling.wanted & WANTS_KEYS) != 0)
+        kv_notice_found(call->kv, kv_store_find(call->kv, call->db, key));
     return kv_store_find(call->kv, call->db, key);
 }
 

@@ -1,17 +1,125 @@
-/* Notices (kv_notice.h). Nobody can listen yet. */
-#include "service/kv/kv_notice.h"
+/* Notices (kv_notice.h). What is done here differs from member to member, so it changes neither state nor answers. */
+#include "contract/text.h"
+#include "service/kv/kv_value.h"
 
-void kv_notify(struct kv *kv, const struct spot *spot, enum kv_event_class class, const char *event)
+enum {
+    NOTICES_BYTES_MAX = 256 << 20, /* of one delivery, */
+    NOTICES_HEAP_SHARE = 16,       /* and this part of the heap */
+    NOTICES_KEPT_MAX = 1 << 20,
+};
+
+void kv_notices_forget(struct kv *kv)
 {
-    (void)kv, (void)spot, (void)class, (void)event;
+    buffer_clear(&kv->notices);
+    if (kv->notices.capacity > NOTICES_KEPT_MAX)
+        buffer_free(&kv->notices);
 }
 
-void kv_notice_key(struct kv *kv, const struct spot *spot)
+/* The first argument is `head` and `first` together. */
+static void append(struct kv *kv, enum notice_kind kind, unsigned flags, struct span head, struct span first,
+                   struct span second)
 {
-    (void)kv, (void)spot;
+    struct buffer *out = &kv->notices;
+    size_t size = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + head.size + first.size + second.size;
+    kv->telling.missed = kv->telling.missed || out->size + size > NOTICES_BYTES_MAX ||
+                         out->size + size > heap_size(kv->heap) / NOTICES_HEAP_SHARE || !buffer_reserve(out, size);
+    if (kv->telling.missed)
+        return;
+    size_t at = command_begin(out, (uint16_t)kind, (uint16_t)flags, 2);
+    store_u32(buffer_grow(out, ARGUMENT_HEADER_SIZE), (uint32_t)(head.size + first.size));
+    (void)buffer_append(out, head.data, head.size);
+    (void)buffer_append(out, first.data, first.size);
+    (void)command_argument(out, second);
+    command_end(out, at);
+}
+
+void kv_notice(struct kv *kv, enum notice_kind kind, unsigned flags, struct span first, struct span second)
+{
+    append(kv, kind, flags, (struct span){0}, first, second);
+}
+
+/* ---- keyspace notifications ---- */
+
+static void publish(struct kv *kv, const char *space, uint32_t db, struct span name, struct span message)
+{
+    char head[sizeof "__keyspace@__:" + NUMBER_INTEGER_SIZE_MAX];
+    struct text text = text_begin(head, sizeof head);
+    text_add(&text, space);
+    text_add_u64(&text, db);
+    text_add(&text, "__:");
+    append(kv, NOTICE_MESSAGE, TOPIC_CHANNEL, span_string(head), name, message);
+}
+
+void kv_notice_event(struct kv *kv, const struct spot *spot, const char *event)
+{
+    if ((kv->telling.wanted & WANTS_MESSAGES) == 0 || spot->db == KV_OWN)
+        return;
+    if ((kv->settings[KV_EVENTS] & NOTIFY_KEYSPACE) != 0)
+        publish(kv, "__keyspace@", spot->db, spot->key, span_string(event));
+    if ((kv->settings[KV_EVENTS] & NOTIFY_KEYEVENT) != 0)
+        publish(kv, "__keyevent@", spot->db, span_string(event), spot->key);
+}
+
+/* ---- keys, for caches ---- */
+
+void kv_notice_change(struct kv *kv, const struct spot *spot)
+{
+    enum notice_kind kind = kv->telling.phase == BEFORE_COMMAND                      ? NOTICE_OVERDUE
+                            : kv->telling.phase == IN_COMMAND && spot->entry != NULL ? NOTICE_WRITTEN
+                                                                                     : NOTICE_CHANGED;
+    if (spot->db != KV_OWN)
+        kv_notice(kv, kind, 0, spot->key, (struct span){0});
 }
 
 void kv_notice_database(struct kv *kv, uint32_t db)
 {
-    (void)kv, (void)db;
+    if ((kv->telling.wanted & WANTS_KEYS) != 0 && db != KV_OWN)
+        kv_notice(kv, NOTICE_FLUSHED, 0, (struct span){0}, (struct span){0});
+}
+
+static bool is_overdue(struct kv *kv, const struct spot *spot)
+{
+    const struct entry *entry = spot->entry;
+    if (entry == NULL)
+        return spot->block != NULL;
+    struct items row = entry_items(kv, entry);
+    return kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding) <= kv->now_ms;
+}
+
+void kv_notice_found(struct kv *kv, struct spot spot)
+{
+    if (!kv->asked_here || spot.db == KV_OWN)
+        return;
+    if (is_overdue(kv, &spot))
+        kv_notice(kv, NOTICE_OVERDUE, 0, spot.key, (struct span){0});
+    if (kv->telling.tracked && kv->telling.reading)
+        kv_notice(kv, NOTICE_READ, 0, spot.key, (struct span){0});
+}
+
+/* ---- commands ---- */
+
+static void tell_command(const struct kv_call *call)
+{
+    struct kv *kv = call->kv;
+    if ((kv->telling.wanted & WANTS_COMMANDS) != 0)
+        kv_notice(kv, NOTICE_COMMAND, kv->telling.scripted, call->command->whole, (struct span){0});
+}
+
+void kv_notice_execute(struct kv_call *call, void (*function)(struct kv_call *call))
+{
+    struct kv_telling *telling = &call->kv->telling, outer = *telling;
+    if (telling->phase == AFTER_COMMAND) { /* another's, which waited and was told of when it came */
+        function(call);
+        return;
+    }
+    tell_command(call);
+    telling->phase = IN_COMMAND;
+    telling->tracked |= (call->command->flags & KV_FLAG_TRACKED) != 0;
+    telling->scripted |= call->spec->group == GROUP_SCRIPTING;
+    telling->reading = (call->spec->flags & CMD_READONLY) != 0;
+    function(call);
+    telling->tracked = outer.tracked;
+    telling->scripted = outer.scripted;
+    telling->reading = false;
+    telling->phase = outer.phase == IN_COMMAND ? IN_COMMAND : AFTER_COMMAND;
 }

@@ -87,6 +87,15 @@ struct kv_waiting {
     bool quiet;                   /* changes stir nothing */
 };
 
+/* What notices are made of the present delivery (kv_notice.h). */
+struct kv_telling {
+    uint8_t wanted; /* enum notices_wanted */
+    bool missed;    /* one found no room */
+    enum { BEFORE_COMMAND, IN_COMMAND, AFTER_COMMAND } phase;
+    /* The command that runs: */
+    bool tracked, reading, scripted;
+};
+
 struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
@@ -114,6 +123,7 @@ struct kv {
     bool asked_here;           /* the present delivery counts for them */
     const struct voice *voice; /* of the present delivery */
     struct buffer notices;     /* of the present delivery (kv_notice.h) */
+    struct kv_telling telling;
 };
 
 /* Where a key is, or would be. Valid until that key changes by another spot, or its database as a whole. */

@@ -1,0 +1,26 @@
+/* Subscriptions, as all members know them: so that PUBLISH and PUBSUB count those of all nodes. Messages reach their
+ * subscribers as notices (contract/notice.h), through each one's own front.
+ *
+ * Own rows, in ascending order of their keys:
+ *
+ *     subscriptions                        u32 node, u64 connection, u8 kind of topic, name; no value
+ *     channels, patterns, shard channels   name; the number of its subscribers, a u64 in little endian
+ *
+ * A command has one answer, so that of SUBSCRIBE and its like confirms the first name; the others' follow as pushes. */
+#ifndef LOCKSTEP_SERVICE_KV_LISTEN_H
+#define LOCKSTEP_SERVICE_KV_LISTEN_H
+
+#include "service/kv/kv_value.h"
+
+/* The row of the topics of that kind. */
+struct kv_value kv_listen_topics(struct kv *kv, enum topic_kind kind);
+
+/* Ends all subscriptions of a connection. */
+void kv_listen_left(struct kv *kv, const struct asker_id *asker);
+
+static inline uint64_t kv_listen_subscribers(struct item topic)
+{
+    return topic.value.size == sizeof(uint64_t) ? load_u64(topic.value.data) : 0;
+}
+
+#endif

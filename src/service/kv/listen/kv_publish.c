@@ -1,0 +1,105 @@
+/* PUBLISH, SPUBLISH and PUBSUB (kv_listen.h). */
+#include "service/kv/kv_glob.h"
+#include "service/kv/listen/kv_listen.h"
+
+/* Matching may take the product of the sizes, on every member. False after an answered error. */
+static bool may_match(struct kv_call *call, struct span text, const struct items *topics)
+{
+    if (text.size == 0 || items_bytes(topics) <= (UINT64_C(1) << 31) / text.size)
+        return true;
+    kv_call_error(call, "ERR the bytes of channels times those of patterns to be matched are over the limit of 2^31");
+    return false;
+}
+
+static uint64_t subscribers_of(struct kv *kv, enum topic_kind kind, struct span name)
+{
+    struct kv_value topics = kv_listen_topics(kv, kind);
+    struct item topic;
+    uint64_t rank;
+    bool known = items_search(&topics.items, &(struct item_key){.tail = name}, &rank, &topic);
+    return known ? kv_listen_subscribers(topic) : 0;
+}
+
+static void publish(struct kv_call *call, enum topic_kind kind, struct span channel, uint64_t by_pattern)
+{
+    if ((call->kv->telling.wanted & WANTS_MESSAGES) != 0)
+        kv_notice(call->kv, NOTICE_MESSAGE, kind, channel, kv_call_next(call));
+    kv_call_count(call, (int64_t)(subscribers_of(call->kv, kind, channel) + by_pattern));
+}
+
+void kv_publish(struct kv_call *call)
+{
+    struct span channel = kv_call_next(call);
+    struct kv_value patterns = kv_listen_topics(call->kv, TOPIC_PATTERN);
+    if (!may_match(call, channel, &patterns.items))
+        return;
+    uint64_t count = 0;
+    struct items_cursor cursor = items_from(&patterns.items, 0);
+    for (struct item pattern; items_next(&cursor, &pattern);)
+        count += kv_glob_match(pattern.key, channel) ? kv_listen_subscribers(pattern) : 0;
+    publish(call, TOPIC_CHANNEL, channel, count);
+}
+
+void kv_spublish(struct kv_call *call)
+{
+    publish(call, TOPIC_SHARD, kv_call_next(call), 0);
+}
+
+static void answer_names(struct kv_call *call, enum topic_kind kind)
+{
+    if (call->argc > 1) {
+        call->rest = call->command->arguments;
+        kv_call_error_with(call, "ERR unknown subcommand or wrong number of arguments for '", kv_call_next(call),
+                           "'. Try PUBSUB HELP.");
+        return;
+    }
+    struct span pattern = kv_call_next(call);
+    struct kv_value topics = kv_listen_topics(call->kv, kind);
+    if (!may_match(call, pattern, &topics.items))
+        return;
+    uint64_t count = 0;
+    struct items_cursor cursor = items_from(&topics.items, 0);
+    for (struct item topic; items_next(&cursor, &topic);) {
+        if (call->argc == 0 || kv_glob_match(pattern, topic.key)) {
+            kv_call_bulk(call, topic.key);
+            count++;
+        }
+    }
+    kv_call_array_insert(call, call->reply_begin, count);
+}
+
+static void answer_counts(struct kv_call *call, enum topic_kind kind)
+{
+    kv_call_array(call, 2 * (uint64_t)call->argc);
+    while (kv_call_more(call)) {
+        struct span name = kv_call_next(call);
+        kv_call_bulk(call, name);
+        kv_call_count(call, (int64_t)subscribers_of(call->kv, kind, name));
+    }
+}
+
+void kv_pubsub_channels(struct kv_call *call)
+{
+    answer_names(call, TOPIC_CHANNEL);
+}
+
+void kv_pubsub_shardchannels(struct kv_call *call)
+{
+    answer_names(call, TOPIC_SHARD);
+}
+
+void kv_pubsub_numsub(struct kv_call *call)
+{
+    answer_counts(call, TOPIC_CHANNEL);
+}
+
+void kv_pubsub_shardnumsub(struct kv_call *call)
+{
+    answer_counts(call, TOPIC_SHARD);
+}
+
+void kv_pubsub_numpat(struct kv_call *call)
+{
+    struct kv_value patterns = kv_listen_topics(call->kv, TOPIC_PATTERN);
+    kv_call_count(call, (int64_t)items_count(&patterns.items));
+}

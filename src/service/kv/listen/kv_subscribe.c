@@ -1,0 +1,182 @@
+/* SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites (kv_listen.h). */
+#include "service/kv/listen/kv_listen.h"
+
+enum { SUBSCRIPTION_HEAD_SIZE = 13, SUBSCRIPTION_ROOM = 64 /* in the heap, beside the name */ };
+
+/* A connection that changes its subscriptions of one kind. */
+struct subscriber {
+    struct asker_id id;
+    enum topic_kind kind;
+    bool joins;
+    struct kv_call *call; /* NULL: it has left, and is told nothing */
+    struct kv_value subscriptions, topics;
+};
+
+struct kv_value kv_listen_topics(struct kv *kv, enum topic_kind kind)
+{
+    static const char *const rows[TOPIC_KINDS] = {"channels", "patterns", "shard channels"};
+    return kv_value_own(kv, rows[kind]);
+}
+
+static void rows_open(struct subscriber *who, struct kv *kv)
+{
+    who->subscriptions = kv_value_own(kv, "subscriptions");
+    who->topics = kv_listen_topics(kv, who->kind);
+}
+
+static void rows_close(struct subscriber *who)
+{
+    kv_value_done(&who->subscriptions, NULL);
+    kv_value_done(&who->topics, NULL);
+}
+
+static struct item_key key_of(const struct subscriber *who, unsigned kind, struct span name)
+{
+    struct item_key key = {.tail = name};
+    item_key_add(&key, who->id.node, 4);
+    item_key_add(&key, who->id.connection, 8);
+    item_key_add(&key, kind, 1);
+    return key;
+}
+
+/* Where its subscriptions of a kind begin, and those of the kind before end. */
+static uint64_t first_rank(const struct subscriber *who, unsigned kind)
+{
+    struct item_key key = key_of(who, kind, (struct span){0});
+    uint64_t rank;
+    (void)items_search(&who->subscriptions.items, &key, &rank, NULL);
+    return rank;
+}
+
+/* Channels and patterns are counted together, shard channels apart. */
+static uint64_t subscription_count(const struct subscriber *who)
+{
+    return who->kind == TOPIC_SHARD ? first_rank(who, TOPIC_KINDS) - first_rank(who, TOPIC_SHARD)
+                                    : first_rank(who, TOPIC_SHARD) - first_rank(who, TOPIC_CHANNEL);
+}
+
+static void confirm(const struct subscriber *who, const struct span *name)
+{
+    static const char *const words[2][TOPIC_KINDS] = {{"unsubscribe", "punsubscribe", "sunsubscribe"},
+                                                      {"subscribe", "psubscribe", "ssubscribe"}};
+    struct kv_call *call = who->call;
+    struct buffer *reply = call->reply;
+    size_t begin = reply->size;
+    (void)reply_append(reply, span_string(">3\r\n"));
+    kv_call_bulk(call, span_string(words[who->joins][who->kind]));
+    if (name != NULL)
+        kv_call_bulk(call, *name);
+    else
+        kv_call_null(call);
+    kv_call_count(call, (int64_t)subscription_count(who));
+    struct span pushed = begin > call->reply_begin ? span_of(reply->data + begin, reply->size - begin)
+                                                   : (struct span){0};
+    if (call->kv->asked_here && name != NULL)
+        kv_notice(call->kv, who->joins ? NOTICE_SUBSCRIBED : NOTICE_UNSUBSCRIBED, who->kind, *name, pushed);
+    reply->size -= pushed.size;
+}
+
+static void recount(struct subscriber *who, struct span name)
+{
+    struct items *topics = kv_value_edit(&who->topics);
+    struct item_key key = {.tail = name};
+    struct item topic;
+    uint64_t rank;
+    bool known = items_search(topics, &key, &rank, &topic);
+    uint64_t count = known ? kv_listen_subscribers(topic) : 0;
+    uint8_t bytes[sizeof count];
+    store_u64(bytes, who->joins ? count + 1 : count - 1);
+    if (known)
+        items_erase(topics, rank, 1);
+    if (who->joins || count > 1)
+        items_insert(topics, rank, &key, span_of(bytes, sizeof bytes));
+}
+
+static void change(struct subscriber *who, struct span name)
+{
+    struct item_key key = key_of(who, who->kind, name);
+    uint64_t rank;
+    if (items_search(&who->subscriptions.items, &key, &rank, NULL) != who->joins) {
+        if (who->joins)
+            items_insert(kv_value_edit(&who->subscriptions), rank, &key, (struct span){0});
+        else
+            items_erase(kv_value_edit(&who->subscriptions), rank, 1);
+        recount(who, name);
+    }
+    if (who->call != NULL)
+        confirm(who, &name);
+}
+
+/* False: it had none. */
+static bool leave_all(struct subscriber *who)
+{
+    uint64_t first = first_rank(who, who->kind), end = first_rank(who, who->kind + 1);
+    struct items before = items_copy(&who->subscriptions.items); /* the names are borrowed from it */
+    for (uint64_t rank = first; rank < end; rank++)
+        change(who, kv_key_name(items_at(&before, rank).key, SUBSCRIPTION_HEAD_SIZE));
+    items_clear(&before);
+    return first < end;
+}
+
+void kv_listen_left(struct kv *kv, const struct asker_id *asker)
+{
+    for (struct subscriber who = {.id = *asker}; who.kind < TOPIC_KINDS; who.kind++) {
+        rows_open(&who, kv);
+        (void)leave_all(&who);
+        rows_close(&who);
+    }
+}
+
+static bool has_room(struct kv_call *call)
+{
+    return !kv_call_failed(call, call->kv->bytes > call->bytes_max ? KV_ERROR_MEMORY : NULL) &&
+           kv_call_room(call, (uint64_t)call->argc * SUBSCRIPTION_ROOM + 4 * (uint64_t)call->rest.size);
+}
+
+static void execute(struct kv_call *call, enum topic_kind kind, bool joins)
+{
+    struct kv *kv = call->kv;
+    struct subscriber who = {.kind = kind, .joins = joins, .call = call};
+    if (joins && !has_room(call))
+        return;
+    if (kv->voice == NULL || !kv->voice->listen(kv->voice->context, &who.id)) {
+        kv_call_error(call, "ERR this connection cannot listen: it is no member's, or 65536 of its node wait or listen");
+        return;
+    }
+    rows_open(&who, kv);
+    if (!kv_call_more(call) && !leave_all(&who))
+        confirm(&who, NULL);
+    while (kv_call_more(call))
+        change(&who, kv_call_next(call));
+    rows_close(&who);
+}
+
+void kv_subscribe(struct kv_call *call)
+{
+    execute(call, TOPIC_CHANNEL, true);
+}
+
+void kv_unsubscribe(struct kv_call *call)
+{
+    execute(call, TOPIC_CHANNEL, false);
+}
+
+void kv_psubscribe(struct kv_call *call)
+{
+    execute(call, TOPIC_PATTERN, true);
+}
+
+void kv_punsubscribe(struct kv_call *call)
+{
+    execute(call, TOPIC_PATTERN, false);
+}
+
+void kv_ssubscribe(struct kv_call *call)
+{
+    execute(call, TOPIC_SHARD, true);
+}
+
+void kv_sunsubscribe(struct kv_call *call)
+{
+    execute(call, TOPIC_SHARD, false);
+}
