@@ -1,0 +1,42 @@
+/* SORT: what tests/redis_compare.py cannot hold against Redis. */
+#include "service/kv/kv_test.h"
+
+static void patterns_do_not_find_what_has_expired(void **state)
+{
+    (void)state;
+    struct kv_test *test = kv_test_start();
+    expect(test, "SADD s 1 2 3", ":3|");
+    expect(test, "HSETEX h1 PX 5 FIELDS 1 f b", ":1|");
+    expect(test, "HSET h2 f a", ":1|");
+    expect(test, "SORT_RO s BY h*->f ALPHA GET # GET h*->f", "*6|$1|3|_|$1|2|$1|a|$1|1|$1|b|");
+    kv_test_pass(test, 5);
+    expect(test, "SORT s BY h*->f ALPHA GET # GET h*->f", "*6|$1|1|_|$1|3|_|$1|2|$1|a|");
+    kv_test_free(test);
+}
+
+static void a_product_of_elements_and_patterns_is_refused(void **state)
+{
+    (void)state;
+    enum { COUNT = 6000 };
+    static char add[8 * COUNT], sort[8 * COUNT];
+    struct kv_test *test = kv_test_start();
+    char *add_end = add + sprintf(add, "SADD s"), *sort_end = sort + sprintf(sort, "SORT s STORE s");
+    for (int i = 0; i < COUNT; i++) {
+        add_end += sprintf(add_end, " %d", i);
+        sort_end += sprintf(sort_end, " GET #");
+    }
+    expect(test, add, ":6000|");
+    expect(test, sort, "-ERR SORT fetches at most 512 MiB with GET|");
+    expect(test, "SORT s DESC LIMIT 1000 2", "*2|$4|4999|$4|4998|");
+    expect(test, "TYPE s", "+set|");
+    kv_test_free(test);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(patterns_do_not_find_what_has_expired),
+        cmocka_unit_test(a_product_of_elements_and_patterns_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
