@@ -311,6 +311,7 @@ bool node_speaks(const struct node *node, uint32_t group);
  * service may answer later, and push. One at a time for a connection. False: no room, or such commands take
  * SPEECH_KEPT_MAX bytes. */
 bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie);
+enum { NODE_TIED_EXTRA_SIZE = 32 }; /* that it takes beside the command */
 /* That connection has ended; its request is still answered. A door may call this. */
 void node_untie(struct node *node, uint64_t connection);
 /* What a connector says to a call: one RESP3 value. */

@@ -219,6 +219,7 @@ struct speech {
     struct ledger ledger; /* replicated, like the sessions */
     struct ledger ties;   /* this node's own */
     bool ties_due;        /* something is to be said of them */
+    bool warning_due;     /* before the next update (node_doubt.c) */
     struct voice voice;
     const struct delivery *delivery; /* that is being executed, */
     uint64_t connection;             /* and whose it is; 0: nobody's that could wait */
@@ -481,6 +482,10 @@ static inline bool member_hears(const struct member *member)
 void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation);
 void member_speech_turn(struct member *member);
 int64_t member_speech_next_ns(const struct member *member);
+/* A bundle has been closed, or somebody may have gone: the next update is preceded by member_warn. */
+void member_warn_again(struct member *member);
+void member_warn(struct member *member);
+enum { WARNING_WORDS_MAX = 2 };
 /* The lane's answer to a tied request. */
 void member_tie_answered(struct member *member, uint64_t connection, const struct answer *answer);
 /* Connections learn what became of them; `skipped`: the state has gone past commands that were not executed here. */

@@ -99,6 +99,7 @@ void node_peer_forget(struct node *node, struct peer *peer)
 void member_tell_peer(struct member *member, uint32_t peer, enum peer_state state)
 {
     if (spec_member_place(member->spec, peer) < 0) return;
+    member_warn_again(member);
     uint32_t room = sizeof(member->peers_changed) / sizeof(member->peers_changed[0]);
     /* A hint may be lost when a connection flaps many times within one turn: the last ones count. */
     if (member->peers_changed_count == room) {

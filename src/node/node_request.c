@@ -79,12 +79,16 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
     const struct member *member = node_member_of(node, group);
     if (member == NULL) return true; /* dropped meanwhile: who asks again learns it */
     const struct lane *lane = &member->lanes[read];
-    return lane->next_number - lane->first_incomplete <= lane->mask;
+    uint64_t warnings = !read && member->speech.warning_due ? WARNING_WORDS_MAX : 0;
+    return lane->next_number - lane->first_incomplete + warnings <= lane->mask;
 }
 
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
 {
-    struct lane *lane = &node_member_of(node, group)->lanes[read];
+    struct member *member = node_member_of(node, group);
+    struct lane *lane = &member->lanes[read];
+    if (member->speech.warning_due && !read && node_request_room(node, group, false))
+        member_warn(member);
     if (lane->building_count == 0 && lane->building.size == 0) {
         if (lane->building.capacity == 0) lane->building = node_buffer_take(node);
         invariant(bundle_begin(&lane->building), "a bundle's header has room in the node's heap");
@@ -139,6 +143,7 @@ void lane_close_bundle(struct member *member, struct lane *lane)
     lane->building_count = 0;
     lane->hand_in = true;
     set_deadlines(member, lane, outgoing);
+    member_warn_again(member);
 }
 
 static void write_bundle_header(struct member *member, struct lane *lane, struct outgoing *outgoing)

@@ -27,7 +27,7 @@ static bool may_speak(const struct member *member)
            (!member->service->speaks_on_demand || member_level(member) >= LEVEL_TYPES);
 }
 
-static bool speaks(const struct member *member)
+bool member_speaks(const struct member *member)
 {
     return (member_hears(member) || member->speech.ties.count > 0) && may_speak(member);
 }
@@ -66,13 +66,12 @@ static bool is_stuck(const struct member *member)
     return overdue || node_log_room(member->node) == 0;
 }
 
-bool member_say(struct member *member, const struct word *word, uint64_t cookie)
+bool member_say_anyway(struct member *member, const struct word *word, uint64_t cookie)
 {
     struct node *node = member->node;
     uint32_t group = member->spec->group;
     uint8_t head[WORD_HEAD_SIZE];
-    if (!member_takes_words(member) || !node_request_room(node, group, false) ||
-        (word->op != OP_FROM && is_stuck(member)))
+    if (!member_takes_words(member) || !node_request_room(node, group, false))
         return false;
     encode_head(word, head);
     struct buffer *out = node_request_begin(node, group, false);
@@ -86,6 +85,16 @@ bool member_say(struct member *member, const struct word *word, uint64_t cookie)
     struct lane *lane = &member->lanes[0];
     lane->ring[(lane->next_number - 1) & lane->mask].tied = word->op == OP_FROM;
     return true;
+}
+
+/* Without warnings: two nodes that do not see each other would else doubt and answer for ever. */
+bool member_say(struct member *member, const struct word *word, uint64_t cookie)
+{
+    bool warning_due = member->speech.warning_due;
+    member->speech.warning_due = false;
+    bool said = !is_stuck(member) && member_say_anyway(member, word, cookie);
+    member->speech.warning_due = warning_due;
+    return said;
 }
 
 bool member_is_speaker(const struct member *member)
@@ -103,7 +112,7 @@ bool member_repeats(const struct member *member, int64_t *again_ns)
 
 int64_t member_speech_next_ns(const struct member *member)
 {
-    return speaks(member) && member->started ? member->speech.next_ns : INT64_MAX;
+    return member_speaks(member) && member->started ? member->speech.next_ns : INT64_MAX;
 }
 
 void member_speech_turn(struct member *member)
@@ -118,6 +127,7 @@ void member_speech_turn(struct member *member)
         return;
     member_view_turn(member);
     member_ties_turn(member);
+    member_doubt_turn(member);
     member_calls_turn(member);
 }
 
@@ -215,7 +225,7 @@ void member_hear(struct member *member, struct news news)
 static bool read_word(const struct command *command, struct word *out)
 {
     struct span rest = command->arguments, head, bytes;
-    if (command->op < OP_FROM || command->op > OP_ANSWER || !argument_next(&rest, &head) ||
+    if (command->op < OP_FROM || command->op > OP_DOUBT || !argument_next(&rest, &head) ||
         head.size != WORD_HEAD_SIZE || !argument_next(&rest, &bytes))
         return false;
     *out = (struct word){command->op, load_u32(head.data), load_u64(head.data + 4), bytes};
@@ -251,6 +261,8 @@ static void execute_word(struct member *member, const struct word *word)
         member_askers_ended(member, word);
     else if (word->op == OP_GONE)
         member_view_gone(member, word);
+    else if (word->op == OP_DOUBT)
+        member_doubt_said(member, word);
     else if (word->op == OP_CALL)
         member_called(member, word);
     else

@@ -3,6 +3,7 @@
  *     node_view.c     which members' nodes are there
  *     node_ticket.c   what the service holds of connections, as all members know it
  *     node_tie.c      the same connections at their own node
+ *     node_doubt.c    keeping later replies from those who are gone
  *     node_call.c     calls to other groups and to connectors
  *
  * All that must survive is in the member's ledger, which changes only by ordered commands. Nodes look at it and say
@@ -36,7 +37,8 @@ enum asker_flag {
  *     OP_ENDED    connections of the speaker have ended (bytes: u64 each); without any: the speaker is there
  *     OP_GONE     a node (who) that is in the view since an index (number) is given up
  *     OP_CALL     a group (who) asks (bytes), under its number
- *     OP_ANSWER   a group or connector (who) answers (bytes) the call with that number */
+ *     OP_ANSWER   a group or connector (who) answers (bytes) the call with that number
+ *     OP_DOUBT    nodes (bytes: u32 each) may be gone; the speaker, in doubt since an index (number), is not */
 struct word {
     uint16_t op;
     uint32_t who;
@@ -57,8 +59,12 @@ static inline bool member_lacks(const struct member *member, enum ablation rule)
 bool speech_suits(const struct protocol *protocol);
 /* Has the group agreed on words? */
 bool member_takes_words(const struct member *member);
+/* Has this node anything to say for the service? */
+bool member_speaks(const struct member *member);
 /* Hands a word in. False: there is no room for it now. */
 bool member_say(struct member *member, const struct word *word, uint64_t cookie);
+/* The same, also while the requests before it are overdue. */
+bool member_say_anyway(struct member *member, const struct word *word, uint64_t cookie);
 /* While a word is executed: have enough members said it? */
 bool member_believes(struct member *member, const struct word *word);
 /* Has this node said it, and the group waits for others? */
@@ -77,6 +83,14 @@ void member_view_gone(struct member *member, const struct word *word);
 /* Is that this node, and does the state speak of its present start? */
 bool member_view_is_here(const struct member *member, uint32_t node);
 void member_view_turn(struct member *member);
+/* NEWS_VIEW. */
+void member_view_tell(struct member *member);
+
+/* node_doubt.c */
+void member_doubt_said(struct member *member, const struct word *word);
+void member_doubt_all(struct member *member);
+void member_doubt_end(struct member *member, uint32_t node);
+void member_doubt_turn(struct member *member);
 
 /* node_ticket.c: functions of struct voice, whose context is the member */
 bool member_hold(void *context, struct ticket *out);
@@ -93,6 +107,8 @@ void member_tie_reply(struct member *member, uint64_t connection, struct span va
 void member_tie_push(struct member *member, uint64_t connection, struct span value);
 void member_tie_ended(struct member *member, uint64_t connection);
 void member_ties_turn(struct member *member);
+/* Says which connections have ended while they may wait. */
+void member_ties_warn(struct member *member);
 
 /* node_call.c */
 uint64_t member_call(void *context, uint32_t to, struct span command);

@@ -62,6 +62,7 @@ static void end(struct member *member, struct row *tie)
     tie->flags |= TIE_ENDS;
     member->speech.ties_due = true;
     member->speech.next_ns = member->node->now_ns;
+    member_warn_again(member);
 }
 
 static void cut(struct member *member, struct row *tie)
@@ -88,6 +89,7 @@ static void settle_held(struct member *member, struct row *tie)
 
 void member_ties_settle(struct member *member, bool skipped)
 {
+    member_warn_again(member);
     for (uint32_t i = 0; i < member->speech.ties.count; i++) {
         struct row *tie = &member->speech.ties.rows[i];
         const struct row *asker = asker_of(member, tie);
@@ -102,7 +104,7 @@ void member_ties_settle(struct member *member, bool skipped)
 
 static bool ask(struct member *member, uint64_t connection, struct span command)
 {
-    return member_say(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, connection);
+    return member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, connection);
 }
 
 bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie)
@@ -174,6 +176,21 @@ void member_ties_drop(struct member *member)
     member_ties_settle(member, true);
 }
 
+void member_ties_warn(struct member *member)
+{
+    const struct speech *speech = &member->speech;
+    struct buffer list = {.heap = member->node->heap};
+    for (uint32_t i = 0; speech->ties_due && i < speech->ties.count && list.size < SPEECH_BYTES_MAX; i++) {
+        const struct row *tie = &speech->ties.rows[i];
+        uint8_t *at = (tie->flags & TIE_ENDS) != 0 && tie->flags != TIE_ENDS ? buffer_grow(&list, 8) : NULL;
+        if (at != NULL)
+            store_u64(at, tie->number);
+    }
+    if (list.size > 0)
+        (void)member_say_anyway(member, &(struct word){.op = OP_ENDED, .bytes = buffer_span(&list)}, NODE_COOKIE_OWN);
+    buffer_free(&list);
+}
+
 void member_ties_turn(struct member *member)
 {
     struct speech *speech = &member->speech;
@@ -181,7 +198,7 @@ void member_ties_turn(struct member *member)
     size_t size = 0;
     if (!speech->ties_due)
         return;
-    speech->ties_due = false;
+    bool due = false;
     for (uint32_t i = 0; i < speech->ties.count; i++) {
         struct row *tie = &speech->ties.rows[i];
         if (tie->flags == TIE_AGAIN && ask(member, tie->number, row_bytes(tie)))
@@ -190,8 +207,9 @@ void member_ties_turn(struct member *member)
             store_u64(list + size, tie->number);
             size += 8;
         }
-        speech->ties_due |= (tie->flags & (TIE_AGAIN | TIE_ENDS)) != 0;
+        due |= (tie->flags & (TIE_AGAIN | TIE_ENDS)) != 0;
     }
+    speech->ties_due = due;
     if (size > 0)
         (void)member_say(member, &(struct word){.op = OP_ENDED, .bytes = {list, size}}, NODE_COOKIE_OWN);
 }

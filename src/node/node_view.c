@@ -14,7 +14,7 @@ static struct row *row_of(const struct member *member, uint32_t node)
     return ledger_find(&member->speech.ledger, ROW_MEMBER, node, 0);
 }
 
-static void tell_view(struct member *member)
+void member_view_tell(struct member *member)
 {
     uint32_t known, count = 0;
     const struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &known);
@@ -32,12 +32,17 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
     struct row *row = ledger_open(&member->speech.ledger, ROW_MEMBER, node, 0);
     if (row->index != 0 && row->value == incarnation)
         return;
+    bool restarted = row->value != 0 && row->value != incarnation;
     if (row->value != incarnation && !member_lacks(member, ABLATION_FORMER_START_STAYS))
         member_askers_leave(member, node, true);
+    if (restarted)
+        member_doubt_all(member);
+    member_doubt_end(member, node);
+    member_warn_again(member);
     row = row_of(member, node);
     row->value = incarnation;
     row->index = member->speech.delivery->index;
-    tell_view(member);
+    member_view_tell(member);
 }
 
 void member_view_gone(struct member *member, const struct word *word)
@@ -46,8 +51,9 @@ void member_view_gone(struct member *member, const struct word *word)
     if (row == NULL || row->index == 0 || row->index != word->number || !member_believes(member, word))
         return;
     row_of(member, word->who)->index = 0;
+    member_doubt_end(member, word->who);
     member_askers_leave(member, word->who, false);
-    tell_view(member);
+    member_view_tell(member);
     if (member_view_is_here(member, word->who))
         member_ties_settle(member, false);
 }
