@@ -59,6 +59,8 @@ enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP
 
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
+    uint64_t awaited;      /* keys that clients of any node wait for, */
+    uint64_t needed;       /* and those whose deletion would end that */
     uint64_t hits, misses; /* keys that this node's clients looked for, and found or not */
     uint64_t evicted;
     uint64_t expired;  /* keys removed because their time was over */

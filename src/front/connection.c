@@ -199,7 +199,9 @@ void connection_push(struct connection *connection, struct span value)
 /* Everything that was asked is answered: what waited for that may go on. */
 static void all_answered(struct connection *connection)
 {
-    connection->barrier = connection->held = false;
+    if (connection->held)
+        connection->active_ns = connection->front->now_ns;
+    connection->barrier = connection->held = connection->blocks = false;
     if (connection->ending)
         connection_list_add(connection, LIST_READY);
 }
@@ -328,7 +330,7 @@ void connection_break(struct connection *connection)
 void connection_end(struct connection *connection)
 {
     connection->ending = true;
-    if (connection->held)
+    if (connection->held || connection->blocks)
         front_untie(connection);
     if (connection_unanswered(connection) == 0)
         connection_list_add(connection, LIST_READY);
@@ -383,6 +385,11 @@ size_t connection_memory(const struct connection *connection)
 void *connection_host_data(const struct connection *connection)
 {
     return connection->host_data;
+}
+
+void connection_share(struct connection *connection)
+{
+    connection->shared = true;
 }
 
 bool connection_wants_read(const struct connection *connection)

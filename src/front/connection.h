@@ -138,6 +138,9 @@ struct connection {
 
     uint64_t tie; /* its number for services (front_tie.c); 0: none knows it */
     bool held;    /* its request waits at a service */
+    bool blocks;  /* its last request is unanswered, and may wait for a key */
+    bool may_get_pushes; /* it has said GROUP.ASK */
+    bool shared;  /* connection_share */
 
     struct transaction *transaction;
     struct wait *wait;

@@ -338,7 +338,7 @@ static void sweep(struct front *front)
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
         if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns &&
-            connection_unanswered(connection) == 0 && connection->tie == 0)
+            connection_unanswered(connection) == 0 && !connection->may_get_pushes)
             connection_end(connection);
     }
 }

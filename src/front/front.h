@@ -96,6 +96,8 @@ bool front_has_password(const struct front *front);
 struct connection *front_accept(struct front *front, const char *peer, const char *local, void *host_data);
 extern const char front_full_error[];
 void *connection_host_data(const struct connection *connection);
+/* It carries the commands of many callers, so none of them may wait for a key. */
+void connection_share(struct connection *connection);
 
 /* Bytes have arrived. They are consumed or kept; the caller's buffer is free afterwards. */
 void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size);

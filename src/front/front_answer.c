@@ -114,7 +114,8 @@ static void count_answer(struct connection *connection, const struct slot *slot,
     if (slot->meaning == MEANING_EXEC)
         count_transaction(front, answer);
     struct command command;
-    if (took_ns >= front->slowlog.slower_ns && fate != FATE_REJECTED && node_answered_command(front->node, &command))
+    if (took_ns >= front->slowlog.slower_ns && fate != FATE_REJECTED && node_answered_command(front->node, &command) &&
+        command.op != OP_UNBLOCK)
         front_slowlog_note(connection, &command, false, took_ns);
 }
 

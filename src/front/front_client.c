@@ -81,7 +81,7 @@ static void describe(const struct connection *connection, struct buffer *out)
     const struct command_spec *last = command_by_op(connection->last_op);
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
-    const char *flags = connection->ending ? "A" : collecting ? "x" : connection->readonly ? "r" : "N";
+    const char *flags = connection->ending ? "A" : connection->held ? "b" : collecting ? "x" : connection->readonly ? "r" : "N";
     front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=%s db=0 sub=0 psub=0 ssub=0 ",
                 (unsigned long long)connection->id, connection->peer, connection->local, connection->place,
                 text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),

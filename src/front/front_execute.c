@@ -84,6 +84,8 @@ static front_control *control_of(uint16_t op)
         return front_discard;
     case OP_WATCH:
         return front_watch;
+    case OP_CLIENT_UNBLOCK:
+        return front_client_unblock;
     case OP_WAIT:
         return front_wait;
     case OP_GROUP_CREATE:
@@ -319,6 +321,8 @@ static enum front_outcome submit(struct front_call *call)
     const char *error = front_route(front, call->spec, &call->words, &group);
     if (error != NULL)
         return reject(call, error);
+    if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))
+        return front_block(call, group);
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
     read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */

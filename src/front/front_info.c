@@ -51,13 +51,17 @@ static void section_server(struct front *front, struct buffer *out)
 
 static void section_clients(struct front *front, struct buffer *out)
 {
-    uint32_t waiting = 0;
+    uint32_t waiting = front_held_count(front);
     for (const struct connection *at = front->queues[LIST_WAITING].first; at != NULL;
          at = at->links[LIST_WAITING].next)
         waiting++;
     front_print(out, "# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\nblocked_clients:%u\r\n"
                      "tracking_clients:0\r\n",
                 front->counters.clients, front->options.clients_max, waiting);
+    struct service_figures figures;
+    if (front_service_figures(front, &figures))
+        front_print(out, "total_blocking_keys:%llu\r\ntotal_blocking_keys_on_nokey:%llu\r\n",
+                    (unsigned long long)figures.awaited, (unsigned long long)figures.needed);
 }
 
 /* "name:bytes" and "name_human:bytes in a unit". */

@@ -16,6 +16,7 @@
  *     front_config.c       CONFIG
  *     front_multi.c        MULTI EXEC DISCARD WATCH UNWATCH
  *     front_wait.c         WAIT
+ *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
  *     front_route.c        which group owns a command's keys
  *     front_group.c        GROUP.…
  *     front_cluster.c      CLUSTER
@@ -254,6 +255,15 @@ front_control front_group_ask;
 void front_tied(void *context, uint64_t tie, enum tie_news news, struct span bytes);
 /* Services are to forget the connection. */
 void front_untie(struct connection *connection);
+/* The command is in front->other, and front_may_submit has agreed. */
+enum front_outcome front_submit_tied(struct front_call *call, uint32_t group);
+
+/* front_block.c: of commands with CMD_BLOCKING */
+bool front_may_block(const struct front_call *call, uint32_t group);
+enum front_outcome front_block(struct front_call *call, uint32_t group);
+front_control front_client_unblock;
+/* Connections that wait at a service. */
+uint32_t front_held_count(const struct front *front);
 
 /* front_multi.c */
 front_control front_multi, front_exec, front_discard, front_watch;
@@ -279,6 +289,8 @@ struct span front_exec_answer(struct connection *connection, struct span value);
 /* front_wait.c */
 front_control front_wait;
 void front_wait_answer(struct connection *connection, uint32_t sequence, const struct answer *answer);
+/* False: it is not in WAIT. */
+bool front_wait_unblock(struct connection *connection, bool error);
 void front_wait_turn(struct front *front);
 int64_t front_wait_next_ns(const struct front *front);
 void front_wait_free(struct connection *connection);

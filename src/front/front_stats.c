@@ -147,6 +147,8 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         if (!node_service_figures(front->node, group, &figures))
             continue;
         any = true;
+        out->awaited += figures.awaited;
+        out->needed += figures.needed;
         out->hits += figures.hits;
         out->misses += figures.misses;
         out->expired += figures.expired;

@@ -1,6 +1,6 @@
 /* Connections that a service knows, so that it can answer them later and push to them (contract/speech.h); GROUP.ASK.
  *
- * Such a request goes alone: it waits for the answers before it, and what follows waits for its own. So the answer that
+ * What follows such a request waits for its answer. GROUP.ASK also waits for those before it, so the answer that
  * makes a connection listen is in its output before the first push. */
 #include "front/front_group.h"
 
@@ -41,8 +41,7 @@ void front_tied(void *context, uint64_t tie, enum tie_news news, struct span byt
     }
 }
 
-/* The command is in front->other. */
-static enum front_outcome submit(struct front_call *call, uint32_t group)
+enum front_outcome front_submit_tied(struct front_call *call, uint32_t group)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
@@ -61,6 +60,13 @@ static enum front_outcome submit(struct front_call *call, uint32_t group)
     return FRONT_DONE;
 }
 
+static bool takes_words(const struct front *front, uint32_t group)
+{
+    struct node_group_status status;
+    return node_speaks(front->node, group) && node_group_status(front->node, group, &status) &&
+           !status.spec->service->speaks_on_demand;
+}
+
 enum front_outcome front_group_ask(struct front_call *call)
 {
     struct front *front = call->front;
@@ -74,7 +80,7 @@ enum front_outcome front_group_ask(struct front_call *call)
     const char *error = front_reach(front, group, name);
     if (error != NULL)
         return front_group_error(call, error);
-    if (!node_speaks(front->node, group))
+    if (!takes_words(front, group))
         return front_group_error(call,
                                  "ERR that group takes no words here: it needs a service such as desk, a protocol "
                                  "with quorums, all its nodes upgraded, and to be asked at a node, not a gateway");
@@ -85,5 +91,6 @@ enum front_outcome front_group_ask(struct front_call *call)
     buffer_clear(&front->other);
     if (!front_encode(&front->other, OP_GROUP_ASK, 0, &call->words, 2))
         return front_group_error(call, "OOM no memory left to hold the request");
-    return submit(call, group);
+    call->connection->may_get_pushes = true;
+    return front_submit_tied(call, group);
 }

@@ -18,16 +18,24 @@ void front_wait_free(struct connection *connection)
     connection->wait = NULL;
 }
 
-static void finish(struct connection *connection)
+static void finish(struct connection *connection, bool failed)
 {
     struct front *front = connection->front;
     uint32_t sequence = connection->wait->sequence, seen = connection->wait->seen;
     front_wait_free(connection);
-    front_count_command(front, OP_WAIT, FATE_DONE, 0);
+    front_count_command(front, OP_WAIT, failed ? FATE_FAILED : FATE_DONE, 0);
     buffer_clear(&front->value);
     (void)reply_integer(&front->value, seen);
-    connection_answer(connection, sequence, buffer_span(&front->value));
+    connection_answer(connection, sequence, failed ? span_string(KV_ANSWER_UNBLOCKED) : buffer_span(&front->value));
     front_unstall(connection);
+}
+
+bool front_wait_unblock(struct connection *connection, bool error)
+{
+    if (connection->wait == NULL)
+        return false;
+    finish(connection, error);
+    return true;
 }
 
 /* The node may answer before node_request_count returns; so nothing of the connection is used after it. */
@@ -104,7 +112,7 @@ void front_wait_answer(struct connection *connection, uint32_t sequence, const s
         wait->seen = answer->count - 1; /* the one that ordered it is no replica */
     wait->poll_ns = connection->front->now_ns + POLL_NS;
     if (answer->kind == ANSWER_COUNT && wait->seen >= wait->target)
-        finish(connection);
+        finish(connection, false);
 }
 
 void front_wait_turn(struct front *front)
@@ -114,7 +122,7 @@ void front_wait_turn(struct front *front)
         next = at->links[LIST_WAITING].next;
         const struct wait *wait = at->wait;
         if (wait->deadline_ns <= front->now_ns)
-            finish(at);
+            finish(at, false);
         else if (!wait->asked && wait->poll_ns <= front->now_ns)
             ask(at);
     }

@@ -304,6 +304,7 @@ static int connect_within(struct lockstep *node)
     node->connection = front_accept(real_host_front(node->host), "library", "library", &node->door);
     if (node->connection == NULL)
         return LOCKSTEP_ERROR_MEMORY;
+    connection_share(node->connection);
     return write_command(node, 2, hello, NULL);
 }
 

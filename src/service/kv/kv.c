@@ -246,6 +246,7 @@ static void kv_figures(const void *self, struct service_figures *out)
 {
     const struct kv *kv = self;
     *out = kv->figures;
+    kv_wait_count_keys(kv, out);
     out->expiring = kv->databases[0]->deadlines.count;
     int64_t mean_ms = kv_deadlines_mean(&kv->databases[0]->deadlines);
     out->left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0;

@@ -17,10 +17,12 @@ enum kv_flag {
     KV_FLAG_EVICT = 1 << 14,   /* it is over its limit, and has */
 };
 
+#define KV_ANSWER_UNBLOCKED "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
+
 extern const struct service kv_service;
 
 /* True when a state of that service holds a key that begins with `prefix`, which is not empty; expired keys that are
- * not yet deleted count. Looks at all keys. */
+ * not yet deleted count, and those that somebody waits for. Looks at all keys. */
 bool kv_holds_prefix(const void *self, struct span prefix);
 
 #endif

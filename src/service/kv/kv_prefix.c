@@ -1,6 +1,6 @@
 /* Does the state hold keys under a prefix? Asked when a group is to own them (service/directory/). */
 #include "service/kv/kv.h"
-#include "service/kv/kv_state.h"
+#include "service/kv/wait/kv_wait.h"
 
 bool kv_holds_prefix(const void *self, struct span prefix)
 {
@@ -15,5 +15,5 @@ bool kv_holds_prefix(const void *self, struct span prefix)
                 return true;
         }
     }
-    return false;
+    return kv_wait_has_prefix(kv, prefix);
 }

@@ -144,7 +144,7 @@ void kv_restore_begin(void *self)
     struct kv *kv = self;
     kv_checkpoint_end(kv);
     restore_close(kv);
-    kv->waiting.count = 0;
+    kv->waiting = (struct kv_waiting){.due_ns = SERVICE_NO_TICK};
     kv->restore = (struct kv_restore){.running = true, .row.pool = &kv->pool, .item.heap = kv->heap};
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
         kv->restore.failed |= !kv_database_flush(kv, db);

@@ -82,7 +82,7 @@ static struct waiter waiter_for(const struct kv_call *call, const struct kv_wait
         .deadline_ns = ends ? now_ns + wait->timeout_ms * NS_PER_MS : SERVICE_NO_TICK,
         .keys = span_of(wait->keys.data, wait->keys.size - behind.size),
         .command = wait->command.size > 0 ? wait->command : call->command->whole,
-        .flags = call->command->flags,
+        .flags = call->command->flags & (KV_FLAG_DATABASE | KV_FLAG_RESP3 | KV_FLAG_NO_TOUCH),
         .type = (uint8_t)wait->type,
         .needs_key = wait->needs_key,
     };
@@ -191,7 +191,7 @@ void kv_unblock(struct kv_call *call)
     struct waiter waiter;
     bool waits = !call->nested && kv_waiter_of(call->kv, (struct asker_id){(uint32_t)node, (uint64_t)connection}, &waiter);
     if (waits && kv_argument_is(kv_call_next(call), "ERROR"))
-        release(call->kv, &waiter, span_string("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"));
+        release(call->kv, &waiter, span_string(KV_ANSWER_UNBLOCKED));
     else if (waits)
         time_out(call->kv, &waiter);
     kv_call_count(call, waits);

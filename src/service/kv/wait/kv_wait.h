@@ -54,5 +54,8 @@ void kv_wait_serve(struct kv *kv);
 void kv_wait_hear(struct kv *kv, const struct news *news);
 /* Fills kv.waiting from the state. */
 void kv_wait_load(struct kv *kv);
+/* These look at all waiters. */
+void kv_wait_count_keys(const struct kv *kv, struct service_figures *out);
+bool kv_wait_has_prefix(const struct kv *kv, struct span prefix);
 
 #endif

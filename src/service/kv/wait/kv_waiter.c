@@ -165,3 +165,28 @@ bool kv_waiter_wants(const struct kv *kv, const struct spot *spot)
     struct item place;
     return spot->db != KV_OWN && find_place(kv, place_key(spot, 0, 0), PLACE_KEY_SIZE, &place);
 }
+
+/* ---- all of them ---- */
+
+void kv_wait_count_keys(const struct kv *kv, struct service_figures *out)
+{
+    struct items_cursor cursor = items_from(&kv->waiting.lines, 0);
+    const uint8_t *before = NULL;
+    for (struct item place; items_next(&cursor, &place); before = place.key.data) {
+        bool same_key = before != NULL && memcmp(before, place.key.data, PLACE_KEY_SIZE) == 0;
+        bool same_line = same_key && before[PLACE_KEY_SIZE] == place.key.data[PLACE_KEY_SIZE];
+        out->awaited += !same_key;
+        out->needed += !same_line && place.key.data[PLACE_KEY_SIZE] == LINE_NEEDS_KEY;
+    }
+}
+
+bool kv_wait_has_prefix(const struct kv *kv, struct span prefix)
+{
+    struct items_cursor cursor = items_from(&kv->waiting.lines, 0);
+    for (struct item place; items_next(&cursor, &place);) {
+        struct span key = kv_key_name(place.key, PLACE_HEAD_SIZE);
+        if (key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0)
+            return true;
+    }
+    return false;
+}
