@@ -34,10 +34,20 @@ size_t number_print_u64(char out[NUMBER_INTEGER_SIZE_MAX], uint64_t value);
  * for a double, and for one that is not zero but rounds to zero. */
 bool number_parse_double(struct span text, double *out);
 
+/* The same, but a decimal number that is too large is infinite, and one that is too small is zero. */
+bool number_parse_double_clamped(struct span text, double *out);
+
 /* Writes a double as Redis' INCRBYFLOAT shows it to people: in fixed notation without an exponent, however long, with
  * no trailing zeros after the point and no bare point; returns how many bytes were written. The digits are the fewest
  * that number_parse_double reads back as the same double, and of those the closest to it, so 10.5 + 0.1 is "10.6",
  * 5.0e3 is "5000" and 3.0 is "3". Both zeros are "0"; the rest are "inf", "-inf" and "nan". */
 size_t number_print_double(char out[NUMBER_DOUBLE_SIZE_MAX], double value);
+
+/* The same digits as Redis 7.2 shows a score: whole numbers up to 2^62 in full, long runs of zeros as an exponent
+ * ("1e+20", "1.5e-7"), and "-0". */
+size_t number_print_score(char out[NUMBER_DOUBLE_SIZE_MAX], double value);
+
+/* Rounded to 1 to 17 decimals, as by printf's "%.*f"; from 2^53 on, the whole part is number_print_double's. */
+size_t number_print_fixed(char out[NUMBER_DOUBLE_SIZE_MAX], double value, unsigned decimals);
 
 #endif

@@ -27,6 +27,16 @@ _Static_assert(DBL_MANT_DIG == 53 && DBL_MAX_EXP == 1024, "doubles are IEEE 754 
 /* An exponent so large that what is added to it by digits changes nothing. */
 #define EXPONENT_LIMIT (INT64_C(1) << 58)
 
+__extension__ typedef unsigned __int128 wide;
+
+static uint64_t ten_to(unsigned power)
+{
+    uint64_t value = 1;
+    while (power-- > 0)
+        value *= 10;
+    return value;
+}
+
 static double double_of(uint64_t bits)
 {
     double value;
@@ -216,13 +226,28 @@ static bool decimal_to_bits_fast(const struct decimal *decimal, uint64_t *bits)
     return true;
 }
 
+/* Where both integers of the fraction fit a word, as in a time with microseconds, one division does it. */
+static bool decimal_to_bits_short(const struct decimal *decimal, uint64_t *bits)
+{
+    if (decimal->count > 19 || decimal->exponent < -19 || decimal->exponent > 0)
+        return false;
+    uint64_t numerator = 0, denominator = ten_to((unsigned)-decimal->exponent);
+    for (unsigned index = 0; index < decimal->count; index++)
+        numerator = numerator * 10 + decimal->digits[index];
+    int up = __builtin_clzll(numerator), down = __builtin_clzll(denominator);
+    denominator <<= down;
+    up += numerator << up < denominator ? 64 : 63;
+    wide scaled = (wide)numerator << up;
+    return round_to_bits((uint64_t)(scaled / denominator), down - up, scaled % denominator != 0, bits);
+}
+
 static bool decimal_to_bits(const struct decimal *decimal, uint64_t *bits)
 {
     if (decimal->count == 0) {
         *bits = 0;
         return true;
     }
-    if (decimal_to_bits_fast(decimal, bits))
+    if (decimal_to_bits_fast(decimal, bits) || decimal_to_bits_short(decimal, bits))
         return true;
     /* The number lies in [10^(magnitude - 1), 10^magnitude); outside these bounds there is nothing to round. */
     int64_t magnitude = decimal->exponent + decimal->count;
@@ -289,7 +314,7 @@ static bool read_hexadecimal(struct reader *reader, uint64_t *bits)
     return round_to_bits(mantissa << shift, exponent + written - shift, inexact, bits);
 }
 
-bool number_parse_double(struct span text, double *out)
+static bool parse(struct span text, bool clamp, double *out)
 {
     struct reader reader = {.text = text};
     bool negative = accept(&reader, '-');
@@ -303,11 +328,26 @@ bool number_parse_double(struct span text, double *out)
             return false;
     } else if (!rest_is(&reader, "inf") && !rest_is(&reader, "infinity")) {
         struct decimal decimal;
-        if (!read_decimal(&reader, &decimal) || !decimal_to_bits(&decimal, &bits))
+        if (!read_decimal(&reader, &decimal))
             return false;
+        if (!decimal_to_bits(&decimal, &bits)) {
+            if (!clamp)
+                return false;
+            bits = decimal.exponent + decimal.count > 0 ? EXPONENT_ALL_ONES << MANTISSA_BITS : 0;
+        }
     }
     *out = double_of(bits | (uint64_t)negative << 63);
     return true;
+}
+
+bool number_parse_double(struct span text, double *out)
+{
+    return parse(text, false, out);
+}
+
+bool number_parse_double_clamped(struct span text, double *out)
+{
+    return parse(text, true, out);
 }
 
 /* The state of printing, all over the same denominator: the rest of the number, and how far from it the text may lie
@@ -399,13 +439,36 @@ static bool rounds_up(const struct printer *printer, unsigned digit)
     return order > 0 || (order == 0 && digit % 2 != 0);
 }
 
+/* The same steps in 128 bits, for mantissa / 2^places that is no whole number. Its bounds have more decimals than the
+ * number itself, so the digits end before they meet one. */
+static unsigned fraction_digits(uint64_t mantissa, unsigned places, char digits[NUMBER_INTEGER_SIZE_MAX], int *point)
+{
+    unsigned shift = places + 2;
+    wide one = (wide)1 << shift, rest = (wide)mantissa << 2;
+    wide above = 2, below = mantissa == UINT64_C(1) << MANTISSA_BITS ? 1 : 2;
+    uint64_t number = (uint64_t)(rest >> shift);
+    int decimals = 0;
+    for (rest &= one - 1; rest >= below && rest + above <= one; decimals++) {
+        number = number * 10 + (uint64_t)(rest * 10 >> shift);
+        rest = rest * 10 & (one - 1);
+        below *= 10;
+        above *= 10;
+    }
+    number += rest + above > one && (rest >= below || 2 * rest + number % 2 > one);
+    unsigned count = (unsigned)number_print_u64(digits, number);
+    *point = (int)count - decimals;
+    return count;
+}
+
 /* Writes the shortest digits and returns their count; the number is 0.<digits> * 10^point. */
-static unsigned shortest_digits(uint64_t bits, char digits[18], int *point)
+static unsigned shortest_digits(uint64_t bits, char digits[NUMBER_INTEGER_SIZE_MAX], int *point)
 {
     uint64_t fraction = bits & ((UINT64_C(1) << MANTISSA_BITS) - 1);
     int biased = (int)(bits >> MANTISSA_BITS & EXPONENT_ALL_ONES);
     uint64_t mantissa = biased == 0 ? fraction : fraction | UINT64_C(1) << MANTISSA_BITS;
     int exponent = (biased == 0 ? 1 : biased) - 1075;
+    if (exponent >= -120 && exponent + __builtin_ctzll(mantissa) < 0)
+        return fraction_digits(mantissa, (unsigned)-exponent, digits, point);
 
     struct printer printer;
     printer_init(&printer, mantissa, exponent, fraction == 0 && biased > 1);
@@ -437,7 +500,22 @@ static size_t put_zeros(char *out, size_t at, size_t count)
     return at + count;
 }
 
-size_t number_print_double(char out[NUMBER_DOUBLE_SIZE_MAX], double value)
+/* Where Redis writes 0.<count digits> * 10^point with an exponent. */
+static bool wants_exponent(int count, int point)
+{
+    return point >= count ? point - count > 7 : count - point >= 7 && (point > 4 || point < -2);
+}
+
+static size_t put_scientific(char *out, size_t at, const char *digits, size_t count, int exponent)
+{
+    at = put(out, at, digits, 1);
+    if (count > 1)
+        at = put(out, put(out, at, ".", 1), digits + 1, count - 1);
+    at = put(out, at, "e+", exponent < 0 ? 1 : 2);
+    return at + number_print_i64(out + at, exponent);
+}
+
+static size_t print(char out[NUMBER_DOUBLE_SIZE_MAX], double value, bool exponents)
 {
     uint64_t bits = bits_of(value);
     bool negative = bits >> 63 != 0;
@@ -451,9 +529,11 @@ size_t number_print_double(char out[NUMBER_DOUBLE_SIZE_MAX], double value)
     size_t at = negative ? put(out, 0, "-", 1) : 0;
     if (bits == EXPONENT_ALL_ONES << MANTISSA_BITS)
         return put(out, at, "inf", 3);
-    char digits[18];
+    char digits[NUMBER_INTEGER_SIZE_MAX];
     int point;
     unsigned count = shortest_digits(bits, digits, &point);
+    if (exponents && wants_exponent((int)count, point))
+        return put_scientific(out, at, digits, count, point - 1);
     if (point <= 0) {
         at = put(out, at, "0.", 2);
         at = put_zeros(out, at, (size_t)-point);
@@ -467,4 +547,45 @@ size_t number_print_double(char out[NUMBER_DOUBLE_SIZE_MAX], double value)
     at = put(out, at, digits, whole);
     at = put(out, at, ".", 1);
     return put(out, at, digits + whole, count - whole);
+}
+
+size_t number_print_double(char out[NUMBER_DOUBLE_SIZE_MAX], double value)
+{
+    return print(out, value, false);
+}
+
+size_t number_print_score(char out[NUMBER_DOUBLE_SIZE_MAX], double value)
+{
+    if (bits_of(value) == UINT64_C(1) << 63)
+        return put(out, 0, "-0", 2);
+    if (value >= -0x1p62 && value <= 0x1p62 && (double)(int64_t)value == value)
+        return number_print_i64(out, (int64_t)value);
+    return print(out, value, true);
+}
+
+/* fraction * factor to the nearest whole number, ties to even; the fraction is in [0, 1). */
+static uint64_t scale_exactly(double fraction, uint64_t factor)
+{
+    uint64_t bits = bits_of(fraction), top = UINT64_C(1) << MANTISSA_BITS;
+    unsigned places = 1075 - (unsigned)(bits >> MANTISSA_BITS);
+    if (places > 120)
+        return 0;
+    wide product = (wide)(bits % top + top) * factor;
+    return (uint64_t)((product + ((wide)1 << (places - 1)) - 1 + (product >> places & 1)) >> places);
+}
+
+size_t number_print_fixed(char out[NUMBER_DOUBLE_SIZE_MAX], double value, unsigned decimals)
+{
+    double size = double_of(bits_of(value) & UINT64_MAX >> 1);
+    if (!(size <= DBL_MAX))
+        return print(out, value, false);
+    if (size >= 0x1p53)
+        return put_zeros(out, put(out, print(out, value, false), ".", 1), decimals);
+    uint64_t one = ten_to(decimals), whole = (uint64_t)size, fraction = scale_exactly(size - (double)whole, one);
+    size_t point = put(out, 0, "-", bits_of(value) >> 63);
+    point += number_print_u64(out + point, whole + fraction / one);
+    /* The leading 1 keeps the zeros behind it, and gives way to the point. */
+    size_t end = point + number_print_u64(out + point, one + fraction % one);
+    out[point] = '.';
+    return end;
 }

@@ -248,10 +248,46 @@ static void random_decimal_texts_agree_with_libc(void **state)
     }
 }
 
+static void scores_print_as_in_redis(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {"-0",      "4611686018427387904", "1e+19",    "12345678901230000000",
+                                        "0.000001", "1e-7",               "1.234e-4", "0.001234567",
+                                        "-inf",    "1700000000.123456",   "5e-324",   "1.7000000001234567e+9"};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        char text[NUMBER_DOUBLE_SIZE_MAX + 1];
+        text[number_print_score(text, strtod(texts[i], NULL))] = '\0';
+        assert_string_equal(text, texts[i]);
+    }
+}
+
+static void decimals_are_rounded_as_by_libc(void **state)
+{
+    (void)state;
+    struct random random;
+    random_seed(&random, test_seed("number_double_test"));
+    for (unsigned round = 0; round < 20000; round++) {
+        uint64_t fraction = random_u64(&random) << random_below(&random, 64) >> 12 | UINT64_C(1) << 51;
+        double value = from_bits(fraction | (1023 - 80 + random_below(&random, 132)) << 52);
+        char text[NUMBER_DOUBLE_SIZE_MAX + 1], wanted[sizeof text];
+        unsigned decimals = 1 + round % 17;
+        text[number_print_fixed(text, -value, decimals)] = '\0';
+        assert_true(snprintf(wanted, sizeof wanted, "%.*f", (int)decimals, -value) > 0);
+        assert_string_equal(text, wanted);
+        /* Of the shortest texts, the closest is printed. */
+        text[number_print_double(text, value)] = '\0';
+        const char *point = strchr(text, '.');
+        assert_true(snprintf(wanted, sizeof wanted, "%.*f", point == NULL ? 0 : (int)strlen(point + 1), value) > 0);
+        assert_string_equal(text, wanted);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_print_for_people),
+        cmocka_unit_test(scores_print_as_in_redis),
+        cmocka_unit_test(decimals_are_rounded_as_by_libc),
         cmocka_unit_test(the_ends_of_the_range_fit),
         cmocka_unit_test(what_redis_reads_is_read),
         cmocka_unit_test(everything_else_is_refused),

@@ -112,7 +112,7 @@ bool reply_set(struct buffer *out, uint64_t count)
 bool reply_double(struct buffer *out, double value)
 {
     char digits[NUMBER_DOUBLE_SIZE_MAX];
-    size_t size = number_print_double(digits, value);
+    size_t size = number_print_score(digits, value);
     uint8_t *at = buffer_grow(out, size + 3);
     if (at == NULL)
         return false;
