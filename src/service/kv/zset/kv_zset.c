@@ -1,6 +1,8 @@
 /* The layout of sorted sets (kv_zset.h). */
 #include "service/kv/zset/kv_zset.h"
 
+enum { PACKED_BYTES_MAX = 64 << 10 }; /* whatever the settings allow, since a conversion asks for no room */
+
 static const uint64_t SIGN = UINT64_C(1) << 63;
 static const double TENS[4] = {1, 10, 100, 1000};
 
@@ -41,7 +43,7 @@ static struct span short_write(uint8_t bytes[8], double score)
     return span_of(bytes, 8);
 }
 
-static double short_read(struct span bytes)
+double kv_zset_short_score(struct span bytes)
 {
     if (bytes.size >= 8)
         return double_of(load_u64(bytes.data));
@@ -60,7 +62,7 @@ static bool is_indexed(const struct kv_value *zset)
 static struct kv_scored scored_of(const struct kv_value *zset, struct item item)
 {
     if (!is_indexed(zset))
-        return (struct kv_scored){item.key, short_read(item.value)};
+        return (struct kv_scored){item.key, kv_zset_short_score(item.value)};
     uint64_t number = item_key_number(item.key, 1, SORTED_HEAD_SIZE - 1);
     uint64_t bits = item.value.size > 0 ? SIGN : (number & SIGN) != 0 ? number ^ SIGN : ~number;
     return (struct kv_scored){kv_key_name(item.key, SORTED_HEAD_SIZE), double_of(bits)};
@@ -105,7 +107,7 @@ static bool find(const struct kv_value *zset, struct span member, uint64_t *plac
     } else if (!items_find(&zset->items, member, place, &item)) {
         return false;
     }
-    *score = short_read(item.value);
+    *score = kv_zset_short_score(item.value);
     return true;
 }
 
@@ -172,7 +174,7 @@ static void insert(struct kv_value *zset, struct kv_scored scored)
     items_insert(&zset->items, place, &key, short_write(bytes, scored.score));
 }
 
-void kv_zset_convert(struct kv_value *zset, enum kv_encoding encoding)
+static void convert(struct kv_value *zset, enum kv_encoding encoding)
 {
     if (zset->encoding == encoding)
         return;
@@ -187,15 +189,30 @@ void kv_zset_convert(struct kv_value *zset, enum kv_encoding encoding)
     kv_value_free(&old);
 }
 
+void kv_zset_index(struct kv_value *zset)
+{
+    convert(zset, ENCODING_INDEXED);
+}
+
+void kv_zset_pack(struct kv_value *zset)
+{
+    const int64_t *settings = zset->kv->settings;
+    if ((int64_t)kv_zset_count(zset) > settings[KV_ZSET_ENTRIES] || items_bytes(&zset->items) > 2 * PACKED_BYTES_MAX)
+        return;
+    struct items_cursor cursor = items_from(&zset->items, 0);
+    for (struct kv_scored scored; kv_zset_next(zset, &cursor, &scored);)
+        if ((int64_t)scored.member.size > settings[KV_ZSET_VALUE])
+            return;
+    convert(zset, ENCODING_PACKED);
+}
+
 void kv_zset_insert(struct kv_value *zset, struct kv_scored scored)
 {
-    /* Whatever the settings allow: a conversion must fit into the room that every command has. */
-    enum { PACKED_BYTES_MAX = 64 << 10 };
     const int64_t *settings = zset->kv->settings;
     if ((int64_t)kv_zset_count(zset) >= settings[KV_ZSET_ENTRIES] ||
         (int64_t)scored.member.size > settings[KV_ZSET_VALUE] ||
         items_bytes(&zset->items) + scored.member.size > PACKED_BYTES_MAX)
-        kv_zset_convert(zset, ENCODING_INDEXED);
+        kv_zset_index(zset);
     insert(zset, scored);
 }
 

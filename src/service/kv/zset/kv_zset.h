@@ -18,6 +18,8 @@ struct kv_scored {
     double score;
 };
 
+double kv_zset_short_score(struct span bytes);
+
 uint64_t kv_zset_count(const struct kv_value *zset);
 struct kv_scored kv_zset_at(const struct kv_value *zset, uint64_t rank);
 
@@ -41,14 +43,26 @@ void kv_zset_insert(struct kv_value *zset, struct kv_scored scored);
 /* False when it was no member. */
 bool kv_zset_remove(struct kv_value *zset, struct span member);
 void kv_zset_erase(struct kv_value *zset, uint64_t rank, uint64_t count);
-/* Lays it out in that encoding, whatever the limits. */
-void kv_zset_convert(struct kv_value *zset, enum kv_encoding encoding);
+/* Makes it indexed; makes it packed, if the limits allow. */
+void kv_zset_index(struct kv_value *zset);
+void kv_zset_pack(struct kv_value *zset);
 
 /* kv_zset_insert into a fresh set that is made out of stored ones, if there is room; else false, and OOM is the answer.
  */
 bool kv_zset_gather(struct kv_call *call, struct kv_value *fresh, struct kv_scored scored);
 /* Stores such a set, and answers its size. */
 void kv_zset_store(struct kv_call *call, struct span key, struct kv_value *fresh, const char *event);
+
+/* ZADD, and GEOADD too (kv_zset_member.c). */
+struct kv_zadd {
+    bool nx, xx, gt, lt, ch, incr;
+    /* Takes the arguments before a member; false after an answered error. */
+    bool (*read_score)(struct kv_call *call, double *score);
+};
+/* Takes the options that come next, and returns their count. */
+uint32_t kv_zadd_options(struct kv_call *call, struct kv_zadd *add);
+/* Adds the rest of the arguments, and answers. */
+void kv_zadd_all(struct kv_call *call, struct span key, const struct kv_zadd *add);
 
 /* --- answers --- */
 
