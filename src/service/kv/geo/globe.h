@@ -1,0 +1,47 @@
+/* Points on a sphere of the earth's size, and their scores in a sorted set, which are Redis'.
+ *
+ * Longitudes and latitudes are each cut into 2^26 steps; a score interleaves the bits of the two steps (Morton order),
+ * so every square of a coarser grid is one range of scores. All is computed by the four operations of IEEE 754, and so
+ * comes out the same on every machine, which the functions of libm do not promise. */
+#ifndef LOCKSTEP_SERVICE_KV_GEO_GLOBE_H
+#define LOCKSTEP_SERVICE_KV_GEO_GLOBE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct globe_point {
+    double longitude, latitude; /* degrees */
+};
+
+/* Whether it has a score: the polar caps have none. */
+bool globe_has(struct globe_point point);
+double globe_score(struct globe_point point);
+/* The middle of the square with that score. Any number gives some point. */
+struct globe_point globe_point_of(double score);
+
+enum { GLOBE_HASH_SIZE = 11 };
+/* The usual geohash: ten characters, and a 0 as in Redis. */
+void globe_hash(struct globe_point point, char out[GLOBE_HASH_SIZE]);
+
+/* Along a great circle, by the haversine formula. */
+double globe_distance_m(struct globe_point from, struct globe_point to);
+
+/* A circle, whose radius both reaches are, or a box. They may be infinite. */
+struct globe_area {
+    struct globe_point middle;
+    bool box;
+    double east_m, north_m; /* how far it reaches from the middle, either way */
+};
+
+/* If so, `distance_m` is that from the middle. */
+bool globe_contains(const struct globe_area *area, struct globe_point point, double *distance_m);
+
+struct globe_range {
+    double begin, end;
+};
+enum { GLOBE_RANGES_MAX = 10 };
+
+/* Disjoint ranges that hold the scores of all points in the area, that of its middle first; returns how many. */
+size_t globe_cover(const struct globe_area *area, struct globe_range out[GLOBE_RANGES_MAX]);
+
+#endif
