@@ -1,0 +1,344 @@
+/* Commands that read entries: XLEN, XRANGE, XREVRANGE, XREAD, XREADGROUP. */
+#include "service/kv/stream/kv_stream_call.h"
+
+void kv_xlen(struct kv_call *call)
+{
+    struct kv_value stream;
+    if (kv_value_look(call, kv_call_next(call), TYPE_STREAM, &stream))
+        kv_call_count(call, (int64_t)kv_stream_length(&stream.items));
+}
+
+static void answer_range(struct kv_call *call, bool backwards)
+{
+    struct span key = kv_call_next(call), from = kv_call_next(call), to = kv_call_next(call);
+    struct stream_id first, last;
+    struct kv_value stream;
+    int64_t count = INT64_MAX;
+    if (!kv_stream_first_read(call, backwards ? to : from, &first) ||
+        !kv_stream_last_read(call, backwards ? from : to, &last))
+        return;
+    while (kv_call_more(call))
+        if (kv_call_failed(call, stream_option_is(call, kv_call_next(call), "COUNT") ? NULL : KV_ERROR_SYNTAX) ||
+            !kv_call_integer(call, kv_call_next(call), &count))
+            return;
+    if (!kv_value_look(call, key, TYPE_STREAM, &stream))
+        return;
+    struct stream_walk entries = kv_stream_entries(&stream.items, first, last);
+    if (count <= 0 && stream.spot.entry != NULL)
+        kv_call_null_array(call);
+    else
+        kv_stream_answer_entries(call, stream_walk_limited(backwards ? stream_walk_reversed(entries) : entries, count));
+}
+
+void kv_xrange(struct kv_call *call)
+{
+    answer_range(call, false);
+}
+
+void kv_xrevrange(struct kv_call *call)
+{
+    answer_range(call, true);
+}
+
+/* ---- XREAD and XREADGROUP: arguments ---- */
+
+struct reading {
+    bool grouped, blocks, no_ack;
+    struct span group, consumer; /* no data: not given */
+    int64_t count, timeout_ms;
+    struct span keys, ids; /* for argument_next; the ids end the command */
+    uint32_t key_count;
+    uint64_t bytes; /* answered so far */
+};
+
+/* What follows STREAMS. */
+static bool streams_read(struct kv_call *call, struct reading *reading)
+{
+    uint32_t count = 0;
+    reading->keys = reading->ids = call->rest;
+    for (struct span word; argument_next(&call->rest, &word);)
+        if (++count % 2 == 0)
+            (void)argument_next(&reading->ids, &word);
+    reading->key_count = count / 2;
+    if (count % 2 != 0)
+        kv_call_error_named(call, "ERR Unbalanced '",
+                            reading->grouped ? "' list of streams: for each stream key an ID or '>' must be specified."
+                                             : "' list of streams: for each stream key an ID or '$' must be specified.");
+    return count % 2 == 0;
+}
+
+static bool needs_group(struct kv_call *call, const struct reading *reading, const char *option)
+{
+    if (!reading->grouped)
+        kv_call_error_with(call, "ERR The ", span_string(option),
+                           " option is only supported by XREADGROUP. You called XREAD instead.");
+    return reading->grouped;
+}
+
+static bool option_read(struct kv_call *call, struct reading *reading)
+{
+    struct span word = kv_call_next(call);
+    if (stream_option_is(call, word, "STREAMS"))
+        return streams_read(call, reading);
+    if (stream_option_is(call, word, "COUNT"))
+        return kv_call_integer(call, kv_call_next(call), &reading->count);
+    if (stream_option_is(call, word, "BLOCK")) {
+        reading->blocks = true;
+        return kv_wait_milliseconds(call, kv_call_next(call), &reading->timeout_ms);
+    }
+    if (kv_argument_is(word, "NOACK")) {
+        reading->no_ack = true;
+        return needs_group(call, reading, "NOACK");
+    }
+    if (kv_argument_is(word, "GROUP") && argument_next(&call->rest, &reading->group) &&
+        argument_next(&call->rest, &reading->consumer))
+        return needs_group(call, reading, "GROUP");
+    return !kv_call_failed(call, KV_ERROR_SYNTAX);
+}
+
+/* One of the streams that are read. */
+struct source {
+    struct kv_value stream;
+    struct stream_group group;
+    struct stream_id behind;
+    bool again; /* what the consumer has pending is asked for */
+};
+
+#define MEANINGLESS(sign)                                                                                              \
+    "ERR The " sign " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer "  \
+    "by specifying a proper ID, or use the > ID to get new messages. The " sign " ID would just return an empty "      \
+    "result set."
+
+static const char *group_position(struct source *source, struct span id)
+{
+    source->again = !kv_argument_is(id, ">");
+    source->behind = source->group.delivered;
+    if (!source->again || kv_stream_id_parse(id, 0, &source->behind))
+        return NULL;
+    return kv_argument_is(id, "$") ? MEANINGLESS("$") : kv_argument_is(id, "+") ? MEANINGLESS("+") : STREAM_ERROR_ID;
+}
+
+static struct stream_id before_newest(const struct items *row)
+{
+    struct stream_walk entries = stream_walk_reversed(kv_stream_entries(row, STREAM_ID_MIN, STREAM_ID_MAX));
+    struct stream_entry newest;
+    return kv_stream_next_entry(&entries, &newest) && stream_id_lower(&newest.id) ? newest.id : STREAM_ID_MIN;
+}
+
+static const char *own_position(struct source *source, struct span id)
+{
+    if (kv_argument_is(id, "$"))
+        source->behind = kv_stream_head(&source->stream.items).last;
+    else if (kv_argument_is(id, "+"))
+        source->behind = before_newest(&source->stream.items);
+    else if (kv_argument_is(id, ">"))
+        return "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.";
+    else if (!kv_stream_id_parse(id, 0, &source->behind))
+        return STREAM_ERROR_ID;
+    return NULL;
+}
+
+/* Takes a key and its id off a reading. False at their end, and after an answered error. */
+static bool source_next(struct kv_call *call, struct reading *rest, struct source *out)
+{
+    struct span key, id;
+    *out = (struct source){0};
+    if (!argument_next(&rest->ids, &id) || !argument_next(&rest->keys, &key) ||
+        !kv_value_find(call, key, TYPE_STREAM, &out->stream))
+        return false;
+    if (rest->grouped && !kv_stream_group_need(call, &out->stream, rest->group, &out->group))
+        return false;
+    return !kv_call_failed(call, rest->grouped ? group_position(out, id) : own_position(out, id));
+}
+
+static struct stream_walk entries_behind(const struct source *source, int64_t count)
+{
+    struct stream_id first = source->behind;
+    if (!stream_id_raise(&first))
+        return (struct stream_walk){0};
+    return stream_walk_limited(kv_stream_entries(&source->stream.items, first, STREAM_ID_MAX), count);
+}
+
+/* Finds all that can fail, the room for consumers and pending entries too. */
+static bool sources_check(struct kv_call *call, struct reading rest)
+{
+    uint64_t growth = 0;
+    for (uint32_t i = 0; i < rest.key_count; i++) {
+        struct source source;
+        if (!source_next(call, &rest, &source))
+            return false;
+        kv_call_looked(call, &source.stream.spot);
+        growth += 2 * rest.consumer.size;
+        if (rest.grouped && !rest.no_ack && !source.again)
+            growth += entries_behind(&source, rest.count).count * STREAM_PENDING_BYTES;
+    }
+    if (growth > 0 && call->kv->bytes + growth > call->bytes_max)
+        return !kv_call_failed(call, KV_ERROR_MEMORY);
+    return kv_call_room(call, growth);
+}
+
+/* ---- entries; each of these returns how many it has answered ---- */
+
+static bool wants_more(const struct reading *reading, uint64_t count)
+{
+    return reading->bytes < STREAM_ANSWER_BYTES_MAX && (reading->count <= 0 || count < (uint64_t)reading->count);
+}
+
+static uint64_t answer_plain(struct kv_call *call, struct reading *reading, const struct source *source)
+{
+    struct stream_walk entries = entries_behind(source, 0);
+    uint64_t count = 0;
+    for (struct stream_entry entry; wants_more(reading, count) && kv_stream_next_entry(&entries, &entry); count++)
+        reading->bytes += kv_stream_answer_entry(call, entry);
+    return count;
+}
+
+static uint64_t deliver_new(struct kv_call *call, struct reading *reading, struct source *source, uint64_t consumer)
+{
+    struct items *row = kv_value_edit(&source->stream);
+    struct stream_group *group = &source->group;
+    uint64_t count = 0;
+    for (bool counting = false; wants_more(reading, count); count++) {
+        struct stream_walk entries = entries_behind(source, 0);
+        struct stream_entry entry;
+        if (!kv_stream_next_entry(&entries, &entry))
+            break;
+        reading->bytes += kv_stream_answer_entry(call, entry);
+        counting = counting || kv_stream_count_holds(row, group);
+        group->read = counting ? group->read + (group->read < INT64_MAX) : kv_stream_added_until(row, entry.id);
+        group->delivered = source->behind = entry.id;
+        struct stream_pending pending = {entry.id, consumer, call->kv->now_ms, 1};
+        if (!reading->no_ack)
+            kv_stream_pending_put(row, group->number, &pending);
+    }
+    if (count > 0)
+        kv_stream_group_put(row, group);
+    return count;
+}
+
+static uint64_t deliver_again(struct kv_call *call, struct reading *reading, struct source *source, uint64_t consumer)
+{
+    struct items *row = kv_value_edit(&source->stream);
+    uint64_t count = 0, group = source->group.number;
+    for (struct stream_id id = source->behind; wants_more(reading, count) && stream_id_raise(&id); count++) {
+        struct stream_walk owned = kv_stream_pending(row, group, consumer, id, STREAM_ID_MAX);
+        struct stream_pending pending;
+        struct stream_entry entry;
+        if (!kv_stream_next_pending(&owned, &pending))
+            break;
+        id = pending.id;
+        reading->bytes += STREAM_PENDING_BYTES;
+        if (kv_stream_entry_find(row, id, &entry)) {
+            reading->bytes += kv_stream_answer_entry(call, entry);
+            pending.delivered_ms = call->kv->now_ms;
+            pending.deliveries++;
+            kv_stream_pending_put(row, group, &pending);
+        } else {
+            kv_call_array(call, 2);
+            kv_stream_answer_id(call, id);
+            kv_call_null_array(call);
+        }
+    }
+    return count;
+}
+
+static uint64_t deliver(struct kv_call *call, struct reading *reading, struct source *source)
+{
+    struct stream_consumer consumer = kv_stream_consumer_meet(&source->stream, source->group.number, reading->consumer);
+    uint64_t count = (source->again ? deliver_again : deliver_new)(call, reading, source, consumer.number);
+    if (count > 0 && !source->again && !reading->no_ack)
+        consumer.active_ms = consumer.seen_ms;
+    kv_stream_consumer_put(kv_value_edit(&source->stream), source->group.number, &consumer);
+    kv_value_done_quietly(&source->stream, NULL);
+    return count;
+}
+
+/* ---- the whole ---- */
+
+/* False when there is nothing to say of it. */
+static bool answer_source(struct kv_call *call, struct reading *reading, struct source *source)
+{
+    size_t before = call->reply->size;
+    if (!call->resp3)
+        kv_call_array(call, 2);
+    kv_call_bulk(call, source->stream.spot.key);
+    size_t begin = call->reply->size;
+    uint64_t count = reading->grouped ? deliver(call, reading, source) : answer_plain(call, reading, source);
+    if (count == 0 && !source->again) {
+        call->reply->size = before;
+        return false;
+    }
+    kv_call_array_insert(call, begin, count);
+    return true;
+}
+
+static bool answer_sources(struct kv_call *call, struct reading rest)
+{
+    uint64_t count = 0;
+    for (struct source source; source_next(call, &rest, &source);)
+        count += answer_source(call, &rest, &source);
+    if (count == 0)
+        return false;
+    size_t end = call->reply->size;
+    (void)(call->resp3 ? reply_map(call->reply, count) : reply_array(call->reply, count));
+    kv_call_head_insert(call, call->reply_begin, end);
+    return true;
+}
+
+/* This XREAD with the ids that "$" and "+" mean now. False when the heap is full. */
+static bool command_with_ids(struct kv_call *call, struct reading rest, struct buffer *out)
+{
+    bool room = buffer_append(out, call->command->whole.data, call->command->whole.size - rest.ids.size);
+    for (struct source source; room && source_next(call, &rest, &source);) {
+        char text[STREAM_ID_SIZE_MAX];
+        room = command_argument(out, kv_stream_id_print(text, source.behind));
+    }
+    if (room)
+        command_end(out, 0);
+    return room;
+}
+
+static void wait_for_entries(struct kv_call *call, const struct reading *reading)
+{
+    struct buffer command = {.heap = call->kv->heap};
+    bool room = reading->grouped || command_with_ids(call, *reading, &command);
+    struct kv_wait wait = {.keys = reading->keys,
+                           .count = reading->key_count,
+                           .type = TYPE_STREAM,
+                           .timeout_ms = reading->timeout_ms,
+                           .command = buffer_span(&command),
+                           .needs_key = reading->grouped};
+    if (!room)
+        kv_call_error(call, KV_ERROR_MEMORY);
+    else if (!kv_wait(call, &wait))
+        kv_call_null_array(call);
+    buffer_free(&command);
+}
+
+static void read_streams(struct kv_call *call, bool grouped)
+{
+    struct reading reading = {.grouped = grouped};
+    while (reading.key_count == 0)
+        if (!option_read(call, &reading))
+            return;
+    if (grouped && reading.group.data == NULL) {
+        kv_call_error(call, "ERR Missing GROUP option for XREADGROUP");
+        return;
+    }
+    if (!sources_check(call, reading) || answer_sources(call, reading))
+        return;
+    if (reading.blocks)
+        wait_for_entries(call, &reading);
+    else
+        kv_call_null_array(call);
+}
+
+void kv_xread(struct kv_call *call)
+{
+    read_streams(call, false);
+}
+
+void kv_xreadgroup(struct kv_call *call)
+{
+    read_streams(call, true);
+}

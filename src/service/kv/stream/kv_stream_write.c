@@ -1,0 +1,254 @@
+/* Commands that add and remove entries: XADD, XTRIM, XDEL, XSETID. */
+#include "service/kv/stream/kv_stream_call.h"
+
+enum trim_rule { TRIM_NONE, TRIM_MAXLEN, TRIM_MINID };
+enum { NOT_GIVEN = -1 };
+
+/* Of XADD and XTRIM. */
+struct options {
+    enum trim_rule rule;
+    bool roughly;
+    int64_t length_max;
+    struct stream_id id_min;
+    int64_t limit; /* 0: none */
+    bool must_exist;
+    struct stream_id id;
+    bool ms_given, sequence_given;
+};
+
+static bool amount_read(struct kv_call *call, const char *if_negative, int64_t *out)
+{
+    return kv_call_integer(call, kv_call_next(call), out) && (*out >= 0 || !kv_call_failed(call, if_negative));
+}
+
+static bool rule_read(struct kv_call *call, enum trim_rule rule, struct options *options)
+{
+    if (options->rule != TRIM_NONE)
+        return !kv_call_failed(call, "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
+    struct span before = call->rest, word = kv_call_next(call);
+    options->rule = rule;
+    options->roughly = stream_option_is(call, word, "~");
+    if (!options->roughly && !stream_option_is(call, word, "="))
+        call->rest = before;
+    if (rule == TRIM_MINID)
+        return kv_stream_id_read(call, kv_call_next(call), &options->id_min);
+    return amount_read(call, "ERR The MAXLEN argument must be >= 0.", &options->length_max);
+}
+
+/* "*", "5-*", or an id. */
+static bool new_id_read(struct kv_call *call, struct span text, struct options *options)
+{
+    if (kv_argument_is(text, "*"))
+        return true;
+    bool open = text.size > 2 && text.data[text.size - 1] == '*' &&
+                memchr(text.data, '-', text.size) == text.data + text.size - 2;
+    options->ms_given = true;
+    options->sequence_given = !open;
+    return kv_stream_id_read(call, open ? span_of(text.data, text.size - 2) : text, &options->id);
+}
+
+static const char *options_error(const struct options *options, bool adds)
+{
+    if (options->rule == TRIM_NONE && options->limit > 0)
+        return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
+    if (options->rule == TRIM_NONE && !adds)
+        return "ERR syntax error, XTRIM must be called with a trimming strategy";
+    if (options->limit != NOT_GIVEN && !options->roughly)
+        return "ERR syntax error, LIMIT cannot be used without the special ~ option";
+    return NULL;
+}
+
+/* Those of XADD end with the id. */
+static bool options_read(struct kv_call *call, bool adds, struct options *out)
+{
+    bool good = true;
+    *out = (struct options){.limit = NOT_GIVEN};
+    while (good && kv_call_more(call)) {
+        struct span word = kv_call_next(call);
+        if (stream_option_is(call, word, "MAXLEN")) {
+            good = rule_read(call, TRIM_MAXLEN, out);
+        } else if (stream_option_is(call, word, "MINID")) {
+            good = rule_read(call, TRIM_MINID, out);
+        } else if (stream_option_is(call, word, "LIMIT")) {
+            good = amount_read(call, "ERR The LIMIT argument must be >= 0.", &out->limit);
+        } else if (adds && kv_argument_is(word, "NOMKSTREAM")) {
+            out->must_exist = true;
+        } else {
+            good = adds ? new_id_read(call, word, out) : !kv_call_failed(call, KV_ERROR_SYNTAX);
+            break;
+        }
+    }
+    return good && !kv_call_failed(call, options_error(out, adds));
+}
+
+/* How many of the `excess` entries `~` removes: all of the stream, or whole steps, counted from its first entry ever. */
+static uint64_t rough_count(const struct kv_value *stream, int64_t limit, uint64_t excess, uint64_t length)
+{
+    enum { USUAL_STEPS = 100, STEP_MAX = 10000 };
+    int64_t setting = stream->kv->settings[KV_STREAM_ENTRIES];
+    if (limit == NOT_GIVEN)
+        limit = USUAL_STEPS * (setting > 0 && setting < STEP_MAX ? setting : STEP_MAX);
+    if (limit > 0 && excess > (uint64_t)limit)
+        excess = (uint64_t)limit;
+    if (excess == 0 || excess == length)
+        return excess;
+    uint64_t odd = (kv_stream_head(&stream->items).added - length + excess) % kv_stream_step(stream);
+    return excess > odd ? excess - odd : 0;
+}
+
+/* Returns how many entries went. */
+static uint64_t trim(struct kv_value *stream, const struct options *options)
+{
+    struct stream_walk old = kv_stream_entries(&stream->items, STREAM_ID_MIN, STREAM_ID_MAX);
+    uint64_t kept = options->rule == TRIM_MAXLEN
+                        ? (uint64_t)options->length_max
+                        : kv_stream_entries(&stream->items, options->id_min, STREAM_ID_MAX).count;
+    uint64_t excess = old.count > kept ? old.count - kept : 0;
+    old.count = options->roughly ? rough_count(stream, options->limit, excess, old.count) : excess;
+    if (old.count > 0)
+        kv_stream_erase(kv_value_edit(stream), old);
+    return old.count;
+}
+
+static bool new_entry_check(struct kv_call *call, const struct options *options)
+{
+    uint32_t count = 0;
+    for (struct span rest = call->rest, word; argument_next(&rest, &word);)
+        count++;
+    if (count == 0 || count % 2 != 0) {
+        kv_call_error_arity(call);
+        return false;
+    }
+    return !options->sequence_given || stream_id_less(STREAM_ID_MIN, options->id) ||
+           !kv_call_failed(call, "ERR The ID specified in XADD must be greater than 0-0");
+}
+
+/* Makes the last id that of a new entry. */
+static const char *id_advance(struct stream_id *last, const struct options *options, int64_t now_ms)
+{
+    struct stream_id wanted = options->ms_given ? options->id : (struct stream_id){(uint64_t)now_ms, 0};
+    if (!stream_id_raise(last))
+        return "ERR The stream has exhausted the last possible ID, unable to add more items";
+    if (!stream_id_less(wanted, *last))
+        *last = wanted;
+    else if (options->sequence_given || (options->ms_given && wanted.ms != last->ms))
+        return "ERR The ID specified in XADD is equal or smaller than the target stream top item";
+    return NULL;
+}
+
+void kv_xadd(struct kv_call *call)
+{
+    struct span key = kv_call_next(call);
+    struct options options;
+    struct kv_value stream;
+    if (!options_read(call, true, &options) || !new_entry_check(call, &options) ||
+        !kv_value_find(call, key, TYPE_STREAM, &stream))
+        return;
+    if (options.must_exist && stream.spot.entry == NULL) {
+        kv_call_null(call);
+        return;
+    }
+    struct stream_head head = kv_stream_head(&stream.items);
+    if (kv_call_failed(call, id_advance(&head.last, &options, call->kv->now_ms)))
+        return;
+    head.added++;
+    kv_stream_head_set(kv_value_edit(&stream), &head);
+    kv_stream_append(kv_value_edit(&stream), head.last, call->rest);
+    bool trimmed = options.rule != TRIM_NONE && trim(&stream, &options) > 0;
+    kv_value_done(&stream, "xadd");
+    if (trimmed)
+        kv_notify(call->kv, &stream.spot, NOTIFY_STREAM, "xtrim");
+    kv_stream_answer_id(call, head.last);
+}
+
+void kv_xtrim(struct kv_call *call)
+{
+    struct span key = kv_call_next(call);
+    struct options options;
+    struct kv_value stream;
+    if (!options_read(call, false, &options) || !kv_value_find(call, key, TYPE_STREAM, &stream))
+        return;
+    kv_call_count(call, (int64_t)trim(&stream, &options));
+    kv_value_done_quietly(&stream, "xtrim");
+}
+
+void kv_xdel(struct kv_call *call)
+{
+    struct kv_value stream;
+    if (!kv_value_find(call, kv_call_next(call), TYPE_STREAM, &stream) ||
+        (stream.spot.entry != NULL && !kv_stream_ids_check(call)))
+        return;
+    struct stream_head head = kv_stream_head(&stream.items);
+    int64_t count = 0;
+    for (struct stream_id id; kv_stream_id_parse(kv_call_next(call), 0, &id);) {
+        struct stream_walk entry = kv_stream_entries(&stream.items, id, id);
+        if (entry.count == 0)
+            continue;
+        kv_stream_erase(kv_value_edit(&stream), entry);
+        if (stream_id_less(head.deleted_max, id))
+            head.deleted_max = id;
+        count++;
+    }
+    if (count > 0)
+        kv_stream_head_set(kv_value_edit(&stream), &head);
+    kv_value_done_quietly(&stream, "xdel");
+    kv_call_count(call, count);
+}
+
+/* ---- XSETID ---- */
+
+struct head_change {
+    struct stream_id last, deleted_max; /* the latter stays for 0-0 */
+    int64_t added;
+};
+
+static bool head_change_read(struct kv_call *call, struct head_change *out)
+{
+    static const char below[] = "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
+    *out = (struct head_change){.added = NOT_GIVEN};
+    bool good = kv_stream_id_read(call, kv_call_next(call), &out->last);
+    while (good && kv_call_more(call)) {
+        struct span word = kv_call_next(call);
+        if (stream_option_is(call, word, "ENTRIESADDED"))
+            good = amount_read(call, "ERR entries_added must be positive", &out->added);
+        else if (stream_option_is(call, word, "MAXDELETEDID"))
+            good = kv_stream_id_read(call, kv_call_next(call), &out->deleted_max) &&
+                   !kv_call_failed(call, stream_id_less(out->last, out->deleted_max) ? below : NULL);
+        else
+            good = !kv_call_failed(call, KV_ERROR_SYNTAX);
+    }
+    return good;
+}
+
+static const char *head_change_error(const struct items *row, const struct head_change *change)
+{
+    uint64_t length = kv_stream_length(row);
+    if (items_count(row) == 0)
+        return KV_ERROR_NO_KEY;
+    if (stream_id_less(change->last, kv_stream_head(row).deleted_max))
+        return "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id";
+    if (kv_stream_entries(row, STREAM_ID_MIN, change->last).count < length)
+        return "ERR The ID specified in XSETID is smaller than the target stream top item";
+    if (change->added != NOT_GIVEN && (uint64_t)change->added < length)
+        return "ERR The entries_added specified in XSETID is smaller than the target stream length";
+    return NULL;
+}
+
+void kv_xsetid(struct kv_call *call)
+{
+    struct span key = kv_call_next(call);
+    struct head_change change;
+    struct kv_value stream;
+    if (!head_change_read(call, &change) || !kv_value_find(call, key, TYPE_STREAM, &stream) ||
+        kv_call_failed(call, head_change_error(&stream.items, &change)))
+        return;
+    struct stream_head head = kv_stream_head(&stream.items);
+    head.last = change.last;
+    if (change.added != NOT_GIVEN)
+        head.added = (uint64_t)change.added;
+    if (stream_id_less(STREAM_ID_MIN, change.deleted_max))
+        head.deleted_max = change.deleted_max;
+    kv_stream_head_set(kv_value_edit(&stream), &head);
+    kv_value_done_quietly(&stream, "xsetid");
+    kv_call_ok(call);
+}
