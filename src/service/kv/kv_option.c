@@ -31,11 +31,24 @@ static bool expiry_read(struct kv_call *call, struct span word, struct kv_expiry
     return false;
 }
 
+static bool condition_suits(const struct kv_options *options, enum kv_condition condition)
+{
+    return options->condition == CONDITION_NONE || options->condition == condition;
+}
+
+static bool ifeq_read(struct kv_call *call, struct span word, struct kv_options *options)
+{
+    if (!call->typed || !kv_argument_is(word, "IFEQ") || options->condition != CONDITION_NONE)
+        return false;
+    options->condition = CONDITION_IFEQ;
+    return argument_next(&call->rest, &options->expected);
+}
+
 static bool set_word(struct span word, struct kv_options *options)
 {
-    if (kv_argument_is(word, "NX") && options->condition != CONDITION_XX)
+    if (kv_argument_is(word, "NX") && condition_suits(options, CONDITION_NX))
         options->condition = CONDITION_NX;
-    else if (kv_argument_is(word, "XX") && options->condition != CONDITION_NX)
+    else if (kv_argument_is(word, "XX") && condition_suits(options, CONDITION_XX))
         options->condition = CONDITION_XX;
     else if (kv_argument_is(word, "GET"))
         options->get = true;
@@ -70,7 +83,7 @@ bool kv_options_read(struct kv_call *call, enum kv_options_of command, struct kv
     *out = (struct kv_options){.condition = CONDITION_NONE};
     while (call->rest.size > 0) {
         struct span word = kv_call_next(call);
-        bool known = command == OPTIONS_SET     ? set_word(word, out)
+        bool known = command == OPTIONS_SET     ? set_word(word, out) || ifeq_read(call, word, out)
                      : command == OPTIONS_GETEX ? getex_word(word, out)
                                                 : hsetex_word(word, out);
         if (!known && !out->keep && !out->persist)

@@ -1,4 +1,4 @@
-/* Options of the commands that set values and expiries: EX, PX, EXAT, PXAT, KEEPTTL, PERSIST, NX, XX, GET. */
+/* Options of the commands that set values and expiries: EX, PX, EXAT, PXAT, KEEPTTL, PERSIST, NX, XX, IFEQ, GET. */
 #ifndef LOCKSTEP_SERVICE_KV_OPTION_H
 #define LOCKSTEP_SERVICE_KV_OPTION_H
 
@@ -14,10 +14,11 @@ struct kv_expiry {
     struct span text; /* the number */
 };
 
-enum kv_condition { CONDITION_NONE, CONDITION_NX, CONDITION_XX };
+enum kv_condition { CONDITION_NONE, CONDITION_NX, CONDITION_XX, CONDITION_IFEQ };
 
 struct kv_options {
     enum kv_condition condition, field_condition;
+    struct span expected; /* by IFEQ */
     bool get;     /* answer the old value */
     bool keep;    /* keep the old deadline */
     bool persist; /* take the deadline away */

@@ -26,6 +26,18 @@ void kv_get(struct kv_call *call)
     answer_string(call, &spot);
 }
 
+static bool string_is(const struct spot *spot, struct span expected)
+{
+    return spot->entry != NULL && span_equal(entry_value(spot->entry), expected);
+}
+
+static bool condition_holds(const struct kv_options *options, const struct spot *spot)
+{
+    if (options->condition == CONDITION_IFEQ)
+        return string_is(spot, options->expected);
+    return options->condition != (spot->entry != NULL ? CONDITION_NX : CONDITION_XX);
+}
+
 void kv_set(struct kv_call *call)
 {
     struct span key = kv_call_next(call);
@@ -37,10 +49,11 @@ void kv_set(struct kv_call *call)
     if (options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms))
         return;
     struct spot spot = kv_call_find(call, key);
-    bool found = spot.entry != NULL;
+    if (options.condition == CONDITION_IFEQ && !kv_call_holds(call, &spot, TYPE_STRING))
+        return;
     if (options.get && !answer_string(call, &spot))
         return;
-    if ((options.condition == CONDITION_NX && found) || (options.condition == CONDITION_XX && !found)) {
+    if (!condition_holds(&options, &spot)) {
         if (!options.get)
             kv_call_value(call, NULL);
         return;
@@ -100,6 +113,16 @@ void kv_getdel(struct kv_call *call)
     struct spot spot = kv_call_find(call, kv_call_next(call));
     if (answer_string(call, &spot))
         kv_call_delete(call, &spot);
+}
+
+void kv_delifeq(struct kv_call *call)
+{
+    struct spot spot = kv_call_find(call, kv_call_next(call));
+    if (!kv_call_holds(call, &spot, TYPE_STRING))
+        return;
+    bool equal = string_is(&spot, kv_call_next(call));
+    if (!equal || kv_call_delete(call, &spot))
+        kv_call_count(call, equal);
 }
 
 /* The deadline that GETEX leaves, or false when nothing is to be changed. */

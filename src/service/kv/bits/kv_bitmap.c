@@ -1,0 +1,189 @@
+/* Commands over long runs of bits: BITCOUNT, BITPOS, BITOP. */
+#include "service/kv/bits/kv_bits.h"
+
+/* A key may be named any number of times, so the size of the data is no bound. */
+static const uint64_t BITOP_BYTES_MAX = UINT64_C(8) << 30;
+
+/* As it was asked for: both ends belong to it, and count from the string's end when negative. */
+struct range {
+    int64_t first, last;
+    bool last_given, in_bits;
+};
+
+static bool unit_read(struct kv_call *call, struct range *range)
+{
+    if (!kv_call_more(call))
+        return true;
+    struct span unit = kv_call_next(call);
+    range->in_bits = kv_argument_is(unit, "BIT");
+    return range->in_bits || kv_argument_is(unit, "BYTE") || !kv_call_failed(call, KV_ERROR_SYNTAX);
+}
+
+/* [first [last [BYTE | BIT]]], which are `count` arguments. */
+static bool range_read(struct kv_call *call, uint32_t count, struct range *out)
+{
+    *out = (struct range){.last = -1, .last_given = count > 1};
+    if (count > 3)
+        return !kv_call_failed(call, KV_ERROR_SYNTAX);
+    if (count > 0 && !kv_call_integer(call, kv_call_next(call), &out->first))
+        return false;
+    struct span last = kv_call_next(call);
+    return unit_read(call, out) && (!out->last_given || kv_call_integer(call, last, &out->last));
+}
+
+static uint64_t from_beginning(int64_t position, int64_t size)
+{
+    return (uint64_t)(position >= 0 ? position : position + size > 0 ? position + size : 0);
+}
+
+/* The bits of a range, from `begin` up to but without `end`. False when there are none. */
+static bool range_bits(const struct range *range, struct span bytes, uint64_t *begin, uint64_t *end)
+{
+    uint64_t unit = range->in_bits ? 1 : 8, size = bytes.size * 8 / unit;
+    uint64_t first = from_beginning(range->first, (int64_t)size), last = from_beginning(range->last, (int64_t)size);
+    *begin = first * unit;
+    *end = (last < size ? last + 1 : size) * unit;
+    return first <= last && first < size;
+}
+
+static int64_t count_ones(struct span bytes, uint64_t at, uint64_t end)
+{
+    int64_t count = 0;
+    for (; at < end && at % 8 != 0; at++)
+        count += bit_at(bytes, at);
+    for (; at + 64 <= end; at += 64)
+        count += __builtin_popcountll(load_u64(bytes.data + at / 8));
+    for (; at < end; at++)
+        count += bit_at(bytes, at);
+    return count;
+}
+
+void kv_bitcount(struct kv_call *call)
+{
+    struct spot spot = kv_call_look(call);
+    struct range range;
+    uint64_t begin, end;
+    if (!range_read(call, call->argc - 1, &range) || !kv_call_holds(call, &spot, TYPE_STRING))
+        return;
+    struct span bytes = spot_string(&spot);
+    bool crossed = range.first < 0 && range.first > range.last;
+    kv_call_count(call, !crossed && range_bits(&range, bytes, &begin, &end) ? count_ones(bytes, begin, end) : 0);
+}
+
+/* -1 when there is none. */
+static int64_t first_bit(struct span bytes, const struct range *range, bool bit)
+{
+    uint64_t at, end, without = bit ? 0 : UINT64_MAX;
+    if (!range_bits(range, bytes, &at, &end))
+        return -1;
+    while (at < end) {
+        if (at % 8 == 0 && at + 64 <= end && load_u64(bytes.data + at / 8) == without)
+            at += 64;
+        else if (bit_at(bytes, at) == bit)
+            return (int64_t)at;
+        else
+            at++;
+    }
+    return bit || range->last_given ? -1 : (int64_t)end;
+}
+
+void kv_bitpos(struct kv_call *call)
+{
+    struct spot spot = kv_call_look(call);
+    struct range range;
+    int64_t bit;
+    if (!kv_call_integer(call, kv_call_next(call), &bit))
+        return;
+    if (bit != 0 && bit != 1)
+        kv_call_error(call, "ERR The bit argument must be 1 or 0.");
+    else if (range_read(call, call->argc - 2, &range) && kv_call_holds(call, &spot, TYPE_STRING))
+        kv_call_count(call, spot.entry == NULL ? -bit : first_bit(spot_string(&spot), &range, bit == 1));
+}
+
+/* ---- BITOP ---- */
+
+enum operation { BITS_AND, BITS_OR, BITS_XOR, BITS_NOT, BITS_UNKNOWN };
+
+static enum operation operation_of(struct span word)
+{
+    static const char *const names[] = {"AND", "OR", "XOR", "NOT"};
+    enum operation operation = BITS_AND;
+    while (operation < BITS_UNKNOWN && !kv_argument_is(word, names[operation]))
+        operation++;
+    return operation;
+}
+
+/* NOT is XOR into ones. */
+static inline uint64_t apply(enum operation operation, uint64_t a, uint64_t b)
+{
+    return operation == BITS_AND ? a & b : operation == BITS_OR ? a | b : a ^ b;
+}
+
+static void combine(enum operation operation, uint8_t *result, struct span source)
+{
+    size_t at = 0;
+    for (; at + 8 <= source.size; at += 8) {
+        uint64_t a, b;
+        memcpy(&a, result + at, 8);
+        memcpy(&b, source.data + at, 8);
+        a = apply(operation, a, b);
+        memcpy(result + at, &a, 8);
+    }
+    for (; at < source.size; at++)
+        result[at] = (uint8_t)apply(operation, result[at], source.data[at]);
+}
+
+struct sizes {
+    size_t least, greatest;
+};
+
+/* Of the keys that are the remaining arguments, which remain. */
+static bool sources_measure(struct kv_call *call, struct sizes *out)
+{
+    struct span keys = call->rest;
+    uint64_t sum = 0;
+    *out = (struct sizes){.least = SIZE_MAX};
+    while (kv_call_more(call)) {
+        struct spot spot = kv_call_look(call);
+        if (!kv_call_holds(call, &spot, TYPE_STRING))
+            return false;
+        size_t size = spot_string(&spot).size;
+        out->least = size < out->least ? size : out->least;
+        out->greatest = size > out->greatest ? size : out->greatest;
+        sum += size;
+    }
+    call->rest = keys;
+    return sum <= BITOP_BYTES_MAX || !kv_call_failed(call, "ERR the sources of BITOP exceed the limit of 8 GiB");
+}
+
+static bool store_combined(struct kv_call *call, enum operation operation, struct spot *target, struct sizes sizes)
+{
+    uint8_t *result = heap_alloc_zero(call->kv->heap, sizes.greatest);
+    if (result == NULL)
+        return !kv_call_failed(call, KV_ERROR_MEMORY);
+    if (operation == BITS_AND || operation == BITS_NOT)
+        memset(result, 0xff, sizes.least);
+    while (kv_call_more(call)) {
+        struct spot source = kv_call_find(call, kv_call_next(call));
+        combine(operation, result, spot_string(&source));
+    }
+    const char *error = kv_store_put(call, target, span_of(result, sizes.greatest), KV_NEVER);
+    heap_free(call->kv->heap, result);
+    if (error == NULL)
+        kv_notify(call->kv, target, NOTIFY_STRING, "set");
+    return !kv_call_failed(call, error);
+}
+
+void kv_bitop(struct kv_call *call)
+{
+    enum operation operation = operation_of(kv_call_next(call));
+    struct spot target = kv_call_find(call, kv_call_next(call));
+    struct sizes sizes;
+    if (operation == BITS_UNKNOWN)
+        kv_call_error(call, KV_ERROR_SYNTAX);
+    else if (operation == BITS_NOT && call->argc != 3)
+        kv_call_error(call, "ERR BITOP NOT must be called with a single source key.");
+    else if (sources_measure(call, &sizes) &&
+             (sizes.greatest == 0 ? kv_call_delete(call, &target) : store_combined(call, operation, &target, sizes)))
+        kv_call_count(call, (int64_t)sizes.greatest);
+}
