@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "cli/config_file.h"
 
-enum { SETTINGS_MAX = 32 };
+enum { SETTINGS_MAX = 128 };
 
 struct config {
     struct host_options host;

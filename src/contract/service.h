@@ -57,6 +57,12 @@ struct service_out {
  * service hears of it, nor of those behind it (node/node_speech.h). */
 enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP_DOUBT, OP_SERVICE_FIRST = 16 };
 
+struct database_figures {
+    uint64_t keys, expiring; /* all, and those that have a deadline */
+    int64_t left_ms;         /* that these have left on average, from a sample */
+};
+enum { SERVICE_DATABASES_MAX = 16 };
+
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
     uint64_t awaited;      /* keys that clients of any node wait for, */
@@ -64,8 +70,7 @@ struct service_figures {
     uint64_t hits, misses; /* keys that this node's clients looked for, and found or not */
     uint64_t evicted;
     uint64_t expired;  /* keys removed because their time was over */
-    uint64_t expiring; /* keys that have a deadline */
-    int64_t left_ms;   /* that these have left on average, from a sample */
+    struct database_figures databases[SERVICE_DATABASES_MAX];
 };
 
 struct service {

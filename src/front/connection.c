@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/panic.h"
-#include "front/front_internal.h"
+#include "front/front_errand.h"
 #include "front/resp_writer.h"
 
 enum {
@@ -346,6 +346,7 @@ void connection_free(struct connection *connection)
         connection_list_remove(connection, (enum connection_list)list);
     early_free(connection);
     front_multi_free(connection);
+    errand_free(connection);
     front_wait_free(connection);
     resp_parser_free(&connection->parser);
     buffer_free(&connection->output);

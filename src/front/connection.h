@@ -19,6 +19,7 @@ enum slot_kind {
     SLOT_READ,   /* a linearizable read */
     SLOT_UPDATE, /* through the log; reads that go behind an update too */
     SLOT_WAIT,
+    SLOT_ERRAND, /* the front asks for itself (front_errand.h) */
 };
 
 enum slot_meaning {
@@ -74,9 +75,11 @@ struct transaction {
     bool open; /* MULTI has been said */
     bool grows;  /* one of its commands may need memory */
     bool failed; /* a command was refused while collecting: EXEC aborts */
+    uint8_t db;  /* of the next command that is collected */
     uint32_t count;       /* of collected commands */
     uint32_t group;       /* that owns its keys, watched ones too; GROUP_ANY: none was named yet */
     uint32_t local_count; /* of those, the front's own */
+    uint32_t part_count;  /* of those, OP_CONFIGURE: the service's part of the command behind it */
     struct buffer queued; /* the commands, each encoded; the front's own have TRANSACTION_LOCAL in their flags */
     struct buffer watched; /* for EXEC: u64 version, u32 size, key; repeated */
     struct buffer watching; /* keys whose versions have been asked for: u32 size, key; repeated */
@@ -144,6 +147,7 @@ struct connection {
 
     struct transaction *transaction;
     struct wait *wait;
+    struct errand *errand;
     uint64_t last_write_index;
     uint32_t last_write_group;
     char asked_group[32]; /* by GROUP.INFO */

@@ -52,6 +52,7 @@ struct node {
     struct fake_count counts[1024];
     uint32_t count_requests;
     uint64_t index;
+    uint32_t level;
     uint32_t stored_by; /* what counts are answered with */
     uint64_t executed_updates, executed_reads, executed_local, counts_asked;
     uint32_t room[2];   /* requests that may be unanswered */
@@ -82,6 +83,8 @@ static inline struct node *fake_node_create(struct heap *heap)
     spec_defaults(&node->spec.tuning);
     directory_init(&node->directory);
     node->stored_by = 3;
+    node->level = LEVEL_NEWEST;
+    node->figures.databases[0].keys = 5;
     node->room[0] = node->room[1] = FAKE_REQUESTS_MAX;
     for (int lane = 0; lane < 2; lane++) {
         buffer_init(&node->lanes[lane].bytes, heap);
@@ -420,6 +423,7 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
         .items = 5,
         .bytes_used = 12345,
         .saving = node->saving,
+        .level = node->level,
     };
     return true;
 }
@@ -507,7 +511,7 @@ struct fake_world {
 static inline struct fake_world fake_world_create(const struct front_options *options)
 {
     static struct heap *heap;
-    if (heap == NULL)
+    if (heap == NULL || heap_used(heap) != 0) /* what a failed test has left is not held against the next */
         heap = heap_create_system((size_t)1 << 32);
     struct fake_world world = {.heap = heap, .now_ns = 1000000000};
     invariant(world.heap != NULL, "the test has memory");

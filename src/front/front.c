@@ -358,6 +358,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_look_at_memory(front);
     front_rates_turn(front);
     front_wait_turn(front);
+    front_upkeep_turn(front);
     resume_all(front);
     sweep(front);
     return front->handed_in;
@@ -368,6 +369,8 @@ int64_t front_next_timer_ns(const struct front *front)
     if (front->queues[LIST_RUNNABLE].first != NULL)
         return front->now_ns; /* its answers have left since the turn */
     int64_t next = front_wait_next_ns(front);
+    if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
+        next = front->upkeep_ns;
     if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)
         next = front->now_ns + TIMEOUT_LOOK_NS;
     return next;

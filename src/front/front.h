@@ -54,6 +54,8 @@ struct front_host {
     const char *(*trouble)(void *context, uint32_t node);
     /* How many of `wanted` clients it could serve. */
     uint32_t (*clients)(void *context, uint32_t wanted);
+    /* For the log: a parameter was set that changes nothing here. */
+    void (*ignored)(void *context, const char *parameter);
     /* Writes what CONFIG SET has changed into the configuration file. False: `why` says why not. */
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);
 };
@@ -72,6 +74,7 @@ struct front_options {
     const char *config_file;
     const char *cluster_name;      /* for INFO and LOCKSTEP STATUS; may be NULL */
     const char *client_address;    /* of this node, "127.0.0.1:7001"; may be NULL */
+    const char *listen;            /* for CONFIG GET bind; may be NULL */
     const struct front_parameter *parameters;
     uint32_t parameter_count;
     struct front_host host;
@@ -85,7 +88,7 @@ void front_destroy(struct front *front);
 
 /* Is that a parameter that front_set takes? */
 bool front_is_setting(const char *name, size_t name_size);
-/* CONFIG SET of one of the front's own parameters, before there are clients. False: `why` says why not. */
+/* CONFIG SET of one parameter, before there are clients. False: `why` says why not. */
 bool front_set(struct front *front, const struct front_setting *setting, char *why, size_t why_size);
 
 /* Must clients log in? */

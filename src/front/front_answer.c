@@ -1,7 +1,7 @@
 /* An answer of the node, on its way to its slot. Called inside node_turn, so nothing here hands requests in: a
  * connection that can go on now is only put in a list. */
 #include "base/panic.h"
-#include "front/front_internal.h"
+#include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/resp_writer.h"
 
@@ -122,12 +122,14 @@ static void count_answer(struct connection *connection, const struct slot *slot,
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
+    if (front_upkeep_answer(front, cookie, answer))
+        return;
     struct connection *connection = find(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
     uint32_t sequence;
     bool found = find_slot(connection, cookie, &sequence);
-    if (found && connection_slot(connection, sequence)->kind != SLOT_WAIT)
+    if (found && connection->errand == NULL && connection_slot(connection, sequence)->kind != SLOT_WAIT)
         count_answer(connection, connection_slot(connection, sequence), answer);
     if (connection->gone) {
         if (connection->pending == 0)
@@ -139,6 +141,8 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     const struct slot *slot = connection_slot(connection, sequence);
     if (slot->kind == SLOT_WAIT) {
         front_wait_answer(connection, sequence, answer);
+    } else if (slot->kind == SLOT_ERRAND) {
+        errand_answer(connection, sequence, answer);
     } else {
         settle(connection, slot, answer);
         connection_answer(connection, sequence, value_of(connection, slot, answer));

@@ -82,10 +82,10 @@ static void describe(const struct connection *connection, struct buffer *out)
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
     const char *flags = connection->ending ? "A" : connection->held ? "b" : collecting ? "x" : connection->readonly ? "r" : "N";
-    front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=%s db=0 sub=0 psub=0 ssub=0 ",
+    front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=%s db=%d sub=0 psub=0 ssub=0 ",
                 (unsigned long long)connection->id, connection->peer, connection->local, connection->place,
                 text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
-                (long long)((front->now_ns - connection->active_ns) / NS_PER_S), flags);
+                (long long)((front->now_ns - connection->active_ns) / NS_PER_S), flags, connection->db);
     front_print(out, "multi=%lld qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
                 collecting ? (long long)transaction->count : -1LL, resp_parser_kept(&connection->parser),
                 connection->parser.rest.capacity - connection->parser.rest.size,

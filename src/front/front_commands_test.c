@@ -218,7 +218,7 @@ static void test_hello(void **state)
     ASK("HELLO 3 SETNAME \"a b\"", "-ERR Client names cannot contain spaces, newlines or special characters.\r\n");
     ASK("GET none", "$-1\r\n"); /* none of these changed the protocol */
     ASK("HELLO 3 AUTH default secret SETNAME me",
-        "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n"
+        "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n"
         "$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n");
     ASK("GET none", "_\r\n");
     ASK("CLIENT GETNAME", "$2\r\nme\r\n");
@@ -361,9 +361,9 @@ static void test_info(void **state)
 {
     (void)state;
     struct fixture f = begin();
-    f.w.node->figures = (struct service_figures){.hits = 20, .misses = 10, .expired = 3, .expiring = 2, .left_ms = 700};
+    f.w.node->figures = (struct service_figures){.hits = 20, .misses = 10, .expired = 3, .databases = {{5, 2, 700}}};
     const char *answer = client_answer(&f.w, f.c, "INFO\r\n");
-    assert_has(answer, "# Server\r\nredis_version:7.0.15\r\n");
+    assert_has(answer, "# Server\r\nredis_version:7.2.4\r\n");
     assert_has(answer, "loading:0\r\n");
     assert_has(answer, "role:master\r\n");
     assert_has(answer, "connected_clients:1\r\n");

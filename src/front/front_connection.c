@@ -94,19 +94,28 @@ void front_hello(struct front_call *call, struct buffer *reply)
     hello_answer(call, reply);
 }
 
+const char *front_database_read(struct span text, uint8_t *db)
+{
+    int64_t number;
+    if (!number_parse_i64(text, &number))
+        return "ERR value is not an integer or out of range";
+    if (number < INT32_MIN || number > INT32_MAX)
+        return "ERR value is out of range, value must between -2147483648 and 2147483647";
+    if (number < 0 || number >= KV_DATABASES)
+        return "ERR DB index is out of range";
+    *db = (uint8_t)number;
+    return NULL;
+}
+
 /* Many clients do not look at this answer and go on: in another database than they believe, where a FLUSHDB would
  * empty what is others'. So a refused SELECT leaves the connection without a database, and front_execute refuses what
  * it asks for. */
 void front_select(struct front_call *call, struct buffer *reply)
 {
-    int64_t place;
-    call->connection->lacks |= LACKS_DATABASE;
-    if (!number_parse_i64(call_argument(call, 1), &place)) {
-        (void)reply_error(reply, "ERR value is not an integer or out of range");
-    } else if (place < INT32_MIN || place > INT32_MAX) {
-        (void)reply_error(reply, "ERR value is out of range, value must between -2147483648 and 2147483647");
-    } else if (place != 0) {
-        (void)reply_error(reply, "ERR DB index is out of range");
+    const char *error = front_database_read(call_argument(call, 1), &call->connection->db);
+    if (error != NULL) {
+        call->connection->lacks |= LACKS_DATABASE;
+        (void)reply_error(reply, error);
     } else {
         call->connection->lacks &= (uint8_t)~LACKS_DATABASE;
         (void)reply_simple(reply, "OK");
@@ -120,6 +129,8 @@ void front_reset(struct front_call *call, struct buffer *reply)
     front_untie(connection);
     connection->resp3 = false;
     connection->readonly = false;
+    connection->db = 0;
+    connection->no_touch = false;
     connection->lacks = 0;
     front_login_begin(connection);
     connection->silent = false;

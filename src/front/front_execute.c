@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "base/panic.h"
-#include "front/front_internal.h"
+#include "front/front_errand.h"
 #include "front/front_text.h"
 
 static const struct {
@@ -242,7 +242,43 @@ bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct 
     return true;
 }
 
+bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments, uint32_t count)
+{
+    size_t size = COMMAND_HEADER_SIZE;
+    for (uint32_t i = 0; i < count; i++)
+        size += ARGUMENT_HEADER_SIZE + arguments[i].size;
+    if (!buffer_reserve(out, size))
+        return false;
+    size_t at = command_begin(out, op, 0, count);
+    for (uint32_t i = 0; i < count; i++)
+        (void)command_argument(out, arguments[i]);
+    command_end(out, at);
+    return true;
+}
+
 /* ---- to the node ---- */
+
+bool front_hand_in(struct front *front, uint32_t group, bool read, struct span command, uint64_t cookie)
+{
+    if (!buffer_append(node_request_begin(front->node, group, read), command.data, command.size)) {
+        node_request_abandon(front->node, group, read);
+        return false;
+    }
+    node_request_commit(front->node, group, read, cookie);
+    front->handed_in = true;
+    return true;
+}
+
+bool front_read_here(struct front *front, uint32_t group, uint16_t op, const char *argument, struct buffer *reply)
+{
+    struct span word = span_string(argument != NULL ? argument : "");
+    struct buffer command;
+    buffer_init(&command, front->heap);
+    bool done = front_compose(&command, op, &word, argument != NULL) &&
+                node_read_local(front->node, group, buffer_span(&command), reply);
+    buffer_free(&command);
+    return done;
+}
 
 static enum front_outcome reject(struct front_call *call, const char *error)
 {
@@ -352,7 +388,7 @@ static enum front_outcome submit(struct front_call *call)
 
 /* ---- the front's own ---- */
 
-static enum front_outcome execute_plain(struct front_call *call, front_plain *plain)
+enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain)
 {
     struct buffer *reply = &call->front->value;
     buffer_clear(reply);
@@ -392,6 +428,22 @@ static enum front_outcome refuse(struct front_call *call)
     return FRONT_DONE;
 }
 
+enum front_outcome front_refuse_with(struct front_call *call, struct span error)
+{
+    if (call->spec->op == OP_SELECT)
+        call->connection->lacks |= LACKS_DATABASE;
+    buffer_clear(&call->front->value);
+    (void)reply_append(&call->front->value, error);
+    return refuse(call);
+}
+
+enum front_outcome front_refuse(struct front_call *call, const char *error)
+{
+    buffer_clear(&call->front->other);
+    (void)reply_error(&call->front->other, error);
+    return front_refuse_with(call, buffer_span(&call->front->other));
+}
+
 static bool needs_memory(const struct front_call *call)
 {
     const struct transaction *transaction = call->connection->transaction;
@@ -410,7 +462,7 @@ static enum front_outcome refuse_without_database(struct front_call *call)
     if (call->spec->op == OP_DISCARD)
         front_multi_reset(call->connection); /* its transaction is over for the client, whatever the answer is */
     (void)reply_error(&call->front->value, "ERR no database is selected, since the last SELECT of this connection was "
-                                           "refused: there is database 0 only. SELECT 0 or RESET lets it go on");
+                                           "refused. SELECT 0 to 15 or RESET lets it go on");
     return refuse(call);
 }
 
@@ -454,32 +506,49 @@ static enum front_outcome execute_any(struct front_call *call)
         (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
         return refuse(call);
     }
-    if (front_multi_open(connection) && !acts_in_transaction(call->spec->op)) {
-        if (call->spec->op == OP_SELECT) {
-            /* Judged now: the commands behind it in the transaction are meant for that database. */
-            front_select(call, &front->value);
-            if ((connection->lacks & LACKS_DATABASE) != 0)
-                return refuse(call);
-        }
-        if (control_of(call->spec->op) != NULL) {
-            (void)reply_error(&front->value, "ERR Command not allowed inside a transaction");
-            return refuse(call);
-        }
-        call->collected = true;
-        front_multi_queue(call);
-        return FRONT_DONE;
+    return front_dispatch(call);
+}
+
+static enum front_outcome collect(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    if (call->spec->op == OP_SELECT) {
+        /* Judged now: the commands behind it in the transaction are meant for that database. */
+        const char *error = front_database_read(call_argument(call, 1), &connection->transaction->db);
+        if (error != NULL)
+            return front_refuse(call, error);
+        connection->lacks &= (uint8_t)~LACKS_DATABASE;
     }
+    if ((call->spec->flags & CMD_NO_MULTI) != 0 ||
+        (control_of(call->spec->op) != NULL && front_plain_of(call->spec->op) == NULL))
+        return front_refuse(call, "ERR Command not allowed inside a transaction");
+    call->collected = true;
+    front_multi_queue(call);
+    return FRONT_DONE;
+}
+
+enum front_outcome front_dispatch(struct front_call *call)
+{
+    struct front *front = call->front;
+    bool collects = front_multi_open(call->connection) && !acts_in_transaction(call->spec->op);
+    uint32_t group;
+    if (front_level_unknown(call, &group))
+        return front_level_ask(call, group);
+    if (front_goes_everywhere(call) && (!collects || front_keys_are_spread(front)))
+        return front_everywhere(call);
+    if (collects)
+        return collect(call);
+    if (call->spec->op == OP_CONFIG_GET && front_is_gateway(front))
+        return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
         return submit(call);
     front_control *control = control_of(call->spec->op);
     if (control != NULL)
         return control(call);
     front_plain *plain = front_plain_of(call->spec->op);
-    if (plain == NULL) {
-        (void)reply_error(&front->value, "ERR this command is not supported");
-        return refuse(call);
-    }
-    return execute_plain(call, plain);
+    if (plain == NULL)
+        return front_refuse(call, "ERR this command is not supported");
+    return front_execute_plain(call, plain);
 }
 
 /* The command has its answer already: the node was not asked. */
@@ -501,6 +570,13 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
         front_slowlog_note(call->connection, &command, true, took_ns);
 }
 
+/* Can a command of the service go straight to the group of its keys? */
+static bool goes_straight(const struct front_call *call)
+{
+    return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->db == 0) ||
+           (call->front->groups[0].typed && node_directory(call->front->node)->count == 0);
+}
+
 enum front_outcome front_execute(struct front *front, struct connection *connection,
                                  const struct resp_command *command)
 {
@@ -512,9 +588,10 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
         return front_stall(connection, STALL_OUTPUT);
 
     struct front_call call = {.front = front, .connection = connection, .words = *command};
-    call.spec = command_find(resp_argument(command, 0));
-    bool usual = call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
-                 connection->lacks == 0 && !front->full && command_arity_suits(call.spec, command->count);
+    bool resumed = connection->errand != NULL;
+    call.spec = resumed ? command_by_op(connection->last_op) : command_find(resp_argument(command, 0));
+    bool usual = !resumed && call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
+                 connection->lacks == 0 && !front->full && command_arity_suits(call.spec, command->count) && goes_straight(&call);
     if (usual)
         connection->last_op = call.spec->op;
     /* What is done here may take long, too. */
@@ -522,7 +599,9 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     int64_t begun_ns = timed ? front_clock_ns(front, 0) : 0;
     uint32_t pending = connection->pending;
     uint64_t errors = front->errors;
-    enum front_outcome outcome = usual ? submit(&call) : execute_any(&call);
+    enum front_outcome outcome = usual ? submit(&call) : resumed ? errand_go_on(&call) : execute_any(&call);
+    if (outcome == FRONT_DONE && connection->errand != NULL)
+        errand_free(connection);
     if (outcome == FRONT_DONE && call.spec != NULL && !call.collected && connection->pending == pending)
         count_here(&call, front->errors > errors, timed ? front_clock_ns(front, 0) - begun_ns : 0);
     return outcome;

@@ -4,7 +4,7 @@
  * use them, because readers expect the field. What this node cannot know is left out. */
 #include "base/number.h"
 #include "base/time.h"
-#include "front/front_internal.h"
+#include "front/front_config.h"
 #include "front/front_text.h"
 
 typedef void info_section(struct front *front, struct buffer *out);
@@ -106,7 +106,9 @@ static void section_memory(struct front *front, struct buffer *out)
     if (process.machine_bytes > 0)
         print_bytes(out, "total_system_memory", process.machine_bytes);
     print_bytes(out, "maxmemory", front->options.memory_bytes_max);
-    front_print(out, "maxmemory_policy:noeviction\r\nmem_allocator:lockstep\r\n");
+    front_print(out, "maxmemory_policy:");
+    config_shared.print(front, KV_POLICY, out);
+    front_print(out, "\r\nmem_allocator:lockstep\r\n");
 }
 
 /* Like Redis, a node that has not saved since it began tells when that was. */
@@ -226,13 +228,15 @@ static void section_cluster(struct front *front, struct buffer *out)
 
 static void section_keyspace(struct front *front, struct buffer *out)
 {
-    struct node_group_status status = group_status(front);
     struct service_figures figures;
     (void)front_service_figures(front, &figures);
     front_print(out, "# Keyspace\r\n");
-    if (status.items > 0)
-        front_print(out, "db0:keys=%llu,expires=%llu,avg_ttl=%lld\r\n", (unsigned long long)status.items,
-                    (unsigned long long)figures.expiring, (long long)figures.left_ms);
+    for (uint32_t db = 0; db < KV_DATABASES; db++) {
+        const struct database_figures *database = &figures.databases[db];
+        if (database->keys > 0)
+            front_print(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%lld\r\n", db, (unsigned long long)database->keys,
+                        (unsigned long long)database->expiring, (long long)database->left_ms);
+    }
 }
 
 static void print_group(const struct node_group_status *status, uint32_t group, struct buffer *out)

@@ -13,11 +13,15 @@
  *     front_status.c       ROLE TIME LOCKSTEP
  *     front_member.c       who else is there, for INFO ROLE WAIT
  *     front_command.c      COMMAND
- *     front_config.c       CONFIG
+ *     front_config*.c      CONFIG
  *     front_multi.c        MULTI EXEC DISCARD WATCH UNWATCH
  *     front_wait.c         WAIT
  *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
  *     front_route.c        which group owns a command's keys
+ *     front_everywhere.c   commands for all groups
+ *     front_level.c        what a group must have agreed on before it gets a command
+ *     front_errand.c       how these two ask groups
+ *     front_upkeep.c       what groups are told unasked
  *     front_group.c        GROUP.…
  *     front_cluster.c      CLUSTER
  *
@@ -35,8 +39,9 @@
 #include "front/resp_writer.h"
 #include "service/commands.h"
 #include "service/kv/kv.h"
+#include "service/kv/kv_setting.h"
 
-#define FRONT_REDIS_VERSION "7.0.15"
+#define FRONT_REDIS_VERSION "7.2.4"
 #ifndef LOCKSTEP_VERSION
 #define LOCKSTEP_VERSION "0.1.0"
 #endif
@@ -46,6 +51,9 @@ enum {
     FRONT_PLACES_MAX = 1 << 20, /* connections, those that wait only for their last answers included */
     FRONT_OPS_MAX = 1024,
     PASSWORD_SIZE_MAX = 512,
+    FRONT_GROUPS_MAX = DIRECTORY_GROUPS_MAX + 1,
+    FRONT_IDLE_MAX = 64,
+    FRONT_IDLE_SIZE = 24,
 };
 
 /* A place in the table of connections. */
@@ -81,6 +89,18 @@ struct slowlog {
     uint32_t count, count_max;
     int64_t slower_ns; /* what takes so long is noted; INT64_MAX: nothing */
     uint64_t next_id;
+};
+
+/* Values for some of the replicated settings. */
+struct shared_settings {
+    int64_t values[KV_SETTING_COUNT];
+    bool chosen[KV_SETTING_COUNT];
+};
+
+struct known_group {
+    uint32_t number;
+    bool typed;                        /* it has LEVEL_TYPES */
+    bool inherited, wish_due, telling; /* front_upkeep.c */
 };
 
 struct front {
@@ -121,6 +141,11 @@ struct front {
     struct slowlog slowlog;
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
+    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
+    struct shared_settings heard, wished;       /* from `default`; by this node's options */
+    uint64_t wished_places;                     /* bits: the names that those used */
+    struct known_group groups[FRONT_GROUPS_MAX]; /* `default` first; behind it the number 0 is a free place */
+    int64_t upkeep_ns;                           /* none before */
 };
 
 /* One command on its way: its words, and who sent it. */
@@ -131,6 +156,7 @@ struct front_call {
     struct resp_command words;       /* the name (and the subcommand's) included */
     bool rejected;                   /* before anything was executed */
     bool collected;                  /* by a transaction, for later */
+    bool untyped;                    /* a CONFIG SET below LEVEL_TYPES, with nothing to tell the groups */
 };
 
 static inline struct span call_argument(const struct front_call *call, uint32_t place)
@@ -161,10 +187,30 @@ bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct 
 /* Sets `full` and `memory_flags`. */
 void front_look_at_memory(struct front *front);
 
+/* The same with these arguments, and no flags. */
+bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments, uint32_t count);
+/* Hands an encoded command to a group whose window has room. False when the heap is full. */
+bool front_hand_in(struct front *front, uint32_t group, bool read, struct span command, uint64_t cookie);
+/* A read of this node's copy, with one argument or none (NULL). False: there is no copy now. */
+bool front_read_here(struct front *front, uint32_t group, uint16_t op, const char *argument, struct buffer *reply);
+/* Sends a command that the connection may give on its way. */
+front_control front_dispatch;
+enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);
+/* Nothing was executed, and an open transaction will abort. An error's text; or its value, not in front->value. */
+enum front_outcome front_refuse(struct front_call *call, const char *error);
+enum front_outcome front_refuse_with(struct front_call *call, struct span error);
+
+/* That the next command is meant for. */
+static inline uint8_t front_database(const struct connection *connection)
+{
+    const struct transaction *transaction = connection->transaction;
+    return transaction != NULL && transaction->open ? transaction->db : connection->db;
+}
+
 /* What a command of the key-value service takes along from its connection. */
 static inline uint16_t front_flags(const struct connection *connection)
 {
-    return (uint16_t)(connection->db | connection->front->memory_flags | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
+    return (uint16_t)(front_database(connection) | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
                       (connection->no_touch ? KV_FLAG_NO_TOUCH : 0));
 }
 /* The number of words from `first` on, encoded. */
@@ -194,8 +240,7 @@ struct front_rates {
     double commands, bytes_in, bytes_out;
 };
 struct front_rates front_rates_now(const struct front *front);
-/* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. Keys with deadlines are those
- * of the group `default`. */
+/* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. */
 bool front_service_figures(const struct front *front, struct service_figures *out);
 /* The data of all groups here. */
 uint64_t front_data_bytes(const struct front *front);
@@ -232,6 +277,28 @@ const char *front_route(struct front *front, const struct command_spec *spec, co
 const char *front_reach(struct front *front, uint32_t group, struct span key);
 /* The error for keys of two groups. */
 const char *front_crossing(struct front *front, uint32_t one, uint32_t other);
+const char *front_name_of_group(const struct front *front, uint32_t number);
+
+/* front_everywhere.c */
+/* The groups with keys that are served here, `default` first; returns how many. */
+uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
+/* Does any group but `default` own keys? */
+bool front_keys_are_spread(const struct front *front);
+bool front_goes_everywhere(const struct front_call *call);
+front_control front_everywhere;
+
+/* front_level.c: of groups that are served here. */
+struct known_group *front_known_group(struct front *front, uint32_t group);
+bool front_has_types(struct front *front, uint32_t group);
+/* True when the command needs LEVEL_TYPES of that group, which is not known to have it. */
+bool front_level_unknown(struct front_call *call, uint32_t *group);
+/* Finds out, and then dispatches or refuses the command. */
+enum front_outcome front_level_ask(struct front_call *call, uint32_t group);
+
+/* front_upkeep.c */
+void front_upkeep_turn(struct front *front);
+/* False: the cookie is not its. */
+bool front_upkeep_answer(struct front *front, uint64_t cookie, const struct answer *answer);
 
 /* front_group.c, front_group_create.c */
 front_control front_group_create, front_group_drop, front_group_list, front_group_info;
@@ -310,6 +377,8 @@ uint32_t front_words_shown(const struct front_call *call);
 /* front_connection.c */
 front_plain front_ping, front_echo, front_hello, front_select, front_readonly, front_readwrite, front_reset;
 front_plain front_quit;
+/* NULL, or the error of SELECT. */
+const char *front_database_read(struct span text, uint8_t *db);
 
 /* front_client.c */
 front_plain front_client_id, front_client_setname, front_client_getname, front_client_setinfo, front_client_list,
@@ -322,6 +391,13 @@ front_plain front_info, front_role, front_time, front_lockstep_status, front_loc
 front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
     front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;
+/* CONFIG GET at a gateway, which has no copy of the replicated settings. */
+front_control front_config_fetch;
+/* Is it a faultless CONFIG SET that names replicated settings? One that gives them all their defaults? */
+bool front_config_is_shared(const struct front_call *call);
+bool front_config_is_usual(const struct front_call *call);
+/* Appends the service's part of such a command. */
+bool front_config_encode(const struct front_call *call, struct buffer *out);
 /* The error for a subcommand whose arguments it does not have, in Redis' words. */
 void front_wrong_subcommand(struct front_call *call, struct buffer *reply);
 

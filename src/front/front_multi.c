@@ -57,7 +57,7 @@ void front_multi_reset(struct connection *connection)
     if (transaction == NULL)
         return;
     transaction->open = transaction->failed = transaction->grows = false;
-    transaction->count = transaction->local_count = 0;
+    transaction->count = transaction->local_count = transaction->part_count = 0;
     transaction->group = GROUP_ANY;
     clear(&transaction->queued);
     clear(&transaction->watched);
@@ -107,6 +107,7 @@ enum front_outcome front_multi(struct front_call *call)
     if (transaction == NULL)
         return no_memory(call);
     transaction->open = true;
+    transaction->db = call->connection->db;
     return answer(call, "OK");
 }
 
@@ -140,6 +141,12 @@ void front_multi_queue(struct front_call *call)
         transaction->failed = true;
         answer(call, error);
         return;
+    }
+    if (front_config_is_shared(call)) {
+        if (!front_config_encode(call, &transaction->queued))
+            transaction->failed = true;
+        transaction->count++;
+        transaction->part_count++;
     }
     /* The front's own commands keep their names, which tell their subcommands. */
     uint32_t first = local ? 0 : 1;
@@ -196,7 +203,7 @@ static struct span splice(struct connection *connection, struct span answers)
     struct front *front = connection->front;
     struct transaction *transaction = connection->transaction;
     buffer_clear(&front->value);
-    (void)reply_array(&front->value, transaction->count);
+    (void)reply_array(&front->value, transaction->count - transaction->part_count);
     struct span rest = buffer_span(&transaction->queued);
     struct command command;
     while (command_next(&rest, &command)) {
@@ -204,10 +211,13 @@ static struct span splice(struct connection *connection, struct span answers)
             execute_local(connection, &command, &front->value);
             continue;
         }
-        size_t size = resp_value_size(answers);
-        (void)reply_append(&front->value, span_of(answers.data, size));
-        answers.data += size;
-        answers.size -= size;
+        struct span value = resp_next(&answers);
+        if (command.op == OP_CONFIGURE) {
+            if (front_fate_of(value) == FATE_DONE)
+                continue;
+            (void)command_next(&rest, &command); /* its error stands for the whole CONFIG SET */
+        }
+        (void)reply_append(&front->value, value);
     }
     return buffer_span(&front->value);
 }

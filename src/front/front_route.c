@@ -1,6 +1,6 @@
 /* From keys to groups: which group owns a command's keys, and is it here?
  *
- * Keys under the prefix of a group belong to it, all others to `default`, and so do commands without keys. The table is
+ * Keys under the prefix of a group belong to it, all others to `default`, and so do most commands without keys. The table is
  * the node's own copy of the directory, which may lack what the node has not heard yet: `default` itself
  * refuses keys that are no longer its own (service/directory/kv_groups.h).
  *
@@ -18,7 +18,7 @@ static const char *finish(struct front *front)
     return buffer_append(&front->text, "", 1) ? (const char *)front->text.data : "OOM no memory left for the answer";
 }
 
-static const char *group_name(const struct front *front, uint32_t number)
+const char *front_name_of_group(const struct front *front, uint32_t number)
 {
     const struct directory_group *group = directory_find_number(node_directory(front->node), number);
     return group != NULL ? group->name : "default";
@@ -29,7 +29,7 @@ const char *front_crossing(struct front *front, uint32_t one, uint32_t other)
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CROSSGROUP keys of group '%s' and of group '%s' in one command or transaction; nothing was executed: "
-                "only keys of one group can change together", group_name(front, one), group_name(front, other));
+                "only keys of one group can change together", front_name_of_group(front, one), front_name_of_group(front, other));
     return finish(front);
 }
 

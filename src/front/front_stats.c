@@ -137,6 +137,14 @@ static uint64_t since(uint64_t now, uint64_t before)
     return now > before ? now - before : 0; /* a group that has gone takes its figures along */
 }
 
+static void database_add(struct database_figures *sum, const struct database_figures *part)
+{
+    sum->keys += part->keys;
+    sum->expiring += part->expiring;
+    if (part->expiring > 0)
+        sum->left_ms += (int64_t)((double)(part->left_ms - sum->left_ms) * ((double)part->expiring / (double)sum->expiring));
+}
+
 static bool figures_sum(const struct front *front, struct service_figures *out)
 {
     *out = (struct service_figures){0};
@@ -153,10 +161,8 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         out->misses += figures.misses;
         out->expired += figures.expired;
         out->evicted += figures.evicted;
-        if (group != 0)
-            continue;
-        out->expiring = figures.expiring;
-        out->left_ms = figures.left_ms;
+        for (uint32_t db = 0; db < KV_DATABASES; db++)
+            database_add(&out->databases[db], &figures.databases[db]);
     }
     return any;
 }

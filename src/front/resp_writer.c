@@ -177,3 +177,27 @@ bool resp_error_write(struct buffer *out, struct span text)
     at[2 + text.size] = '\n';
     return true;
 }
+
+struct span resp_elements(struct span aggregate)
+{
+    uint64_t count;
+    size_t head_size;
+    if (aggregate.size == 0 || !resp_aggregate(aggregate, &count, &head_size))
+        return (struct span){0};
+    return span_of(aggregate.data + head_size, aggregate.size - head_size);
+}
+
+struct span resp_next(struct span *values)
+{
+    struct span value = span_of(values->data, values->size > 0 ? resp_value_size(*values) : 0);
+    *values = value.size > 0 ? span_of(values->data + value.size, values->size - value.size) : value;
+    return value;
+}
+
+struct span resp_content(struct span value)
+{
+    size_t begin = 1;
+    while (begin < value.size && value.data[0] == '$' && value.data[begin - 1] != '\n')
+        begin++;
+    return begin + 2 <= value.size ? span_of(value.data + begin, value.size - begin - 2) : (struct span){0};
+}

@@ -21,6 +21,13 @@ size_t resp_value_size(struct span bytes);
  * the size of its head. False when it is none. */
 bool resp_aggregate(struct span bytes, uint64_t *count, size_t *head_size);
 
+/* Taking values apart. Each is empty where the bytes are not what it expects. */
+struct span resp_elements(struct span aggregate);
+/* The first of several values, which it leaves. */
+struct span resp_next(struct span *values);
+/* The bytes of a bulk, the digits of an integer, the text of a simple string. */
+struct span resp_content(struct span value);
+
 /* Appends an error with a text of any origin: what would break the line becomes a space. */
 bool resp_error_write(struct buffer *out, struct span text);
 

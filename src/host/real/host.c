@@ -214,6 +214,12 @@ static bool front_rewrite(void *context, const struct front_setting *changed, ui
     return options->rewrite(options->rewrite_context, changed, count, why, why_size);
 }
 
+static void front_ignored(void *context, const char *parameter)
+{
+    struct real_host *host = context;
+    report(&host->report, REPORT_NOTICE, "the parameter %s of Redis was set; it changes nothing here", parameter);
+}
+
 static uint32_t front_clients(void *context, uint32_t wanted)
 {
     (void)context;
@@ -249,12 +255,14 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.config_file = options->config_file;
     front.cluster_name = options->cluster_name;
     front.client_address = host->node_options.client_address;
+    front.listen = options->listen;
     front.parameters = options->parameters;
     front.parameter_count = options->parameter_count;
     front.host = (struct front_host){.context = host,
                                      .clock_ns = front_clock,
                                      .look = front_look,
                                      .trouble = front_trouble,
+                                     .ignored = front_ignored,
                                      .clients = front_clients};
     if (options->rewrite != NULL)
         front.host.rewrite = front_rewrite;
@@ -281,6 +289,11 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
         if (front_set(host->front, &options->settings[i], reason, sizeof reason))
             continue;
         snprintf(why, why_size, "%s: %s", options->setting_places[i], reason);
+        return ERROR_INVALID;
+    }
+    struct front_setting policy = {"maxmemory-policy", options->memory_policy};
+    if (policy.value != NULL && !front_set(host->front, &policy, reason, sizeof reason)) {
+        snprintf(why, why_size, "--%s", reason);
         return ERROR_INVALID;
     }
     return OK;

@@ -50,6 +50,7 @@ struct host_options {
                            the disk where that is less */
     uint64_t value_bytes_max;
     uint64_t memory_bytes_max; /* of data, by the service's own accounting; 0: no limit */
+    const char *memory_policy; /* maxmemory-policy; NULL: as the cluster has it */
     uint64_t disk_inline_bytes_max;
     int64_t disk_slow_ns;
     uint32_t clients_max;

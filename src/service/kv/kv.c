@@ -247,9 +247,13 @@ static void kv_figures(const void *self, struct service_figures *out)
     const struct kv *kv = self;
     *out = kv->figures;
     kv_wait_count_keys(kv, out);
-    out->expiring = kv->databases[0]->deadlines.count;
-    int64_t mean_ms = kv_deadlines_mean(&kv->databases[0]->deadlines);
-    out->left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0;
+    for (uint32_t db = 0; db < KV_DATABASES; db++) {
+        const struct database *database = kv->databases[db];
+        int64_t mean_ms = kv_deadlines_mean(&database->deadlines);
+        out->databases[db].keys = database->table->count;
+        out->databases[db].expiring = database->deadlines.count;
+        out->databases[db].left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0;
+    }
 }
 
 static uint64_t kv_item_count(const void *self)

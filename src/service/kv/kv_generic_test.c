@@ -195,18 +195,18 @@ static void test_figures(void **state)
     assert_int_equal(figures.hits, 3);
     assert_int_equal(figures.misses, 2);
     assert_int_equal(figures.expired, 0);
-    assert_int_equal(figures.expiring, 1);
-    assert_int_equal(figures.left_ms, 10000);
+    assert_int_equal(figures.databases[0].expiring, 1);
+    assert_int_equal(figures.databases[0].left_ms, 10000);
     assert_true(kv_service.digest(t->kv) == digest); /* they are no part of the state */
     kv_test_run(t, "PEXPIRE b 30000");
     kv_service.figures(t->kv, &figures);
-    assert_int_equal(figures.left_ms, 20000);
+    assert_int_equal(figures.databases[0].left_ms, 20000);
     kv_test_pass(t, 60000);
     kv_test_run(t, "SET a 5"); /* one is overwritten before, the other removed after it */
     kv_service.figures(t->kv, &figures);
     assert_int_equal(figures.expired, 2);
-    assert_int_equal(figures.expiring, 0);
-    assert_int_equal(figures.left_ms, 0);
+    assert_int_equal(figures.databases[0].expiring, 0);
+    assert_int_equal(figures.databases[0].left_ms, 0);
     kv_test_free(t);
 }
 

@@ -1,0 +1,255 @@
+/* The front's own parameters, under Redis' names where it has them. */
+#include <stdio.h>
+
+#include "base/number.h"
+#include "base/time.h"
+#include "front/front_config.h"
+#include "front/front_text.h"
+
+enum parameter {
+    PARAMETER_MAXCLIENTS,
+    PARAMETER_TIMEOUT,
+    PARAMETER_VALUE_MAX,
+    PARAMETER_QUERY_MAX,
+    PARAMETER_OUTPUT_MAX,
+    PARAMETER_PIPELINE_MAX,
+    PARAMETER_SAVE,
+    PARAMETER_SLOWLOG_SLOWER,
+    PARAMETER_SLOWLOG_LEN,
+    PARAMETER_PASSWORD,
+    PARAMETER_MAXMEMORY,
+};
+
+static const struct own_parameter {
+    const char *name;
+    enum parameter kind;
+} own_parameters[] = {
+    {"maxclients", PARAMETER_MAXCLIENTS},
+    {"timeout", PARAMETER_TIMEOUT},
+    {"proto-max-bulk-len", PARAMETER_VALUE_MAX},
+    {"client-query-buffer-limit", PARAMETER_QUERY_MAX},
+    {"client-output-buffer-max", PARAMETER_OUTPUT_MAX},
+    {"client-pipeline-max", PARAMETER_PIPELINE_MAX},
+    {"save", PARAMETER_SAVE},
+    {"slowlog-log-slower-than", PARAMETER_SLOWLOG_SLOWER},
+    {"slowlog-max-len", PARAMETER_SLOWLOG_LEN},
+    {"maxmemory", PARAMETER_MAXMEMORY},
+    {"requirepass", PARAMETER_PASSWORD},
+};
+enum { OWN_COUNT = sizeof own_parameters / sizeof own_parameters[0] };
+_Static_assert(OWN_COUNT <= 32, "front.settings_changed has a bit for each");
+
+static const char *own_name(const struct front *front, uint32_t place)
+{
+    (void)front;
+    return place < OWN_COUNT ? own_parameters[place].name : NULL;
+}
+
+static void own_print(struct front *front, uint32_t place, struct buffer *out)
+{
+    const struct front_options *options = &front->options;
+    uint64_t number = 0;
+    switch (own_parameters[place].kind) {
+    case PARAMETER_SAVE:
+        front_print(out, "%s", front->save);
+        return;
+    case PARAMETER_PASSWORD:
+        front_print(out, "%.*s", (int)front->password_size, (const char *)front->password);
+        return;
+    case PARAMETER_MAXCLIENTS:
+        number = options->clients_max;
+        break;
+    case PARAMETER_TIMEOUT:
+        number = (uint64_t)(front->client_timeout_ns / NS_PER_S);
+        break;
+    case PARAMETER_VALUE_MAX:
+        number = front->limits.value_bytes_max;
+        break;
+    case PARAMETER_QUERY_MAX:
+        number = front->limits.query_bytes_max;
+        break;
+    case PARAMETER_OUTPUT_MAX:
+        number = options->output_bytes_max;
+        break;
+    case PARAMETER_PIPELINE_MAX:
+        number = options->pipeline_max;
+        break;
+    case PARAMETER_SLOWLOG_SLOWER:
+        front_print(out, "%lld",
+                    front->slowlog.slower_ns == INT64_MAX ? -1LL : (long long)(front->slowlog.slower_ns / NS_PER_US));
+        return;
+    case PARAMETER_SLOWLOG_LEN:
+        number = front->slowlog.count_max;
+        break;
+    case PARAMETER_MAXMEMORY:
+        number = options->memory_bytes_max;
+        break;
+    }
+    front_print(out, "%llu", (unsigned long long)number);
+}
+
+bool config_bytes_read(struct span text, uint64_t *out)
+{
+    size_t digits = 0;
+    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
+        digits++;
+    struct span unit = span_of(text.data + digits, text.size - digits);
+    static const struct {
+        const char *name;
+        uint64_t factor;
+    } units[] = {
+        {"", 1},           {"b", 1},          {"k", 1000},          {"kb", 1024},
+        {"m", 1000000},    {"mb", 1024 * 1024}, {"g", 1000000000}, {"gb", 1024 * 1024 * 1024},
+    };
+    uint64_t number;
+    if (!front_number(span_of(text.data, digits), &number))
+        return false;
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        if (front_same(unit, units[i].name) && number <= UINT64_MAX / units[i].factor) {
+            *out = number * units[i].factor;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `parsed`: what `text` was read as lies in `value`. A negative number is one, and outside. */
+static bool in_range(struct span text, bool parsed, uint64_t value, uint64_t low, uint64_t high, char *why)
+{
+    int64_t negative;
+    bool below = !parsed && number_parse_i64(text, &negative) && negative < 0;
+    if (!parsed && !below)
+        snprintf(why, WHY_SIZE_MAX, "argument couldn't be parsed into an integer");
+    else if (below || value < low || value > high)
+        snprintf(why, WHY_SIZE_MAX, "argument must be between %llu and %llu inclusive", (unsigned long long)low,
+                 (unsigned long long)high);
+    else
+        return true;
+    return false;
+}
+
+/* Where lies are masked, members refuse by the limit that they were started with, whatever a front admits. */
+static bool is_within_agreed(const struct front *front, uint64_t bytes, char *why)
+{
+    struct node_group_status status;
+    if (!node_group_status(front->node, 0, &status) || !spec_proven(status.spec))
+        return true;
+    uint64_t agreed = status.spec->tuning.service_bytes_max;
+    snprintf(why, WHY_SIZE_MAX, "under pbft it cannot exceed 6 GiB, nor the --maxmemory that the nodes started with");
+    return bytes <= UINT64_C(6) << 30 && (agreed == 0 || (bytes != 0 && bytes <= agreed));
+}
+
+static bool has_clients(const struct front *front, uint32_t wanted, char *why)
+{
+    const struct front_host *host = &front->options.host;
+    uint32_t most = host->clients != NULL ? host->clients(host->context, wanted) : wanted;
+    if (most >= wanted)
+        return true;
+    snprintf(why, WHY_SIZE_MAX,
+             "The operating system is not able to handle the specified number of clients, try with %u", most);
+    return false;
+}
+
+/* Pairs of seconds and changes, or nothing. They are kept and shown; when a checkpoint is due the protocol decides. */
+static bool are_save_points(struct span text)
+{
+    uint32_t count = 0;
+    while (text.size > 0) {
+        size_t size = 0;
+        while (size < text.size && text.data[size] != ' ')
+            size++;
+        uint64_t number;
+        if (size > 0 && !front_number(span_of(text.data, size), &number))
+            return false;
+        count += size > 0;
+        size += size < text.size;
+        text = span_of(text.data + size, text.size - size);
+    }
+    return count % 2 == 0;
+}
+
+static bool own_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
+{
+    uint64_t number = 0;
+    bool parsed = config_bytes_read(value, &number);
+    bool ok = false;
+    switch (own_parameters[place].kind) {
+    case PARAMETER_MAXCLIENTS:
+        ok = in_range(value, parsed, number, 1, FRONT_PLACES_MAX / 2, why) && has_clients(front, (uint32_t)number, why);
+        if (ok && commit)
+            front->options.clients_max = (uint32_t)number;
+        return ok;
+    case PARAMETER_TIMEOUT:
+        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
+        if (ok && commit)
+            front->client_timeout_ns = (int64_t)number * NS_PER_S;
+        return ok;
+    case PARAMETER_VALUE_MAX:
+        ok = in_range(value, parsed, number, 1024 * 1024, UINT32_MAX / 2, why);
+        if (ok && commit)
+            front->limits.value_bytes_max = number;
+        return ok;
+    case PARAMETER_QUERY_MAX:
+        ok = in_range(value, parsed, number, 1024 * 1024, UINT32_MAX / 4 * UINT64_C(3), why);
+        if (ok && commit)
+            front->limits.query_bytes_max = number;
+        return ok;
+    case PARAMETER_OUTPUT_MAX:
+        ok = in_range(value, parsed, number, 1024, INT64_MAX, why);
+        if (ok && commit)
+            front->options.output_bytes_max = number;
+        return ok;
+    case PARAMETER_PIPELINE_MAX:
+        ok = in_range(value, parsed, number, 1, 1 << 20, why);
+        if (ok && commit)
+            front->options.pipeline_max = (uint32_t)number;
+        return ok;
+    case PARAMETER_SLOWLOG_SLOWER: {
+        int64_t us;
+        if (!number_parse_i64(value, &us)) {
+            snprintf(why, WHY_SIZE_MAX, "argument couldn't be parsed into an integer");
+            return false;
+        }
+        if (us < -1 || us > INT64_MAX / NS_PER_US) {
+            snprintf(why, WHY_SIZE_MAX, "argument must be between -1 and %lld inclusive",
+                     (long long)(INT64_MAX / NS_PER_US));
+            return false;
+        }
+        if (commit)
+            front->slowlog.slower_ns = us < 0 ? INT64_MAX : us * NS_PER_US;
+        return true;
+    }
+    case PARAMETER_SLOWLOG_LEN:
+        ok = in_range(value, parsed, number, 0, 1 << 20, why);
+        if (ok && commit)
+            front->slowlog.count_max = (uint32_t)number;
+        if (ok && commit)
+            front_slowlog_trim(front, (uint32_t)number);
+        return ok;
+    case PARAMETER_SAVE:
+        if (value.size >= sizeof front->save || !are_save_points(value)) {
+            snprintf(why, WHY_SIZE_MAX, "Invalid save parameters");
+            return false;
+        }
+        if (commit) {
+            if (value.size > 0)
+                memcpy(front->save, value.data, value.size);
+            front->save[value.size] = '\0';
+        }
+        return true;
+    case PARAMETER_PASSWORD:
+        snprintf(why, WHY_SIZE_MAX, "a password has at most %d bytes, none of them zero", PASSWORD_SIZE_MAX);
+        return front_password_set(front, value, commit);
+    case PARAMETER_MAXMEMORY:
+        snprintf(why, WHY_SIZE_MAX, "argument must be a memory value");
+        ok = parsed && in_range(value, parsed, number, 0, INT64_MAX, why) && is_within_agreed(front, number, why);
+        if (ok && commit) {
+            front->options.memory_bytes_max = number;
+            front_look_at_memory(front);
+        }
+        return ok;
+    }
+    return false;
+}
+
+const struct config_family config_own = {own_name, own_print, own_set};

@@ -1,0 +1,261 @@
+/* Commands that concern all groups with keys: those over a whole database, and those that change what each group has a
+ * copy of (settings, scripts, functions).
+ *
+ * Groups have no common order. So a change is first handed in when each has just answered a read, and then to all at
+ * once. If one fails in between, the client is told so, and repeats it. What cannot be repeated (SWAPDB) or must
+ * happen at one instant (a transaction) is refused. */
+#include "base/hash.h"
+#include "base/number.h"
+#include "front/front_errand.h"
+#include "front/front_text.h"
+
+static bool has_keys(const struct directory_group *group)
+{
+    return group->prefix_size > 0 && strcmp(group->service, kv_service.name) == 0;
+}
+
+uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX])
+{
+    const struct directory *directory = node_directory(front->node);
+    uint32_t count = 0;
+    groups[count++] = 0;
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (has_keys(&directory->groups[i]) && node_hosts(front->node, directory->groups[i].number))
+            groups[count++] = directory->groups[i].number;
+    return count;
+}
+
+bool front_keys_are_spread(const struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (has_keys(&directory->groups[i]))
+            return true;
+    return false;
+}
+
+bool front_goes_everywhere(const struct front_call *call)
+{
+    return (call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0
+               ? front_keys_are_spread(call->front)
+               : front_config_is_shared(call);
+}
+
+static enum front_outcome answer(struct front_call *call, const struct buffer *value)
+{
+    if (value->size > 0 && resp_value_size(buffer_span(value)) == value->size)
+        connection_answer_new(call->connection, buffer_span(value));
+    else
+        connection_break(call->connection); /* memory was lacking */
+    return FRONT_DONE;
+}
+
+static enum front_outcome ask_all(struct front_call *call, front_control *then)
+{
+    struct buffer *command = &call->connection->errand->command;
+    buffer_clear(command);
+    if (call->spec->op == OP_CONFIG_SET)
+        (void)front_config_encode(call, command);
+    else
+        (void)front_encode(command, call->spec->op, front_flags(call->connection), &call->words, 1);
+    return errand_ask(call, call->spec->kind == COMMAND_READ, then);
+}
+
+/* ---- changing ---- */
+
+static enum front_outcome changed(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    const struct errand_part *failed = errand_failure(errand);
+    if (failed == NULL && call->spec->op == OP_CONFIG_SET)
+        return front_execute_plain(call, front_config_set);
+    bool alike = true;
+    for (uint32_t i = 0; failed != NULL && i < errand->count; i++)
+        alike = alike && span_equal(buffer_span(&errand->parts[i].answer), buffer_span(&failed->answer));
+    if (alike)
+        return answer(call, &errand->parts[0].answer);
+    struct buffer *value = &call->front->value;
+    buffer_clear(value);
+    front_print(value, "-INDETERMINATE other groups may have executed it, but group '%s' says: %.*s",
+                front_name_of_group(call->front, failed->group), (int)failed->answer.size - 1,
+                (const char *)failed->answer.data + 1);
+    return answer(call, value);
+}
+
+static enum front_outcome change(struct front_call *call)
+{
+    const struct errand_part *failed = errand_failure(call->connection->errand);
+    return failed != NULL ? front_refuse_with(call, buffer_span(&failed->answer)) : ask_all(call, changed);
+}
+
+/* ---- SCAN ----
+ *
+ * All groups are asked with the client's cursor, which is a position in the order of hashes, and the least of their
+ * cursors is the next. Those that went further are cut back to it: at the first key that they name when asked from
+ * there. So cursors mean the same whichever groups come and go. */
+
+static struct span scan_keys(const struct buffer *answer, uint64_t *cursor)
+{
+    struct span rest = resp_elements(buffer_span(answer));
+    if (!front_number(resp_content(resp_next(&rest)), cursor))
+        *cursor = 0;
+    return resp_elements(rest);
+}
+
+static uint64_t scan_least(const struct errand *errand)
+{
+    uint64_t least = 0, cursor;
+    for (uint32_t i = 0; i < errand->count; i++) {
+        (void)scan_keys(&errand->parts[i].kept, &cursor);
+        if (cursor != 0 && (least == 0 || cursor < least))
+            least = cursor;
+    }
+    return least;
+}
+
+/* Appends the values that stand before `end`, and counts them. */
+static uint64_t gather(struct buffer *out, struct span values, struct span end)
+{
+    uint64_t count = 0;
+    for (struct span value; (value = resp_next(&values)).size > 0 && !span_equal(value, end); count++)
+        (void)reply_append(out, value);
+    return count;
+}
+
+static enum front_outcome scan_answer(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    struct buffer *keys = &call->front->text, *value = &call->front->value;
+    uint64_t count = 0, cursor;
+    buffer_clear(keys);
+    for (uint32_t i = 0; i < errand->count; i++) {
+        struct span later = scan_keys(&errand->parts[i].answer, &cursor); /* none after an error: keys come twice */
+        count += gather(keys, scan_keys(&errand->parts[i].kept, &cursor), resp_next(&later));
+    }
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    buffer_clear(value);
+    (void)reply_array(value, 2);
+    (void)reply_bulk(value, span_of(digits, number_print_u64(digits, scan_least(errand))));
+    (void)reply_array(value, count);
+    (void)reply_append(value, buffer_span(keys));
+    return answer(call, value);
+}
+
+static enum front_outcome scan_further(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    for (uint32_t i = 0; i < errand->count; i++) {
+        errand->parts[i].kept = errand->parts[i].answer;
+        buffer_init(&errand->parts[i].answer, call->front->heap);
+    }
+    uint64_t least = scan_least(errand);
+    struct buffer *command = &errand->command;
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    if (least == 0 || !buffer_reserve(command, sizeof digits))
+        return scan_answer(call);
+    buffer_clear(command);
+    size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), call->words.count - 1);
+    (void)command_argument(command, span_of(digits, number_print_u64(digits, least)));
+    for (uint32_t i = 2; i < call->words.count; i++)
+        (void)command_argument(command, call_argument(call, i));
+    command_end(command, at);
+    return errand_ask(call, true, scan_answer);
+}
+
+/* ---- other reads ---- */
+
+static void join_sizes(const struct errand *errand, struct buffer *out)
+{
+    uint64_t sum = 0, size;
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (front_number(resp_content(buffer_span(&errand->parts[i].answer)), &size))
+            sum += size;
+    (void)reply_integer(out, (int64_t)sum);
+}
+
+static void join_keys(const struct errand *errand, struct buffer *keys, struct buffer *out)
+{
+    uint64_t count = 0;
+    buffer_clear(keys);
+    for (uint32_t i = 0; i < errand->count; i++)
+        count += gather(keys, resp_elements(buffer_span(&errand->parts[i].answer)), (struct span){0});
+    (void)reply_array(out, count);
+    (void)reply_append(out, buffer_span(keys));
+}
+
+static void choose_key(const struct errand *errand, uint64_t random, struct buffer *out)
+{
+    uint32_t chosen = 0, found = 0;
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (errand->parts[i].answer.data[0] == '$' && hash_mix(random, i) % ++found == 0)
+            chosen = i;
+    (void)reply_append(out, buffer_span(&errand->parts[chosen].answer));
+}
+
+/* Arrays of 0 and 1, as of SCRIPT EXISTS: 1 where all say so. */
+static void join_truths(const struct errand *errand, struct buffer *out)
+{
+    (void)reply_append(out, buffer_span(&errand->parts[0].answer));
+    for (uint32_t i = 1; i < errand->count; i++) {
+        const struct buffer *other = &errand->parts[i].answer;
+        for (size_t at = 0; at < out->size && at < other->size; at++)
+            if (other->data[at] == '0')
+                out->data[at] = '0';
+    }
+}
+
+static enum front_outcome join(struct front_call *call)
+{
+    struct front *front = call->front;
+    const struct errand *errand = call->connection->errand;
+    const struct errand_part *failed = errand_failure(errand);
+    uint16_t op = call->spec->op;
+    if (failed != NULL)
+        return answer(call, &failed->answer);
+    if (op == OP_SCAN)
+        return scan_further(call);
+    buffer_clear(&front->value);
+    if (op == OP_DBSIZE)
+        join_sizes(errand, &front->value);
+    else if (op == OP_KEYS)
+        join_keys(errand, &front->text, &front->value);
+    else if (op == OP_RANDOMKEY)
+        choose_key(errand, hash_mix(front->options.seed, front->counters.commands), &front->value);
+    else
+        join_truths(errand, &front->value);
+    return answer(call, &front->value);
+}
+
+/* ---- beginning ---- */
+
+static const struct directory_group *group_elsewhere(const struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (has_keys(&directory->groups[i]) && !node_hosts(front->node, directory->groups[i].number))
+            return &directory->groups[i];
+    return NULL;
+}
+
+enum front_outcome front_everywhere(struct front_call *call)
+{
+    struct front *front = call->front;
+    if (call->spec->op == OP_SWAPDB || front_multi_open(call->connection))
+        return front_refuse(call, "CROSSGROUP this concerns several groups, which cannot act at one instant as SWAPDB "
+                                  "and transactions must; nothing was executed");
+    const struct directory_group *missing = group_elsewhere(front);
+    if (missing != NULL && (call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0) {
+        buffer_clear(&front->text);
+        front_print(&front->text,
+                    "-CROSSGROUP this concerns all groups, and group '%s' is not served here; nothing was executed: "
+                    "ask a node that is in all groups, or a gateway\r\n",
+                    missing->name);
+        return front_refuse_with(call, buffer_span(&front->text));
+    }
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
+    if (!errand_begin(call->connection, groups, count))
+        return FRONT_STALL;
+    if (call->spec->kind == COMMAND_READ)
+        return ask_all(call, join);
+    return count == 1 ? ask_all(call, changed) : errand_look(call, OP_DBSIZE, change);
+}

@@ -1,0 +1,83 @@
+/* Nothing of LEVEL_TYPES goes to a group that is not known to have it: members below it would execute in database 0
+ * what is meant for another.
+ *
+ * A level never falls, so it is found out once. A member sees it in its own state. Where that does not show it (a
+ * gateway has none, a member that has just started is behind) the group is asked, by a read that only this level
+ * understands. */
+#include "front/front_errand.h"
+
+struct known_group *front_known_group(struct front *front, uint32_t group)
+{
+    struct known_group *known = front->groups, *end = known + FRONT_GROUPS_MAX;
+    for (; known < end; known++)
+        if (known->number == group)
+            return known;
+    /* There are as many places as a node can host groups, so if no other is free the last one is. */
+    for (known = front->groups + 1; known < end - 1 && known->number != 0 && node_hosts(front->node, known->number);)
+        known++;
+    *known = (struct known_group){.number = group};
+    return known;
+}
+
+bool front_has_types(struct front *front, uint32_t group)
+{
+    struct known_group *known = front_known_group(front, group);
+    struct node_group_status status;
+    if (!known->typed && node_group_status(front->node, group, &status) && status.spec->served_by == NULL)
+        known->typed = status.level >= LEVEL_TYPES;
+    return known->typed;
+}
+
+static bool needs_types(const struct front_call *call)
+{
+    const struct command_spec *spec = call->spec;
+    uint8_t db;
+    if (spec->op == OP_SELECT)
+        return front_database_read(call_argument(call, 1), &db) == NULL && db != 0;
+    if (spec->kind == COMMAND_FRONT && spec->op != OP_WATCH)
+        return (spec->flags & CMD_PUBSUB) != 0 || front_config_is_shared(call);
+    return spec->op >= OP_TYPES_FIRST || front_database(call->connection) != 0;
+}
+
+bool front_level_unknown(struct front_call *call, uint32_t *group)
+{
+    uint32_t groups[FRONT_GROUPS_MAX], count = 1;
+    if (call->untyped || !needs_types(call))
+        return false;
+    if (front_goes_everywhere(call))
+        count = front_key_groups(call->front, groups);
+    else if (front_route(call->front, call->spec, &call->words, &groups[0]) != NULL)
+        return false; /* it is refused for that */
+    for (uint32_t i = 0; i < count; i++) {
+        *group = groups[i];
+        if (!front_has_types(call->front, *group))
+            return true;
+    }
+    return false;
+}
+
+static enum front_outcome level_heard(struct front_call *call)
+{
+    const struct errand_part *part = &call->connection->errand->parts[0];
+    if (!part->reached)
+        return front_refuse_with(call, buffer_span(&part->answer));
+    if (part->answer.data[0] == '%') {
+        if (node_hosts(call->front->node, part->group))
+            front_known_group(call->front, part->group)->typed = true;
+    } else if (part->group != 0 && front_has_types(call->front, 0)) {
+        return front_refuse(call, "TRYAGAIN the group takes this command once all its members have been connected at "
+                                  "the same time; nothing was executed");
+    } else if (front_config_is_usual(call)) {
+        call->untyped = true;
+    } else {
+        return front_refuse(call, "ERR this needs all nodes of the cluster upgraded and connected; until then there "
+                                  "are strings in database 0 only");
+    }
+    errand_free(call->connection);
+    return front_dispatch(call);
+}
+
+enum front_outcome front_level_ask(struct front_call *call, uint32_t group)
+{
+    return errand_begin(call->connection, &group, 1) ? errand_look(call, OP_SETTINGS, level_heard) : FRONT_STALL;
+}

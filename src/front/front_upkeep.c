@@ -1,0 +1,71 @@
+/* What a node tells its groups unasked, once after it has started or they were made: to each, the replicated settings
+ * that its options name; to those beside `default`, the settings and functions of that one, which a group takes only
+ * the first time (OP_INHERIT). This is handed in before anything of this node's clients that could depend on it. */
+#include "base/time.h"
+#include "front/front_config.h"
+
+static const int64_t AGAIN_NS = NS_PER_S;
+
+/* Has this node's copy of `default` all that came before the group? Not while it executes its log again. */
+static bool can_bequeath(const struct front *front, uint32_t group)
+{
+    struct node_group_status first;
+    return node_group_status(front->node, 0, &first) && !first.adopting && first.level >= LEVEL_TYPES &&
+           first.state_index >= directory_find_number(node_directory(front->node), group)->created;
+}
+
+static bool inheritance_encode(struct front *front, struct buffer *out)
+{
+    struct shared_settings settings = front_settings_now(front);
+    buffer_clear(&front->text);
+    if (!front_settings_encode(&settings, &front->text))
+        return false;
+    struct span command = buffer_span(&front->text);
+    return front_compose(out, OP_INHERIT, &command, 1);
+}
+
+/* Cookies of connections have a generation above these bits, which is never 0. */
+static uint64_t cookie_of(const struct front *front, uint32_t group)
+{
+    return front_door_bits(front) | (group + UINT64_C(1));
+}
+
+static void tell(struct front *front, struct known_group *known)
+{
+    struct buffer *command = &front->other;
+    uint32_t group = known->number;
+    bool inherits = group != 0 && !known->inherited;
+    if (known->telling || !(inherits || known->wish_due) || !front_has_types(front, group) ||
+        !node_request_room(front->node, group, false) || (inherits && !can_bequeath(front, group)))
+        return;
+    buffer_clear(command);
+    if (inherits ? inheritance_encode(front, command) : front_settings_encode(&front->wished, command))
+        known->telling = front_hand_in(front, group, false, buffer_span(command), cookie_of(front, group));
+}
+
+void front_upkeep_turn(struct front *front)
+{
+    if (front->now_ns < front->upkeep_ns)
+        return;
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
+    for (uint32_t i = 0; i < count; i++)
+        tell(front, front_known_group(front, groups[i]));
+}
+
+bool front_upkeep_answer(struct front *front, uint64_t cookie, const struct answer *answer)
+{
+    uint32_t group = (uint32_t)cookie - 1;
+    if (cookie != cookie_of(front, group))
+        return false;
+    if (!node_hosts(front->node, group))
+        return true;
+    struct known_group *known = front_known_group(front, group);
+    known->telling = false;
+    if (answer->kind != ANSWER_VALUE)
+        front->upkeep_ns = front->now_ns + AGAIN_NS;
+    else if (group != 0 && !known->inherited)
+        known->inherited = true;
+    else
+        known->wish_due = false;
+    return true;
+}
