@@ -87,12 +87,26 @@ uint64_t rdb_read_length(struct rdb_reader *reader)
     return length_from(reader, rdb_read_unsigned(reader, 1));
 }
 
-static bool unpack(struct rdb_reader *reader, struct buffer *out)
+/* Returns the size that the bytes claim to unpack to, if they can; else 0. */
+static uint64_t read_packed(struct rdb_reader *reader, struct span *packed)
 {
     uint64_t packed_size = rdb_read_length(reader);
     uint64_t size = rdb_read_length(reader);
-    struct span packed = rdb_read_bytes(reader, packed_size);
-    if (size == 0 || size > LZF_GROWTH_MAX * packed.size || size > RDB_STRING_SIZE_MAX || packed.size > UINT32_MAX)
+    *packed = rdb_read_bytes(reader, packed_size);
+    return size <= LZF_GROWTH_MAX * packed->size && size <= RDB_STRING_SIZE_MAX && packed_size <= UINT32_MAX ? size : 0;
+}
+
+uint64_t rdb_unpacked_size(struct rdb_reader reader)
+{
+    struct span packed;
+    return rdb_read_unsigned(&reader, 1) == STRING_LZF ? read_packed(&reader, &packed) : 0;
+}
+
+static bool unpack(struct rdb_reader *reader, struct buffer *out)
+{
+    struct span packed;
+    uint64_t size = read_packed(reader, &packed);
+    if (size == 0)
         return false;
     uint8_t *to = buffer_grow(out, size);
     return to != NULL && lzf_decompress(packed.data, (unsigned)packed.size, to, (unsigned)size) == size;
@@ -142,6 +156,18 @@ void rdb_write_length(struct rdb_writer *writer, uint64_t length)
         rdb_write_unsigned(writer, length <= UINT32_MAX ? LENGTH_32 : LENGTH_64, 1);
         rdb_write_big_endian(writer, length, length <= UINT32_MAX ? 4 : 8);
     }
+}
+
+size_t rdb_write_length_later(struct rdb_writer *writer)
+{
+    rdb_write_length(writer, UINT32_MAX);
+    return writer->out->size;
+}
+
+void rdb_write_length_at(struct rdb_writer *writer, size_t behind, uint64_t length)
+{
+    if (!writer->failed)
+        store_u32(writer->out->data + behind - 4, __builtin_bswap32((uint32_t)length));
 }
 
 void rdb_write_string(struct rdb_writer *writer, struct span string)

@@ -42,7 +42,9 @@ enum rdb_tag {
     RDB_STREAM_2,
     RDB_SET_LISTPACK,
     RDB_STREAM_3,
-    RDB_HASH_TIMED, /* in Valkey; Redis means something else by it */
+    RDB_HASH_TIMED, /* in Valkey; Redis means something else by it, and has these two */
+    RDB_HASH_DELAYS = 24,
+    RDB_HASH_TIMED_LISTPACK,
     RDB_SLOT_SIZES = 244,
     RDB_FUNCTION,
     RDB_FUNCTION_DRAFT,
@@ -88,6 +90,8 @@ uint64_t rdb_read_big_endian(struct rdb_reader *reader, unsigned size);
 uint64_t rdb_read_length(struct rdb_reader *reader);
 /* It lies in what is read or else in `scratch`, which is overwritten; it is at most 88 times as long as it was there. */
 struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch);
+/* The bytes that the next string takes in the scratch if it is packed; else 0. */
+uint64_t rdb_unpacked_size(struct rdb_reader reader);
 
 struct rdb_writer {
     struct buffer *out; /* appended to */
@@ -98,6 +102,9 @@ void rdb_write_bytes(struct rdb_writer *writer, struct span bytes);
 void rdb_write_unsigned(struct rdb_writer *writer, uint64_t number, unsigned size);
 void rdb_write_big_endian(struct rdb_writer *writer, uint64_t number, unsigned size);
 void rdb_write_length(struct rdb_writer *writer, uint64_t length);
+/* For a length below 2^32 that is known later: the first returns the place behind it, which the second takes. */
+size_t rdb_write_length_later(struct rdb_writer *writer);
+void rdb_write_length_at(struct rdb_writer *writer, size_t behind, uint64_t length);
 /* Never packed: what LZF makes of it differs between builds, and members must agree on answers. */
 void rdb_write_string(struct rdb_writer *writer, struct span string);
 /* Makes a payload of what the buffer holds from `begin` on. */

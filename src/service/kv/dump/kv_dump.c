@@ -1,0 +1,97 @@
+/* DUMP: a value in the plainest encoding that Redis 7.0 loads. A hash with fields that expire has none, and is written
+ * for Valkey 9. */
+#include "service/kv/dump/rdb_stream.h"
+#include "service/kv/hash/kv_hash.h"
+#include "service/kv/set/kv_set.h"
+#include "service/kv/zset/kv_zset.h"
+
+enum { DUMP_BYTES_MAX = 1 << 30 };
+#define ERROR_TOO_LARGE_TO_DUMP "ERR value is too large for DUMP: the limit is 1 GiB"
+
+static void write_list(struct rdb_writer *writer, const struct kv_value *list)
+{
+    struct items_cursor cursor = items_from(&list->items, 0);
+    rdb_write_length(writer, items_count(&list->items));
+    for (struct item item; items_next(&cursor, &item);)
+        rdb_write_string(writer, item.value);
+}
+
+static void write_set(struct rdb_writer *writer, const struct kv_value *set)
+{
+    struct kv_set_cursor cursor = kv_set_from(set, 0);
+    rdb_write_length(writer, kv_set_count(set));
+    for (struct span member; kv_set_next(&cursor, &member);)
+        rdb_write_string(writer, member);
+}
+
+static void write_zset(struct rdb_writer *writer, const struct kv_value *zset)
+{
+    struct items_cursor cursor = items_from(&zset->items, 0);
+    rdb_write_length(writer, kv_zset_count(zset));
+    for (struct kv_scored scored; kv_zset_next(zset, &cursor, &scored);) {
+        uint64_t bits;
+        memcpy(&bits, &scored.score, sizeof bits);
+        rdb_write_string(writer, scored.member);
+        rdb_write_unsigned(writer, bits, 8);
+    }
+}
+
+static void write_hash(struct rdb_writer *writer, const struct kv_value *hash, bool timed)
+{
+    struct items_cursor cursor = kv_hash_walk(hash);
+    rdb_write_length(writer, kv_hash_count(hash));
+    for (struct kv_field field; kv_hash_next(hash, &cursor, &field);) {
+        rdb_write_string(writer, field.name);
+        rdb_write_string(writer, field.value);
+        if (timed)
+            rdb_write_unsigned(writer, field.deadline_ms == KV_NEVER ? UINT64_MAX : (uint64_t)field.deadline_ms, 8);
+    }
+}
+
+static void write_payload(struct rdb_writer *writer, const struct kv_value *value)
+{
+    static const uint8_t tags[TYPE_COUNT] = {
+        [TYPE_STRING] = RDB_STRING, [TYPE_LIST] = RDB_LIST, [TYPE_SET] = RDB_SET,
+        [TYPE_ZSET] = RDB_ZSET,     [TYPE_HASH] = RDB_HASH, [TYPE_STREAM] = RDB_STREAM_2,
+    };
+    size_t begin = writer->out->size;
+    bool timed = kv_value_first_deadline_ms(&value->items, value->type, value->encoding) != KV_NEVER;
+    rdb_write_unsigned(writer, timed ? RDB_HASH_TIMED : tags[value->type], 1);
+    switch (value->type) {
+    case TYPE_STRING: rdb_write_string(writer, entry_value(value->spot.entry)); break;
+    case TYPE_LIST: write_list(writer, value); break;
+    case TYPE_SET: write_set(writer, value); break;
+    case TYPE_ZSET: write_zset(writer, value); break;
+    case TYPE_HASH: write_hash(writer, value, timed); break;
+    case TYPE_STREAM: rdb_write_stream(writer, &value->items, begin + DUMP_BYTES_MAX); break;
+    case TYPE_COUNT: break;
+    }
+    rdb_write_trailer(writer, begin, timed ? RDB_VERSION_VALKEY : RDB_VERSION_WRITTEN);
+}
+
+/* The payload is written where it stays, and becomes a bulk string when its size is known. */
+static void answer_payload(struct kv_call *call, const struct kv_value *value)
+{
+    struct rdb_writer writer = {.out = call->reply};
+    size_t begin = call->reply->size;
+    write_payload(&writer, value);
+    size_t size = call->reply->size - begin;
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    rdb_write_bytes(&writer, span_string("\r\n$"));
+    rdb_write_bytes(&writer, span_of(digits, number_print_u64(digits, size)));
+    rdb_write_bytes(&writer, span_string("\r\n"));
+    if (!kv_call_failed(call, size > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : writer.failed ? KV_ERROR_MEMORY : NULL))
+        kv_call_head_insert(call, begin, begin + size + 2);
+}
+
+void kv_dump(struct kv_call *call)
+{
+    struct spot spot = kv_call_look(call);
+    struct kv_value value = kv_value_at(call->kv, &spot, spot.entry != NULL ? spot.entry->type : TYPE_STRING);
+    if (spot.entry == NULL || (value.type == TYPE_HASH && kv_hash_count(&value) == 0))
+        kv_call_null(call);
+    else if (items_bytes(&value.items) > DUMP_BYTES_MAX)
+        kv_call_error(call, ERROR_TOO_LARGE_TO_DUMP);
+    else
+        answer_payload(call, &value);
+}

@@ -1,0 +1,193 @@
+/* RESTORE. The value is built part by part under no key, so no foreign byte becomes structure, and a payload that is
+ * wrong at its end has changed nothing. */
+#include "service/kv/dump/rdb_value.h"
+#include "service/kv/hash/kv_hash.h"
+#include "service/kv/kv_use.h"
+#include "service/kv/list/kv_list.h"
+#include "service/kv/set/kv_set.h"
+#include "service/kv/zset/kv_zset.h"
+
+/* A short payload can stand for much: what is unpacked and what is built is counted. */
+enum { WORK_BYTES_MAX = 1 << 30, PART_BYTES = 64 };
+
+struct restoring {
+    struct kv_call *call;
+    struct span key;
+    bool replace, absolute;
+    int64_t deadline_ms, idle_s, frequency; /* the last two: -1 unless they are given */
+
+    struct rdb_reader reader;
+    unsigned tag;
+    struct kv_value value;
+    uint64_t parts, work_bytes;
+    uint64_t group, consumer; /* the last ones of a stream */
+    const char *error;        /* NULL: if the reading fails, the payload is to blame */
+};
+
+static bool next_between(struct kv_call *call, int64_t max, const char *error, int64_t *out)
+{
+    return kv_call_integer(call, kv_call_next(call), out) && !kv_call_failed(call, *out < 0 || *out > max ? error : NULL);
+}
+
+static bool take_option(struct restoring *restoring)
+{
+    struct kv_call *call = restoring->call;
+    struct span option = kv_call_next(call);
+    if (kv_argument_is(option, "IDLETIME") && kv_call_more(call) && restoring->frequency < 0)
+        return next_between(call, INT64_MAX, "ERR Invalid IDLETIME value, must be >= 0", &restoring->idle_s);
+    if (kv_argument_is(option, "FREQ") && kv_call_more(call) && restoring->idle_s < 0)
+        return next_between(call, USE_COUNT_MAX, "ERR Invalid FREQ value, must be >= 0 and <= 255", &restoring->frequency);
+    if (kv_argument_is(option, "REPLACE"))
+        restoring->replace = true;
+    else if (kv_argument_is(option, "ABSTTL"))
+        restoring->absolute = true;
+    else
+        return !kv_call_failed(call, KV_ERROR_SYNTAX);
+    return true;
+}
+
+static const char *take_deadline(struct restoring *restoring, struct span text)
+{
+    int64_t ms, from_ms = restoring->absolute ? 0 : restoring->call->kv->now_ms;
+    if (!number_parse_i64(text, &ms))
+        return KV_ERROR_INTEGER;
+    if (ms < 0)
+        return "ERR Invalid TTL value, must be >= 0";
+    if (ms > INT64_MAX - from_ms)
+        return "ERR invalid expire time in 'restore' command";
+    restoring->deadline_ms = ms == 0 ? KV_NEVER : from_ms + ms;
+    return NULL;
+}
+
+static bool afford(void *context, uint64_t bytes)
+{
+    struct restoring *restoring = context;
+    struct kv_call *call = restoring->call;
+    restoring->work_bytes += bytes;
+    if (restoring->work_bytes > WORK_BYTES_MAX)
+        restoring->error = "ERR payload is too large for RESTORE: the limit is 1 GiB unpacked";
+    else if (call->kv->bytes + items_bytes(&restoring->value.items) > call->bytes_max || !kv_call_room(call, 2 * bytes))
+        restoring->error = KV_ERROR_MEMORY;
+    return restoring->error == NULL;
+}
+
+static bool is_over(const struct restoring *restoring, int64_t deadline_ms)
+{
+    return deadline_ms <= restoring->call->kv->now_ms;
+}
+
+/* A string is its only part, and is stored at once. */
+static bool put_string(struct restoring *restoring, struct span string)
+{
+    struct spot spot = kv_call_find(restoring->call, restoring->key);
+    if (restoring->reader.rest.size > 0)
+        return false;
+    if (!is_over(restoring, restoring->deadline_ms))
+        restoring->error = kv_store_put(restoring->call, &spot, string, restoring->deadline_ms);
+    return restoring->error == NULL;
+}
+
+static bool put_group(struct restoring *restoring, struct items *row, struct stream_group group)
+{
+    if (kv_stream_group_find(row, group.name, &(struct stream_group){0}))
+        return false;
+    if (restoring->tag == RDB_STREAM_1)
+        group.read = kv_stream_added_until(row, group.delivered);
+    kv_stream_group_put(row, &group);
+    restoring->group = group.number;
+    return true;
+}
+
+static bool put_consumer(struct restoring *restoring, struct items *row, struct stream_consumer consumer)
+{
+    if (kv_stream_consumer_find(row, restoring->group, consumer.name, &(struct stream_consumer){0}))
+        return false;
+    kv_stream_consumer_put(row, restoring->group, &consumer);
+    restoring->consumer = consumer.number;
+    return true;
+}
+
+static void put_pending(const struct restoring *restoring, struct items *row, struct stream_pending pending)
+{
+    pending.consumer = restoring->consumer;
+    kv_stream_pending_put(row, restoring->group, &pending);
+}
+
+static bool put_part(void *context, const struct rdb_part *part)
+{
+    struct restoring *restoring = context;
+    struct kv_value *value = &restoring->value;
+    struct items *row = kv_value_edit(value);
+    if (!afford(restoring, PART_BYTES + part->name.size + part->value.size))
+        return false;
+    if (restoring->parts++ == 0 && value->type == TYPE_STREAM)
+        kv_stream_head_set(row, &(struct stream_head){0});
+    switch (part->kind) {
+    case PART_STRING: return put_string(restoring, part->name);
+    case PART_ELEMENT: kv_list_append(value, part->name); break;
+    case PART_MEMBER: return kv_set_add(value, part->name);
+    case PART_SCORED: return kv_zset_put(value, part->name, part->score);
+    case PART_FIELD:
+        return is_over(restoring, part->deadline_ms) || kv_hash_put(value, part->name, part->value, part->deadline_ms);
+    case PART_ENTRY: kv_stream_append(row, part->id, part->value); break;
+    case PART_HEAD: kv_stream_head_set(row, &part->head); break;
+    case PART_GROUP: return put_group(restoring, row, part->group);
+    case PART_CONSUMER: return put_consumer(restoring, row, part->consumer);
+    case PART_PENDING: put_pending(restoring, row, part->pending); break;
+    }
+    return true;
+}
+
+static const char *build(struct restoring *restoring, struct span payload)
+{
+    struct kv *kv = restoring->call->kv;
+    struct rdb_reader *reader = &restoring->reader;
+    if (!rdb_open_payload(payload, reader))
+        return "ERR DUMP payload version or checksum are wrong";
+    restoring->tag = (unsigned)rdb_read_unsigned(reader, 1);
+    restoring->value = kv_value_fresh(kv, rdb_type_of(restoring->tag, reader->version));
+    struct rdb_visitor visitor = {put_part, afford, restoring, kv->heap};
+    if (rdb_read_value(reader, restoring->tag, &visitor) && reader->rest.size == 0 && restoring->parts > 0)
+        return NULL;
+    kv_value_free(&restoring->value);
+    return restoring->error != NULL ? restoring->error : "ERR Bad data format";
+}
+
+/* Each option counts under its kind of policy only. */
+static uint32_t use_of(const struct restoring *restoring)
+{
+    const struct kv *kv = restoring->call->kv;
+    int64_t idle_s = restoring->idle_s < USE_SECONDS_MASK / 2 ? restoring->idle_s : USE_SECONDS_MASK / 2;
+    if (kv_use_is_counted(kv))
+        return kv_use_of(kv, 0, restoring->frequency < 0 ? USE_COUNT_FIRST : (uint32_t)restoring->frequency);
+    return kv_use_of(kv, idle_s < 0 ? 0 : (uint32_t)idle_s, USE_COUNT_FIRST);
+}
+
+static void store(struct restoring *restoring)
+{
+    struct kv_call *call = restoring->call;
+    bool over = is_over(restoring, restoring->deadline_ms);
+    if (over)
+        kv_value_free(&restoring->value);
+    if (over || restoring->value.type != TYPE_STRING)
+        kv_value_store(call, restoring->key, &restoring->value, restoring->deadline_ms, NULL);
+    struct spot spot = kv_call_find(call, restoring->key);
+    if (spot.entry != NULL) {
+        kv_checkpoint_set_use(call->kv, &spot, use_of(restoring));
+        kv_notify(call->kv, &spot, NOTIFY_GENERIC, "restore");
+    }
+    kv_call_ok(call);
+}
+
+void kv_restore(struct kv_call *call)
+{
+    struct restoring restoring = {.call = call, .key = kv_call_next(call), .idle_s = -1, .frequency = -1};
+    struct span time = kv_call_next(call), payload = kv_call_next(call);
+    while (kv_call_more(call))
+        if (!take_option(&restoring))
+            return;
+    if (!restoring.replace && kv_call_find(call, restoring.key).entry != NULL)
+        kv_call_error(call, "BUSYKEY Target key name already exists.");
+    else if (!kv_call_failed(call, take_deadline(&restoring, time)) && !kv_call_failed(call, build(&restoring, payload)))
+        store(&restoring);
+}
