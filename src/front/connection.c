@@ -219,6 +219,8 @@ static void flush_early(struct connection *connection)
             write_raw(connection, span_of(early.bytes, early.size));
             heap_free(connection->front->heap, early.bytes);
         }
+        if (connection->listener != NULL)
+            listener_answered(connection);
     }
 }
 
@@ -274,6 +276,8 @@ void connection_answer(struct connection *connection, uint32_t sequence, struct 
     connection->head++;
     if (!mine.silent)
         write_output(connection, value, mine.resp3, mine.meaning == MEANING_EXEC);
+    if (connection->listener != NULL)
+        listener_answered(connection);
     if (connection->head != connection->tail)
         flush_early(connection);
     if (connection->head == connection->tail)
@@ -346,6 +350,7 @@ void connection_free(struct connection *connection)
         connection_list_remove(connection, (enum connection_list)list);
     early_free(connection);
     front_multi_free(connection);
+    listener_free(connection);
     errand_free(connection);
     front_wait_free(connection);
     resp_parser_free(&connection->parser);

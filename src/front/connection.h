@@ -74,6 +74,7 @@ enum stall {
 struct transaction {
     bool open; /* MULTI has been said */
     bool grows;  /* one of its commands may need memory */
+    bool subscribes; /* one of its commands is SUBSCRIBE or its like */
     bool failed; /* a command was refused while collecting: EXEC aborts */
     uint8_t db;  /* of the next command that is collected */
     uint32_t count;       /* of collected commands */
@@ -147,6 +148,7 @@ struct connection {
 
     struct transaction *transaction;
     struct wait *wait;
+    struct listener *listener; /* listen/listening.h */
     struct errand *errand;
     uint64_t last_write_index;
     uint32_t last_write_group;

@@ -72,6 +72,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     if (node_group_status(node, 0, &status) && status.spec->tuning.command_bytes_max > 0)
         front->command_bytes_max = status.spec->tuning.command_bytes_max;
     front_stats_init(front);
+    listening_init(front);
     front->slowlog = (struct slowlog){.count_max = SLOWLOG_LEN, .slower_ns = SLOWLOG_SLOWER_NS};
     resp_scratch_init(&front->parse, heap);
     buffer_init(&front->value, heap);
@@ -82,7 +83,8 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
                                      .number = options->number,
                                      .answer = front_answer,
                                      .ordered = front_ordered,
-                                     .tied = front_tied};
+                                     .tied = front_tied,
+                                     .noticed = listen_noticed};
     node_set_door(node, &front->door);
     return front;
 }
@@ -98,6 +100,7 @@ void front_destroy(struct front *front)
         }
     }
     front_slowlog_trim(front, 0);
+    listening_free(front);
     resp_scratch_free(&front->parse);
     buffer_free(&front->value);
     buffer_free(&front->text);
@@ -338,7 +341,7 @@ static void sweep(struct front *front)
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
         if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns &&
-            connection_unanswered(connection) == 0 && !connection->may_get_pushes)
+            connection_unanswered(connection) == 0 && !connection->may_get_pushes && !listener_only_hears(connection))
             connection_end(connection);
     }
 }
@@ -360,6 +363,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_wait_turn(front);
     front_upkeep_turn(front);
     resume_all(front);
+    listening_turn(front);
     sweep(front);
     return front->handed_in;
 }
@@ -368,6 +372,8 @@ int64_t front_next_timer_ns(const struct front *front)
 {
     if (front->queues[LIST_RUNNABLE].first != NULL)
         return front->now_ns; /* its answers have left since the turn */
+    if (listen_keys_over(front))
+        return front->now_ns;
     int64_t next = front_wait_next_ns(front);
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;

@@ -64,6 +64,12 @@ static bool find_slot(const struct connection *connection, uint64_t cookie, uint
     return distance < connection_unanswered(connection);
 }
 
+struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence)
+{
+    struct connection *connection = find(front, cookie);
+    return connection != NULL && find_slot(connection, cookie, sequence) ? connection : NULL;
+}
+
 void front_ordered(void *context, uint64_t cookie)
 {
     struct front *front = context;

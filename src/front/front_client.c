@@ -81,18 +81,23 @@ static void describe(const struct connection *connection, struct buffer *out)
     const struct command_spec *last = command_by_op(connection->last_op);
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
-    const char *flags = connection->ending ? "A" : connection->held ? "b" : collecting ? "x" : connection->readonly ? "r" : "N";
-    front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=%s db=%d sub=0 psub=0 ssub=0 ",
+    const char *flags = connection->ending ? "A" : connection->held ? "b" : collecting ? "x" : connection->readonly ? "r" : "";
+    front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=",
                 (unsigned long long)connection->id, connection->peer, connection->local, connection->place,
                 text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
-                (long long)((front->now_ns - connection->active_ns) / NS_PER_S), flags, connection->db);
+                (long long)((front->now_ns - connection->active_ns) / NS_PER_S));
+    size_t flags_begin = out->size;
+    listener_print_flags(connection, out);
+    front_print(out, "%s db=%d sub=%u psub=%u ssub=%u ", flags[0] == '\0' && out->size == flags_begin ? "N" : flags,
+                connection->db, listener_count(connection, TOPIC_CHANNEL), listener_count(connection, TOPIC_PATTERN),
+                listener_count(connection, TOPIC_SHARD));
     front_print(out, "multi=%lld qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
                 collecting ? (long long)transaction->count : -1LL, resp_parser_kept(&connection->parser),
                 connection->parser.rest.capacity - connection->parser.rest.size,
                 transaction == NULL ? (size_t)0 : transaction->queued.size, connection->output.capacity,
                 connection->output.size - connection->output_sent);
-    front_print(out, "tot-mem=%zu events=r cmd=%s user=default redir=-1 resp=%d lib-name=%s lib-ver=%s",
-                connection_memory(connection), last == NULL ? "NULL" : last->name, connection->resp3 ? 3 : 2,
+    front_print(out, "tot-mem=%zu events=r cmd=%s user=default redir=%lld resp=%d lib-name=%s lib-ver=%s",
+                connection_memory(connection), last == NULL ? "NULL" : last->name, (long long)listener_redirect(connection), connection->resp3 ? 3 : 2,
                 text_or_empty(connection->library_name), text_or_empty(connection->library_version));
 }
 
@@ -131,21 +136,28 @@ static bool is_client_type(struct span word)
            front_same(word, "slave") || front_same(word, "pubsub");
 }
 
+/* All are of the empty one. */
+static bool is_of_type(const struct connection *connection, struct span type)
+{
+    return type.size == 0 || front_same(type, listener_subscribes(connection) ? "pubsub" : "normal");
+}
+
 static void unknown_type(const struct front_call *call, struct span type, struct buffer *reply)
 {
     unknown(call, "ERR Unknown client type", type, reply);
 }
 
-/* CLIENT LIST [TYPE type] or [ID id …]. All clients here are of the type "normal". */
+/* CLIENT LIST [TYPE type] or [ID id …]. */
 void front_client_list(struct front_call *call, struct buffer *reply)
 {
-    bool by_id = false, none = false;
+    bool by_id = false;
+    struct span type = {0};
     if (call->words.count == 4 && front_same(call_argument(call, 2), "TYPE")) {
         if (!is_client_type(call_argument(call, 3))) {
             unknown_type(call, call_argument(call, 3), reply);
             return;
         }
-        none = !front_same(call_argument(call, 3), "normal");
+        type = call_argument(call, 3);
     } else if (call->words.count >= 4 && front_same(call_argument(call, 2), "ID")) {
         by_id = true;
         int64_t id;
@@ -163,8 +175,8 @@ void front_client_list(struct front_call *call, struct buffer *reply)
     buffer_clear(text);
     uint32_t at = 0;
     struct connection *connection;
-    while (!none && (connection = walk(call->front, &at)) != NULL) {
-        if (by_id && !id_listed(call, 3, connection->id))
+    while ((connection = walk(call->front, &at)) != NULL) {
+        if (!is_of_type(connection, type) || (by_id && !id_listed(call, 3, connection->id)))
             continue;
         describe(connection, text);
         (void)buffer_append(text, "\n", 1);
@@ -175,17 +187,17 @@ void front_client_list(struct front_call *call, struct buffer *reply)
 /* ---- killing ---- */
 
 struct kill_filter {
-    struct span address, local_address;
+    struct span address, local_address, type;
     uint64_t id;
     uint64_t age_s; /* at least */
-    bool by_address, by_local_address, by_id, by_age, none, skip_me;
+    bool by_address, by_local_address, by_id, by_age, skip_me;
 };
 
 static bool kill_matches(const struct front_call *call, const struct kill_filter *filter,
                          const struct connection *connection)
 {
     int64_t age_s = (call->front->now_ns - connection->created_ns) / NS_PER_S;
-    return !filter->none && !(filter->skip_me && connection == call->connection) &&
+    return is_of_type(connection, filter->type) && !(filter->skip_me && connection == call->connection) &&
            !(filter->by_id && connection->id != filter->id) &&
            !(filter->by_address && !span_equal(filter->address, span_string(connection->peer))) &&
            !(filter->by_local_address && !span_equal(filter->local_address, span_string(connection->local))) &&
@@ -234,7 +246,7 @@ static bool kill_filter_read(const struct front_call *call, uint32_t at, struct 
         filter->by_local_address = true;
         filter->local_address = value;
     } else if (front_same(name, "TYPE") && is_client_type(value)) {
-        filter->none = filter->none || !front_same(value, "normal");
+        filter->type = value;
     } else if (front_same(name, "TYPE")) {
         unknown_type(call, value, reply);
         return false;

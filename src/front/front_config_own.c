@@ -12,6 +12,8 @@ enum parameter {
     PARAMETER_VALUE_MAX,
     PARAMETER_QUERY_MAX,
     PARAMETER_OUTPUT_MAX,
+    PARAMETER_OUTPUT_LIMITS,
+    PARAMETER_TRACKED_MAX,
     PARAMETER_PIPELINE_MAX,
     PARAMETER_SAVE,
     PARAMETER_SLOWLOG_SLOWER,
@@ -29,6 +31,8 @@ static const struct own_parameter {
     {"proto-max-bulk-len", PARAMETER_VALUE_MAX},
     {"client-query-buffer-limit", PARAMETER_QUERY_MAX},
     {"client-output-buffer-max", PARAMETER_OUTPUT_MAX},
+    {"client-output-buffer-limit", PARAMETER_OUTPUT_LIMITS},
+    {"tracking-table-max-keys", PARAMETER_TRACKED_MAX},
     {"client-pipeline-max", PARAMETER_PIPELINE_MAX},
     {"save", PARAMETER_SAVE},
     {"slowlog-log-slower-than", PARAMETER_SLOWLOG_SLOWER},
@@ -70,6 +74,12 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         break;
     case PARAMETER_OUTPUT_MAX:
         number = options->output_bytes_max;
+        break;
+    case PARAMETER_OUTPUT_LIMITS:
+        listen_limits_print(front, out);
+        return;
+    case PARAMETER_TRACKED_MAX:
+        number = front->listening.keys_max;
         break;
     case PARAMETER_PIPELINE_MAX:
         number = options->pipeline_max;
@@ -198,6 +208,16 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         ok = in_range(value, parsed, number, 1024, INT64_MAX, why);
         if (ok && commit)
             front->options.output_bytes_max = number;
+        return ok;
+    case PARAMETER_OUTPUT_LIMITS: {
+        const char *wrong = listen_limits_set(front, value, commit);
+        snprintf(why, WHY_SIZE_MAX, "%s", wrong != NULL ? wrong : "");
+        return wrong == NULL;
+    }
+    case PARAMETER_TRACKED_MAX:
+        ok = in_range(value, parsed, number, 0, INT64_MAX, why);
+        if (ok && commit)
+            front->listening.keys_max = number;
         return ok;
     case PARAMETER_PIPELINE_MAX:
         ok = in_range(value, parsed, number, 1, 1 << 20, why);

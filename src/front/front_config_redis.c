@@ -131,7 +131,6 @@ static const struct {
     {"slave-read-only", "no", ALL_WRITE},
     {"replicaof", "", ALL_WRITE},
     {"slaveof", "", ALL_WRITE},
-    {"client-output-buffer-limit", "", "client-output-buffer-max is the limit here"},
     {"dbfilename", "", "there is no RDB file, but checkpoints in the directory of --data"},
 };
 

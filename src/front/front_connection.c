@@ -6,6 +6,11 @@
 
 void front_ping(struct front_call *call, struct buffer *reply)
 {
+    if (call->words.count <= 2 && !call->connection->resp3 && listener_subscribes(call->connection)) {
+        (void)reply_append(reply, span_string("*2\r\n$4\r\npong\r\n"));
+        (void)reply_bulk(reply, call->words.count == 2 ? call_argument(call, 1) : span_string(""));
+        return;
+    }
     if (call->words.count == 1)
         (void)reply_simple(reply, "PONG");
     else if (call->words.count == 2)
@@ -127,6 +132,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     struct connection *connection = call->connection;
     front_multi_reset(connection);
     front_untie(connection);
+    listener_free(connection);
     connection->resp3 = false;
     connection->readonly = false;
     connection->db = 0;

@@ -63,6 +63,9 @@ static const struct {
     {OP_LOCKSTEP_STATUS, front_lockstep_status},
     {OP_LOCKSTEP_HELP, front_lockstep_help},
     {OP_UNWATCH, front_unwatch},
+    {OP_CLIENT_CACHING, front_client_caching},
+    {OP_CLIENT_GETREDIR, front_client_getredir},
+    {OP_CLIENT_TRACKINGINFO, front_client_trackinginfo},
 };
 
 front_plain *front_plain_of(uint16_t op)
@@ -82,6 +85,10 @@ static front_control *control_of(uint16_t op)
         return front_exec;
     case OP_DISCARD:
         return front_discard;
+    case OP_MONITOR:
+        return front_monitor;
+    case OP_CLIENT_TRACKING:
+        return front_client_tracking;
     case OP_WATCH:
         return front_watch;
     case OP_CLIENT_UNBLOCK:
@@ -332,11 +339,13 @@ static bool read_here(struct front_call *call, uint32_t group)
         return false;
     buffer_clear(&front->other);
     buffer_clear(&front->value);
-    if (!front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1) ||
-        !node_read_local(front->node, group, buffer_span(&front->other), &front->value))
-        return false;
-    connection_answer_new(connection, buffer_span(&front->value));
-    return true;
+    front->listening.reader = connection;
+    bool done = front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1) &&
+                node_read_local(front->node, group, buffer_span(&front->other), &front->value);
+    front->listening.reader = NULL;
+    if (done)
+        connection_answer_new(connection, buffer_span(&front->value));
+    return done;
 }
 
 static enum front_outcome too_large(struct front_call *call)
@@ -359,6 +368,8 @@ static enum front_outcome submit(struct front_call *call)
         return reject(call, error);
     if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))
         return front_block(call, group);
+    if (front_op_subscribes(call->spec->op))
+        return front_subscribe(call);
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
     read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
@@ -502,6 +513,8 @@ static enum front_outcome execute_any(struct front_call *call)
     }
     if ((connection->lacks & LACKS_DATABASE) != 0 && !needs_no_database(call->spec->op))
         return refuse_without_database(call);
+    if (!listen_allows(call, &front->value))
+        return refuse(call);
     if (front->full && needs_memory(call)) {
         (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
         return refuse(call);
@@ -561,6 +574,8 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
                                        : FATE_DONE,
                         took_ns);
     struct command command;
+    if (call->connection->broken)
+        return; /* its words are gone */
     if (took_ns < front->slowlog.slower_ns || call->rejected || (call->spec->flags & CMD_SKIP_SLOWLOG) != 0)
         return;
     struct resp_command shown = call->words;
@@ -591,7 +606,8 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     bool resumed = connection->errand != NULL;
     call.spec = resumed ? command_by_op(connection->last_op) : command_find(resp_argument(command, 0));
     bool usual = !resumed && call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
-                 connection->lacks == 0 && !front->full && command_arity_suits(call.spec, command->count) && goes_straight(&call);
+                 connection->lacks == 0 && !listener_subscribes(connection) &&
+                 !front->full && command_arity_suits(call.spec, command->count) && goes_straight(&call);
     if (usual)
         connection->last_op = call.spec->op;
     /* What is done here may take long, too. */
@@ -604,5 +620,7 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
         errand_free(connection);
     if (outcome == FRONT_DONE && call.spec != NULL && !call.collected && connection->pending == pending)
         count_here(&call, front->errors > errors, timed ? front_clock_ns(front, 0) - begun_ns : 0);
+    if (front->door.notices_wanted != 0 && outcome == FRONT_DONE && call.spec != NULL)
+        listen_executed(&call, connection->pending > pending);
     return outcome;
 }

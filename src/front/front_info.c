@@ -55,9 +55,9 @@ static void section_clients(struct front *front, struct buffer *out)
     for (const struct connection *at = front->queues[LIST_WAITING].first; at != NULL;
          at = at->links[LIST_WAITING].next)
         waiting++;
-    front_print(out, "# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\nblocked_clients:%u\r\n"
-                     "tracking_clients:0\r\n",
+    front_print(out, "# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\nblocked_clients:%u\r\n",
                 front->counters.clients, front->options.clients_max, waiting);
+    listening_print_clients(front, out);
     struct service_figures figures;
     if (front_service_figures(front, &figures))
         front_print(out, "total_blocking_keys:%llu\r\ntotal_blocking_keys_on_nokey:%llu\r\n",
@@ -158,9 +158,10 @@ static void section_stats(struct front *front, struct buffer *out)
     front_print(out,
                 "client_output_buffer_limit_disconnections:%llu\r\nprotocol_errors:%llu\r\n"
                 "http_requests_refused:%llu\r\ntotal_error_replies:%llu\r\n"
-                "pubsub_channels:0\r\npubsub_patterns:0\r\nlatest_fork_usec:0\r\n",
+                "latest_fork_usec:0\r\n",
                 (unsigned long long)counters->closed_slow, (unsigned long long)counters->protocol_errors,
                 (unsigned long long)counters->http_requests, (unsigned long long)front->errors);
+    listening_print_stats(front, out);
     struct service_figures figures;
     if (front_service_figures(front, &figures))
         front_print(out, "expired_keys:%llu\r\nevicted_keys:%llu\r\nkeyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n",

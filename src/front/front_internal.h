@@ -35,6 +35,7 @@
 #include "contract/reply.h"
 #include "front/connection.h"
 #include "front/front.h"
+#include "front/listen/listening.h"
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
 #include "service/commands.h"
@@ -139,6 +140,7 @@ struct front {
     uint64_t memory_at_start, memory_peak;
     struct service_figures figures_before; /* CONFIG RESETSTAT */
     struct slowlog slowlog;
+    struct listening listening;
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
@@ -211,7 +213,7 @@ static inline uint8_t front_database(const struct connection *connection)
 static inline uint16_t front_flags(const struct connection *connection)
 {
     return (uint16_t)(front_database(connection) | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
-                      (connection->no_touch ? KV_FLAG_NO_TOUCH : 0));
+                      (connection->no_touch ? KV_FLAG_NO_TOUCH : 0) | (listener_caches(connection) ? KV_FLAG_TRACKED : 0));
 }
 /* The number of words from `first` on, encoded. */
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
@@ -310,6 +312,8 @@ struct span front_group_answer(struct connection *connection, struct span value,
 void front_answer(void *context, uint64_t cookie, const struct answer *answer);
 /* A read that has become an update: those behind it on its connection go the same way. */
 void front_ordered(void *context, uint64_t cookie);
+/* The connection and the slot that wait under a cookie, or NULL. */
+struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence);
 /* In a cookie, between the place and these bits. */
 enum { FRONT_GENERATION_MAX = (1 << 14) - 1 };
 static inline uint64_t front_door_bits(const struct front *front)
@@ -331,6 +335,19 @@ enum front_outcome front_block(struct front_call *call, uint32_t group);
 front_control front_client_unblock;
 /* Connections that wait at a service. */
 uint32_t front_held_count(const struct front *front);
+
+/* listen/ */
+front_control front_subscribe, front_monitor, front_client_tracking;
+front_plain front_client_caching, front_client_getredir, front_client_trackinginfo;
+/* Or unsubscribes. */
+static inline bool front_op_subscribes(uint16_t op)
+{
+    return op >= OP_SUBSCRIBE && op <= OP_SUNSUBSCRIBE;
+}
+/* Such a request goes alone. False: `stall` is set. */
+bool front_may_subscribe(struct connection *connection);
+/* Hands in what is in front->other (empty: it found no room). NULL: it has been answered with an error. */
+struct slot *front_submit_subscribing(struct front_call *call);
 
 /* front_multi.c */
 front_control front_multi, front_exec, front_discard, front_watch;

@@ -34,6 +34,8 @@ static bool needs_types(const struct front_call *call)
     uint8_t db;
     if (spec->op == OP_SELECT)
         return front_database_read(call_argument(call, 1), &db) == NULL && db != 0;
+    if (spec->op == OP_MONITOR || spec->op == OP_CLIENT_TRACKING)
+        return true;
     if (spec->kind == COMMAND_FRONT && spec->op != OP_WATCH)
         return (spec->flags & CMD_PUBSUB) != 0 || front_config_is_shared(call);
     return spec->op >= OP_TYPES_FIRST || front_database(call->connection) != 0;

@@ -56,7 +56,7 @@ void front_multi_reset(struct connection *connection)
     struct transaction *transaction = connection->transaction;
     if (transaction == NULL)
         return;
-    transaction->open = transaction->failed = transaction->grows = false;
+    transaction->open = transaction->failed = transaction->grows = transaction->subscribes = false;
     transaction->count = transaction->local_count = transaction->part_count = 0;
     transaction->group = GROUP_ANY;
     clear(&transaction->queued);
@@ -161,6 +161,7 @@ void front_multi_queue(struct front_call *call)
         transaction->count++;
         transaction->local_count += local;
         transaction->grows = transaction->grows || (call->spec->flags & CMD_DENYOOM) != 0;
+        transaction->subscribes |= front_op_subscribes(call->spec->op);
         answer(call, "QUEUED");
     }
 }
@@ -193,6 +194,7 @@ static void execute_local(struct connection *connection, const struct command *c
         (void)reply_error(reply, "ERR this command is not supported");
     struct span value = span_of(reply->data + begin, reply->size - begin);
     front_count_command(front, command->op, front_fate_of(value), 0);
+    listen_show_own(&call);
     if (front_fate_of(value) != FATE_DONE)
         front_count_error(front, value);
 }
@@ -298,6 +300,24 @@ static enum front_outcome exec_submit(struct front_call *call)
     return FRONT_DONE;
 }
 
+/* The service must know whose subscriptions they are. */
+static enum front_outcome exec_subscribing(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    struct transaction *transaction = connection->transaction;
+    if (!front_may_subscribe(connection))
+        return FRONT_STALL;
+    buffer_clear(&call->front->other);
+    (void)exec_encode(&call->front->other, transaction, front_flags(connection));
+    struct slot *slot = front_submit_subscribing(call);
+    if (slot != NULL)
+        slot->meaning = MEANING_EXEC;
+    if (slot == NULL || transaction->local_count == 0)
+        front_multi_reset(connection);
+    transaction->open = false;
+    return FRONT_DONE;
+}
+
 enum front_outcome front_exec(struct front_call *call)
 {
     struct connection *connection = call->connection;
@@ -323,7 +343,7 @@ enum front_outcome front_exec(struct front_call *call)
         front_multi_reset(connection);
         return answer(call, "EXECABORT Transaction larger than the limit command_bytes_max; nothing was executed.");
     }
-    return exec_submit(call);
+    return transaction->subscribes ? exec_subscribing(call) : exec_submit(call);
 }
 
 /* ---- watching ---- */

@@ -111,7 +111,7 @@ const char *front_route(struct front *front, const struct command_spec *spec, co
 {
     const struct directory *directory = node_directory(front->node);
     *group = 0;
-    if (directory->count == 0 || !command_has_keys(spec))
+    if (directory->count == 0 || !command_has_keys(spec) || (spec->key_flags & KEY_NOT_KEY) != 0)
         return NULL;
     struct command_keys keys = command_keys_begin(spec, words->count - 1);
     uint32_t first = 0;

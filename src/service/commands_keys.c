@@ -15,7 +15,7 @@ struct command_keys command_keys_begin(const struct command_spec *spec, uint32_t
 struct command_keys command_keys_of(const struct command_spec *spec, const struct command *command)
 {
     struct command_keys keys = command_keys_begin(spec, command->argc);
-    if (command_has_keys(spec))
+    if (command_has_keys(spec) && (spec->key_flags & KEY_NOT_KEY) == 0)
         keys.rest = command->arguments;
     return keys;
 }

@@ -1,0 +1,106 @@
+/* MONITOR (listening.h): a line for each command that this node executes, in that order. */
+#include <stdio.h>
+
+#include "base/time.h"
+#include "front/front_group.h"
+#include "front/front_text.h"
+
+enum front_outcome front_monitor(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    if (connection_unanswered(connection) > 0)
+        return front_stall(connection, STALL_BARRIER);
+    const char *error = listen_refusal(connection);
+    if (error != NULL)
+        return front_group_error(call, error);
+    if (listener_count(connection, ROSTER_MONITORS) == 0 && listener_join(connection, ROSTER_MONITORS, span_string("")))
+        connection_answer_new(connection, span_string("+OK\r\n"));
+    return FRONT_DONE;
+}
+
+static void line_begin(struct front *front, unsigned db, const char *who)
+{
+    front_print(listening_push_begin(front), "+%lld.%06lld [%u %s]", (long long)(front->wall_ns / NS_PER_S),
+                (long long)(front->wall_ns % NS_PER_S / NS_PER_US), db, who);
+}
+
+/* In quotes, with the escapes of C. */
+static void line_add(struct front *front, struct span word)
+{
+    static const char special[] = "\\\"\n\r\t\a\b", letters[] = "\\\"nrtab", digits[] = "0123456789abcdef";
+    struct buffer *line = &front->listening.push;
+    (void)buffer_append(line, " \"", 2);
+    for (size_t i = 0; i < word.size; i++) {
+        uint8_t byte = word.data[i];
+        const char *found = memchr(special, byte, sizeof special - 1);
+        if (found != NULL)
+            (void)buffer_append(line, (char[]){'\\', letters[found - special]}, 2);
+        else if (byte < ' ' || byte > '~')
+            (void)buffer_append(line, (char[]){'\\', 'x', digits[byte >> 4], digits[byte & 15]}, 4);
+        else
+            (void)buffer_append(line, &byte, 1);
+    }
+    (void)buffer_append(line, "\"", 1);
+}
+
+static void line_end(struct front *front)
+{
+    (void)buffer_append(&front->listening.push, "\r\n", 2);
+    struct roster_walk walk = roster_from(&front->listening.rosters[ROSTER_MONITORS], 0);
+    for (struct roster_entry entry; roster_next(&walk, &entry);)
+        listener_push(front->places[entry.place].connection, buffer_span(&front->listening.push));
+}
+
+static bool is_secret(const struct front_call *call, uint32_t place)
+{
+    if (call->spec->op != OP_HELLO)
+        return place >= front_words_shown(call);
+    return place >= 2 &&
+           (front_same(call_argument(call, place - 1), "auth") || front_same(call_argument(call, place - 2), "auth"));
+}
+
+void listen_show_own(const struct front_call *call)
+{
+    struct front *front = call->front;
+    /* The words of a broken connection are gone. */
+    if ((front->door.notices_wanted & WANTS_COMMANDS) == 0 || (call->spec->flags & CMD_ADMIN) != 0 ||
+        call->connection->broken)
+        return;
+    line_begin(front, call->connection->db, call->connection->peer);
+    for (uint32_t place = 0; place < call->words.count; place++)
+        line_add(front, is_secret(call, place) ? span_string("(redacted)") : call_argument(call, place));
+    line_end(front);
+}
+
+static void show(struct front *front, unsigned db, const char *who, uint16_t op, struct span arguments)
+{
+    line_begin(front, db, who);
+    line_add(front, span_string(command_by_op(op)->name));
+    for (struct span argument; argument_next(&arguments, &argument);)
+        line_add(front, argument);
+    line_end(front);
+}
+
+void listen_show_delivered(struct front *front, struct span notices, const struct connection *asker, uint32_t origin)
+{
+    char node[32]; /* programs expect a host and a port */
+    snprintf(node, sizeof node, "node-%u:0", origin);
+    const char *who = asker != NULL ? asker->peer : node;
+    unsigned db = 0;
+    bool transaction = false, opened = asker != NULL; /* its MULTI has been shown */
+    for (struct command notice, command; command_next(&notices, &notice);) {
+        if (notice.op != NOTICE_COMMAND || !command_open(notice_argument(&notice, 0), &command))
+            continue;
+        const struct command_spec *spec = command_by_op(command.op);
+        db = command.flags & KV_FLAG_DATABASE;
+        transaction |= command.op == OP_EXEC;
+        if (spec == NULL || spec->kind == COMMAND_FRONT || (spec->flags & CMD_ADMIN) != 0)
+            continue;
+        if (transaction && !opened)
+            show(front, db, who, OP_MULTI, (struct span){0});
+        opened = true;
+        show(front, db, notice.flags != 0 ? "lua" : who, spec->parent != 0 ? spec->parent : spec->op, command.arguments);
+    }
+    if (transaction && opened)
+        show(front, db, who, OP_EXEC, (struct span){0});
+}

@@ -1,0 +1,112 @@
+/* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the rosters follow
+ * as these are delivered: so just those get a message whom its PUBLISH has counted. */
+#include "front/front_group.h"
+#include "front/front_text.h"
+#include "service/kv/kv_glob.h"
+
+void listen_subscribed(struct connection *asker, const struct command *notice)
+{
+    struct span name = notice_argument(notice, 0), confirmation = notice_argument(notice, 1);
+    if (notice->op == NOTICE_SUBSCRIBED)
+        (void)listener_join(asker, notice->flags, name);
+    else
+        listener_leave(asker, notice->flags, name);
+    if (confirmation.size > 0)
+        listener_push(asker, confirmation);
+}
+
+static struct span message_of(struct front *front, const struct command *notice, const struct span *pattern)
+{
+    struct buffer *push = listening_push_begin(front);
+    (void)reply_append(push, span_string(pattern != NULL                ? ">4\r\n$8\r\npmessage\r\n"
+                                         : notice->flags == TOPIC_SHARD ? ">3\r\n$8\r\nsmessage\r\n"
+                                                                        : ">3\r\n$7\r\nmessage\r\n"));
+    if (pattern != NULL)
+        (void)reply_bulk(push, *pattern);
+    (void)reply_bulk(push, notice_argument(notice, 0));
+    (void)reply_bulk(push, notice_argument(notice, 1));
+    return buffer_span(push);
+}
+
+static void tell_patterns(struct front *front, const struct command *notice)
+{
+    struct span channel = notice_argument(notice, 0), pattern = {0}, message = {0};
+    struct roster_walk walk = roster_from(&front->listening.rosters[TOPIC_PATTERN], 0);
+    bool matches = false;
+    for (struct roster_entry entry; roster_next(&walk, &entry);) {
+        if (pattern.data == NULL || !span_equal(pattern, entry.name)) {
+            pattern = entry.name;
+            matches = kv_glob_match(pattern, channel);
+            if (matches)
+                message = message_of(front, notice, &pattern);
+        }
+        if (matches)
+            listener_push(front->places[entry.place].connection, message);
+    }
+}
+
+void listen_message(struct front *front, const struct command *notice)
+{
+    struct roster_walk walk = roster_under(&front->listening.rosters[notice->flags], notice_argument(notice, 0));
+    struct span message = {0};
+    for (struct roster_entry entry; roster_next(&walk, &entry);) {
+        if (message.size == 0)
+            message = message_of(front, notice, NULL);
+        listener_push(front->places[entry.place].connection, message);
+    }
+    if (notice->flags == TOPIC_CHANNEL)
+        tell_patterns(front, notice);
+}
+
+bool listen_allows(const struct front_call *call, struct buffer *reply)
+{
+    uint16_t op = call->spec->op;
+    if (call->connection->resp3 || !listener_subscribes(call->connection) || front_op_subscribes(op) || op == OP_PING ||
+        op == OP_QUIT || op == OP_RESET)
+        return true;
+    front_print(reply,
+                "-ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
+                "this context\r\n",
+                call->spec->name);
+    return false;
+}
+
+bool front_may_subscribe(struct connection *connection)
+{
+    if (connection_unanswered(connection) == 0)
+        return front_may_submit(connection, 0, false);
+    front_stall(connection, STALL_BARRIER);
+    return false;
+}
+
+struct slot *front_submit_subscribing(struct front_call *call)
+{
+    struct front *front = call->front;
+    struct connection *connection = call->connection;
+    const char *error = listen_refusal(connection);
+    if (error == NULL && !node_speaks(front->node, 0))
+        error = "ERR subscriptions need a protocol with quorums for the group default";
+    if (error == NULL && front->other.size + NODE_TIED_EXTRA_SIZE > front->command_bytes_max)
+        error = "ERR command larger than the limit command_bytes_max";
+    if (error == NULL && (front->other.size == 0 || !listener_join(connection, ROSTER_SUBSCRIBERS, span_string(""))))
+        error = "OOM no memory left to hold the request";
+    if (error != NULL)
+        front_group_error(call, error);
+    else
+        front_submit_tied(call, 0);
+    return connection->updates > 0 ? connection_slot(connection, connection->head) : NULL;
+}
+
+enum front_outcome front_subscribe(struct front_call *call)
+{
+    if (!front_may_subscribe(call->connection))
+        return FRONT_STALL;
+    buffer_clear(&call->front->other);
+    (void)front_encode(&call->front->other, call->spec->op, front_flags(call->connection), &call->words, 1);
+    struct slot *slot = front_submit_subscribing(call);
+    if (slot != NULL) {
+        slot->meaning = MEANING_PLAIN;
+        slot->silent = false; /* its answer is a push */
+    }
+    return FRONT_DONE;
+}

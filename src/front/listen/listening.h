@@ -1,0 +1,191 @@
+/* Connections that are told what they have not asked for: subscribers, monitors, and clients with caches.
+ *
+ *     listener.c           who is on which roster; pushes, their place among the answers and their limit
+ *     listen_notice.c      the notices of a delivery (contract/notice.h), to the three below
+ *     listen_subscribe.c   subscriptions and messages
+ *     listen_invalidate.c  tracked keys and their invalidations; listen_tracking.c has the commands
+ *     listen_monitor.c     MONITOR
+ *
+ * Pushes are written while a command is delivered, and so before every answer that shows its effect. Only the asker's
+ * own stand behind its answer, which may hold what they invalidate. A connection stays on its rosters until it is
+ * freed, so a push that breaks it disturbs no walk. */
+#ifndef LOCKSTEP_FRONT_LISTENING_H
+#define LOCKSTEP_FRONT_LISTENING_H
+
+#include "front/connection.h"
+#include "front/listen/roster.h"
+
+struct front_call;
+
+/* Before these stand the kinds of topics. */
+enum roster_kind {
+    ROSTER_PREFIXES = TOPIC_KINDS,
+    /* Under the empty name: */
+    ROSTER_SUBSCRIBERS, /* with those whose first subscription is on its way */
+    ROSTER_TRACKERS,
+    ROSTER_MONITORS,
+    ROSTER_KINDS,
+};
+
+/* In the order in which CLIENT TRACKINGINFO names them. */
+enum tracking_flag {
+    TRACKING_ON = 1 << 0,
+    TRACKING_BCAST = 1 << 1,
+    TRACKING_OPTIN = 1 << 2,
+    TRACKING_OPTOUT = 1 << 3,
+    TRACKING_CACHING = 1 << 4, /* CLIENT CACHING makes an exception of the next command */
+    TRACKING_NOLOOP = 1 << 5,
+    TRACKING_BROKEN = 1 << 6, /* the connection that it redirects to was found gone */
+};
+
+struct tracking {
+    unsigned flags;
+    uint64_t stamp;       /* of its tracked keys; those with another are left over, and go when they are met */
+    uint64_t redirect_id; /* 0: none */
+    uint32_t redirect_place;
+};
+
+/* Of a connection; made when it first joins a roster. */
+struct listener {
+    struct items names; /* under which it stands: keys are u8 kind of roster, name */
+    uint32_t counts[ROSTER_KINDS];
+    struct tracking tracking;
+    bool defers; /* pushes, until the slot `behind` has left */
+    uint32_t behind;
+    struct buffer deferred;
+    bool lags; /* it is over the soft limit, since then */
+    int64_t lags_ns;
+};
+
+/* Of what waits to be sent: never more than the first, nor more than the second for longer. 0 bytes: no limit. */
+struct push_limit {
+    uint64_t hard_bytes, soft_bytes, soft_s;
+};
+/* The last is for subscribers and monitors; the others are only kept and shown. */
+enum { LIMIT_NORMAL, LIMIT_REPLICA, LIMIT_PUBSUB, LIMIT_CLASSES };
+
+/* Of a front. */
+struct listening {
+    struct item_pool pool;
+    struct roster rosters[ROSTER_KINDS];
+    struct roster keys; /* that are tracked */
+    uint64_t keys_max;  /* tracking-table-max-keys; 0: no limit */
+    uint64_t stamps, keys_evicted;
+    struct push_limit limits[LIMIT_CLASSES];
+    struct connection *reader; /* while its read is executed on this node's own state */
+    struct buffer push;        /* in the making */
+};
+
+/* ---- listener.c ---- */
+
+void listening_init(struct front *front);
+void listening_free(struct front *front);
+void listening_turn(struct front *front);
+/* Empty, for the next push. */
+struct buffer *listening_push_begin(struct front *front);
+
+static inline uint32_t listener_count(const struct connection *connection, unsigned kind)
+{
+    return connection->listener != NULL ? connection->listener->counts[kind] : 0;
+}
+
+static inline bool listener_subscribes(const struct connection *connection)
+{
+    return listener_count(connection, TOPIC_CHANNEL) > 0 || listener_count(connection, TOPIC_PATTERN) > 0 ||
+           listener_count(connection, TOPIC_SHARD) > 0;
+}
+
+/* It expects pushes and nothing else, so it is never idle. */
+static inline bool listener_only_hears(const struct connection *connection)
+{
+    return listener_subscribes(connection) || listener_count(connection, ROSTER_MONITORS) > 0;
+}
+
+/* False: there is no memory, and the connection ends. */
+bool listener_join(struct connection *connection, unsigned kind, struct span name);
+void listener_leave(struct connection *connection, unsigned kind, struct span name);
+void listener_leave_all(struct connection *connection, unsigned kind);
+/* Its names of a kind, ascending. */
+struct span listener_name(const struct connection *connection, unsigned kind, uint32_t place);
+/* It listens to nothing any more. */
+void listener_free(struct connection *connection);
+
+/* A RESP3 value; one that a full heap has left incomplete breaks the connection. */
+void listener_push(struct connection *connection, struct span value);
+/* Pushes wait until the answer of that slot has left, or until they are released. */
+void listener_defer(struct connection *connection, uint32_t sequence);
+void listener_release(struct connection *connection);
+/* An answer has left a connection with a listener. */
+void listener_answered(struct connection *connection);
+
+void listener_print_flags(const struct connection *connection, struct buffer *out);
+void listening_print_clients(const struct front *front, struct buffer *out);
+void listening_print_stats(const struct front *front, struct buffer *out);
+
+/* ---- listen_limit.c ---- */
+
+void listen_limits_print(const struct front *front, struct buffer *out);
+/* NULL, or what is wrong with the text. */
+const char *listen_limits_set(struct front *front, struct span text, bool commit);
+
+/* ---- listen_notice.c ---- */
+
+void listen_noticed(void *context, const struct notices *notices, uint32_t origin, uint64_t cookie);
+/* While anybody listens: the front is done with a command, or has handed it in. */
+void listen_executed(const struct front_call *call, bool handed_in);
+/* NULL, or the error that says why it cannot listen. */
+const char *listen_refusal(const struct connection *connection);
+
+/* Arguments of a notice. */
+static inline struct span notice_argument(const struct command *notice, uint32_t place)
+{
+    struct span rest = notice->arguments, argument = {0};
+    while (argument_next(&rest, &argument) && place-- > 0)
+        ;
+    return argument;
+}
+
+/* ---- listen_subscribe.c ---- */
+
+void listen_subscribed(struct connection *asker, const struct command *notice);
+void listen_message(struct front *front, const struct command *notice);
+/* In RESP2 pushes look like answers, so a subscriber may say few things. False: `reply` has the error. */
+bool listen_allows(const struct front_call *call, struct buffer *reply);
+
+/* ---- listen_invalidate.c. `writer` is the connection that changed the key, or NULL. ---- */
+
+static inline struct tracking listener_tracking(const struct connection *connection)
+{
+    return connection->listener != NULL ? connection->listener->tracking : (struct tracking){0};
+}
+
+/* Are the keys that its present command reads to be tracked? */
+static inline bool listener_caches(const struct connection *connection)
+{
+    unsigned flags = listener_tracking(connection).flags;
+    return (flags & (TRACKING_ON | TRACKING_BCAST)) == TRACKING_ON &&
+           ((flags & TRACKING_OPTIN) != 0) == ((flags & TRACKING_CACHING) != 0);
+}
+
+/* As CLIENT GETREDIR tells it. */
+static inline int64_t listener_redirect(const struct connection *connection)
+{
+    struct tracking tracking = listener_tracking(connection);
+    return tracking.flags == 0 ? -1 : (int64_t)tracking.redirect_id;
+}
+
+void listen_track(struct connection *asker, struct span key);
+void listen_invalidate(struct front *front, struct span key, const struct connection *writer);
+void listen_invalidate_all(struct front *front);
+/* The keys of notices of those kinds (a bit each), in one push for each prefix. */
+void listen_broadcast(struct front *front, struct span notices, unsigned kinds, const struct connection *writer);
+bool listen_keys_over(const struct front *front);
+/* Invalidates a bounded number of the keys that are over the limit. */
+void listen_keys_trim(struct front *front);
+
+/* ---- listen_monitor.c ---- */
+
+void listen_show_own(const struct front_call *call);
+void listen_show_delivered(struct front *front, struct span notices, const struct connection *asker, uint32_t origin);
+
+#endif
