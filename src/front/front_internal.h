@@ -212,7 +212,8 @@ static inline uint8_t front_database(const struct connection *connection)
 /* What a command of the key-value service takes along from its connection. */
 static inline uint16_t front_flags(const struct connection *connection)
 {
-    return (uint16_t)(front_database(connection) | (connection->resp3 ? KV_FLAG_RESP3 : 0) |
+    return (uint16_t)(front_database(connection) | connection->front->memory_flags |
+                      (connection->resp3 ? KV_FLAG_RESP3 : 0) |
                       (connection->no_touch ? KV_FLAG_NO_TOUCH : 0) | (listener_caches(connection) ? KV_FLAG_TRACKED : 0));
 }
 /* The number of words from `first` on, encoded. */
