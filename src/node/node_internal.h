@@ -220,6 +220,7 @@ struct speech {
     struct ledger ties;   /* this node's own */
     bool ties_due;        /* something is to be said of them */
     bool warning_due;     /* before the next update (node_doubt.c) */
+    struct buffer replies; /* to ties, within a delivery: u64 connection, u64 size, bytes */
     struct voice voice;
     const struct delivery *delivery; /* that is being executed, */
     uint64_t connection;             /* and whose it is; 0: nobody's that could wait */

@@ -44,6 +44,7 @@ void member_speech_init(struct member *member)
     member->speech = (struct speech){
         .ledger = {.heap = heap},
         .ties = {.heap = heap},
+        .replies = {.heap = heap},
         .voice = {member, member_hold, member_reply_later, member_listen, member_push, member_call, member_reaches},
     };
 }
@@ -219,6 +220,7 @@ void member_hear(struct member *member, struct news news)
     news.time_ns = member->speech.delivery->time_ns;
     member->service->hear(member->service_self, &news, &out);
     member_notices_tell(member, NULL, &out.notices);
+    member_ties_flush(member);
     member->tick_at_ns = out.tick_at_ns;
 }
 
@@ -287,5 +289,6 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
         execute_word(member, &word);
     else
         member_execute(member, delivery);
+    member_ties_flush(member);
     member->speech.delivery = NULL;
 }

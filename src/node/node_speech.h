@@ -104,6 +104,8 @@ void member_askers_leave(struct member *member, uint32_t node, bool for_good);
 
 /* node_tie.c */
 void member_tie_reply(struct member *member, uint64_t connection, struct span value);
+/* After the service has returned, and its notices are told. */
+void member_ties_flush(struct member *member);
 void member_tie_push(struct member *member, uint64_t connection, struct span value);
 void member_tie_ended(struct member *member, uint64_t connection);
 void member_ties_turn(struct member *member);

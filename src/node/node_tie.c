@@ -11,7 +11,7 @@ enum tie_flag {
     TIE_AGAIN = 4, /* was held when this node was given up */
     TIE_ENDS = 8,  /* the group is to hear that the connection has ended */
 };
-enum { ENDED_A_WORD_MAX = 1024 };
+enum { ENDED_A_WORD_MAX = 1024, REPLY_HEAD_SIZE = 16 };
 
 static const char ended[] = "ERR the connection ended while the command waited; it has had no effect";
 static const char lost[] =
@@ -146,11 +146,36 @@ void member_tie_answered(struct member *member, uint64_t connection, const struc
         ledger_remove(&member->speech.ties, tie, 1);
 }
 
-void member_tie_reply(struct member *member, uint64_t connection, struct span value)
+static void reply_now(struct member *member, uint64_t connection, struct span value)
 {
     struct row *tie = tie_of(member, connection);
     if (tie != NULL)
         finish_held(member, tie, ANSWER_VALUE, value);
+}
+
+/* A cache must hear that a key has changed before it gets an answer that shows it (contract/notice.h). */
+void member_tie_reply(struct member *member, uint64_t connection, struct span value)
+{
+    bool behind_notices = member->service->speaks_on_demand && member->node->notices_wanted != 0;
+    uint8_t *at = behind_notices ? buffer_grow(&member->speech.replies, REPLY_HEAD_SIZE + value.size) : NULL;
+    if (at == NULL) {
+        reply_now(member, connection, value);
+        return;
+    }
+    store_u64(at, connection);
+    store_u64(at + 8, value.size);
+    memcpy(at + REPLY_HEAD_SIZE, value.data, value.size);
+}
+
+void member_ties_flush(struct member *member)
+{
+    struct buffer *replies = &member->speech.replies;
+    if (replies->size == 0)
+        return;
+    for (const uint8_t *at = replies->data; at < replies->data + replies->size;
+         at += REPLY_HEAD_SIZE + load_u64(at + 8))
+        reply_now(member, load_u64(at), span_of(at + REPLY_HEAD_SIZE, load_u64(at + 8)));
+    buffer_free(replies);
 }
 
 void member_tie_push(struct member *member, uint64_t connection, struct span value)
