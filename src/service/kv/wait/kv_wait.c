@@ -1,7 +1,7 @@
 /* Waiting and being served (kv_wait.h).
  *
  * Keys that change while somebody waits for them are *stirred*, and served in that order when the delivery is over. A
- * waiter that is served may stir others, as BLMOVE does. What a command stirred that then waits is forgotten, so each
+ * waiter that is served may stir others, as BLMOVE does. What one stirs that goes on waiting is forgotten, so each
  * round of that takes a waiter away, and it ends. */
 #include "service/kv/wait/kv_waiter.h"
 
@@ -51,7 +51,8 @@ static void stir_keys_of_databases(struct kv *kv)
 static void unstir(struct kv_waiting *waiting, uint64_t place)
 {
     uint64_t rank;
-    (void)items_search(&waiting->marked, &(struct item_key){.tail = items_at(&waiting->stirred, place).key}, &rank, NULL);
+    (void)items_search(&waiting->marked, &(struct item_key){.tail = items_at(&waiting->stirred, place).key}, &rank,
+                       NULL);
     items_erase(&waiting->marked, rank, 1);
     items_erase(&waiting->stirred, place, 1);
 }
@@ -102,7 +103,6 @@ bool kv_wait(struct kv_call *call, const struct kv_wait *wait)
         return true;
     if (kv->voice == NULL || !kv->voice->hold(kv->voice->context, &waiter.ticket))
         return kv_call_failed(call, cannot_wait);
-    unstir_from(&kv->waiting, 0);
     kv_waiter_add(kv, &waiter);
     return true;
 }
@@ -189,7 +189,8 @@ void kv_unblock(struct kv_call *call)
     if (!kv_call_integer(call, kv_call_next(call), &node) || !kv_call_integer(call, kv_call_next(call), &connection))
         return;
     struct waiter waiter;
-    bool waits = !call->nested && kv_waiter_of(call->kv, (struct asker_id){(uint32_t)node, (uint64_t)connection}, &waiter);
+    bool waits = !call->nested &&
+                 kv_waiter_of(call->kv, (struct asker_id){(uint32_t)node, (uint64_t)connection}, &waiter);
     if (waits && kv_argument_is(kv_call_next(call), "ERROR"))
         release(call->kv, &waiter, span_string(KV_ANSWER_UNBLOCKED));
     else if (waits)

@@ -50,7 +50,10 @@ static inline void kv_waiters_join(struct kv_waiters *clients, struct kv_test *t
 {
     *clients = (struct kv_waiters){
         .test = test,
-        .voice = {.context = clients, .hold = kv_waiters_hold, .reply = kv_waiters_reply, .reaches = kv_waiters_reaches},
+        .voice = {.context = clients,
+                  .hold = kv_waiters_hold,
+                  .reply = kv_waiters_reply,
+                  .reaches = kv_waiters_reaches},
     };
     test->voice = &clients->voice;
 }

@@ -31,8 +31,8 @@ void kv_wait_load(struct kv *kv)
     kv->waiting.stirred.pool = kv->waiting.marked.pool = &kv->pool;
     kv->waiting.count = items_count(&waiters);
     kv->waiting.lines = kv_value_own(kv, LINES).items;
-    kv->waiting.due_ns =
-        items_count(&timeouts) == 0 ? SERVICE_NO_TICK : (int64_t)item_key_number(items_at(&timeouts, 0).key, 0, 8);
+    kv->waiting.due_ns = items_count(&timeouts) == 0 ? SERVICE_NO_TICK
+                                                     : (int64_t)item_key_number(items_at(&timeouts, 0).key, 0, 8);
 }
 
 /* ---- changing ---- */

@@ -1,0 +1,135 @@
+"""Commands that wait, on three real nodes: order, timeouts, clients that go, nodes that die (docs/waiting.md)."""
+import itertools
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+from groups_test import NODES, Cluster, refused, until
+from speech_test import Line
+
+
+def blocked(cluster, node):
+    return cluster.ask(node, "CLIENT", "LIST").count("flags=b")
+
+
+def waiter(cluster, node, *commands):
+    """Returns when the group knows it."""
+    line = Line(cluster, node, "CLIENT ID", *commands)
+    line.id = str(line.hear())
+    until(f"{commands} waits", lambda: "flags=b" in cluster.ask(node, "CLIENT", "LIST", "ID", line.id))
+    return line
+
+
+def writable(cluster, nodes):
+    until(f"{nodes} take writes", lambda: all(cluster.ask(node, "SET", "ready", "1") == "OK" for node in nodes))
+
+
+def push_once(cluster, node, key):
+    """At once, though nobody may lead; the rename makes it safe to repeat."""
+    assert cluster.ask(node, "PING") == "PONG"
+    until(f"{key} is pushed", lambda: cluster.ask(node, "RENAME", f"{key}:ready", key) in ("OK", "-ERR no such key"))
+
+
+def served_in_order_of_arrival(cluster):
+    lines = [waiter(cluster, node, f"BLPOP own:{node} line 0", "ECHO behind") for node in (2, 3, 1, 3, 1, 2)]
+    assert "blocked_clients:2\r" in cluster.ask(1, "INFO", "clients")
+    assert "total_blocking_keys:4\r" in cluster.ask(1, "INFO", "clients")
+    assert cluster.ask(1, "RPUSH", "line", *"abcdef") == 6
+    assert [(line.hear(), line.hear()) for line in lines] == [(["line", letter], "behind") for letter in "abcdef"]
+
+
+def all_types_wait(cluster):
+    assert cluster.ask(1, "XGROUP", "CREATE", "doomed", "g", "$", "MKSTREAM") == "OK"
+    lowest = waiter(cluster, 1, "BZPOPMIN ranks 0")
+    reader = waiter(cluster, 2, "XREAD BLOCK 0 STREAMS events $")
+    consumer = waiter(cluster, 3, "XREADGROUP GROUP g c BLOCK 0 STREAMS doomed >")
+    writer = Line(cluster, 3, "MULTI", "ZADD ranks 2 b", "ZADD ranks 1 a", "XADD events 1-1 f v", "DEL doomed", "EXEC")
+    assert [writer.hear() for _ in range(6)][-1] == [1, 1, "1-1", 1]
+    assert lowest.hear() == ["ranks", "a", "1"]
+    assert reader.hear() == [["events", [["1-1", ["f", "v"]]]]]
+    refused(consumer.hear(), "NOGROUP")
+
+
+def waiting_ends(cluster):
+    for node in NODES:
+        line = Line(cluster, node, "BLPOP nothing 0.01", "MULTI", "BLPOP nothing 0", "EXEC")
+        assert [line.hear() for _ in range(4)] == [None, "OK", "QUEUED", [None]]
+        line = waiter(cluster, node, "BLMOVE nothing other LEFT LEFT 0")
+        assert [cluster.ask(node, "CLIENT", "UNBLOCK", line.id, "ERROR") for _ in range(2)] == [1, 0]
+        refused(line.hear(), "UNBLOCKED")
+        line = waiter(cluster, node, "BLPOP left 0")
+        pusher = Line(cluster, node, f"CLIENT KILL ID {line.id}", "RPUSH left x", "LPOP left")
+        assert [pusher.hear() for _ in range(3)] == [1, 1, "x"]
+        waiter(cluster, node, "BLPOP left 0").close()
+        until("its node sees it go", lambda at=node: blocked(cluster, at) == 0)
+        pusher.say("RPUSH left y", "LPOP left")
+        assert [pusher.hear() for _ in range(2)] == [1, "y"]
+
+
+def each_element_goes_to_one_client(cluster):
+    """Half of the workers time out all the time, which races with the pushes."""
+    def work(node, timeout):
+        line, taken = Line(cluster, node), []
+        while "end" not in taken:
+            line.say(f"BLPOP jobs {timeout}")
+            taken += (line.hear() or [])[1:]
+        return taken
+
+    workers = list(itertools.product(NODES, (0, 0.001)))
+    jobs = [str(number) for number in range(100)] + ["end"] * len(workers)
+    with ThreadPoolExecutor(len(workers)) as pool:
+        results = [pool.submit(work, *worker) for worker in workers]
+        for node, job in zip(itertools.cycle(NODES), jobs):
+            assert cluster.ask(node, "RPUSH", "jobs", job) > 0
+    assert sorted(job for result in results for job in result.result()) == sorted(jobs)
+
+
+def dead_nodes_swallow_nothing(cluster):
+    """Each node dies in turn, so whoever leads does too."""
+    for dies in NODES:
+        stays, pushes = [node for node in NODES if node != dies]
+        doomed, line = waiter(cluster, dies, "BLPOP k 0"), waiter(cluster, stays, "BLPOP k 0")
+        assert cluster.ask(pushes, "RPUSH", "k:ready", "x") == 1
+        cluster.kill(dies)
+        push_once(cluster, pushes, "k")
+        assert line.hear() == ["k", "x"]
+        doomed.close()
+        cluster.start(dies)
+        writable(cluster, NODES)
+
+
+def waiters_end_with_the_cluster(cluster):
+    lines = [waiter(cluster, node, "BLPOP k 0") for node in NODES]
+    assert cluster.ask(1, "RPUSH", "k:ready", "x") == 1
+    for node in NODES:
+        cluster.kill(node)
+    for line in lines:
+        line.close()
+    cluster.start(1)
+    cluster.start(2)
+    until("node 1 answers", lambda: cluster.ask(1, "PING") == "PONG")
+    push_once(cluster, 1, "k")
+    until("nobody waits", lambda: "total_blocking_keys:0\r" in cluster.ask(1, "INFO", "clients"))
+    assert cluster.ask(1, "LPOP", "k") == "x"
+
+
+def run(cluster):
+    for node in NODES:
+        cluster.start(node, "--init")
+    writable(cluster, NODES)
+    served_in_order_of_arrival(cluster)
+    all_types_wait(cluster)
+    waiting_ends(cluster)
+    each_element_goes_to_one_client(cluster)
+    dead_nodes_swallow_nothing(cluster)
+    waiters_end_with_the_cluster(cluster)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="lockstep-waiting-") as root:
+        nodes = Cluster(root)
+        try:
+            run(nodes)
+        finally:
+            for process in nodes.processes.values():
+                process.kill()
+                process.wait()
