@@ -56,7 +56,8 @@ for build in 'gcc -O0' 'gcc -O3' 'clang -O0' 'clang -O2'; do
                 -I"$1/../include" -c "$2" -o "$3/$(echo "$2" | tr / _).o"' \
             sh "$src" '{}' "$work/$name.d"
     # shellcheck disable=SC2046
-    ${build% *} "$work/$name.d"/*.o -o "$work/$name.bin" $(pkg-config --libs libisal liblzf jansson lua5.4) -lm -ldl
+    ${build% *} "$work/$name.d"/*.o "$LOCKSTEP_BUILD/lua51.o" -o "$work/$name.bin" \
+        $(pkg-config --libs libisal liblzf jansson lua5.4) -lm -ldl
     hashes "$name" "$work/$name.bin"
     same "$name"
     rm -r "$work/$name.d"

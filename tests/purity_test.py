@@ -34,6 +34,24 @@ ALLOWED = {
 # What only the named object may need: pure functions of ISA-L and LibLZF.
 ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi"}, "rdb.c.o": {"crc64_jones_refl", "lzf_decompress"}}
 
+# The machine of scripts (service/kv/script/script_machine.h) has memory and a locale of its own, one for each thread.
+# Its Lua needs no allocator, clock or random numbers, and of libm only what is exact or computed with integers.
+ALLOWED_FOR["script_machine.c.o"] = set("""
+    mmap munmap madvise newlocale uselocale freelocale _setjmp _longjmp __longjmp_chk
+    pthread_once pthread_key_create pthread_setspecific __tls_get_addr""".split())
+ALLOWED_FOR["script_hooks.c.o"] = {"__extenddftf2", "__trunctfdf2"} | {
+    name + "f128" for name in "acos asin atan atan2 cos cosh exp log log10 pow sin sinh tan tanh".split()}
+LUA_COMPUTES = """
+    _setjmp __longjmp_chk floor fmod frexp ldexp modf sqrt localeconv __ctype_b_loc __ctype_tolower_loc
+    __ctype_toupper_loc __snprintf_chk __sprintf_chk __vsnprintf_chk __strncpy_chk strcat strchr strcpy strcspn
+    strncasecmp strncat strncmp strncpy strpbrk strstr strtod strtoul"""
+LUA_WITHHELD = """
+    __assert_fail abort exit __errno_location strerror __fprintf_chk __vfprintf_chk
+    fclose feof ferror fopen fputc fputs fread freopen fwrite getc ungetc"""  # for print, loadfile and last words
+ALLOWED_FOR["lua51.o"] = set((LUA_COMPUTES + LUA_WITHHELD).split())
+WRITABLE_FOR = {"script_machine.c.o": {"machine", "machine_key", "machine_once"},
+                "lua51.o": {"locale_decimal_point", "bool_options.2", "options.1"}}  # of cjson, and never changed
+
 WRITABLE_TYPES = set("DdBbCGgSs")
 
 
@@ -81,7 +99,7 @@ def complaints(archives):
         place = f"{module}: {each.name}"
         for name in sorted(each.undefined - provided - ALLOWED - ALLOWED_FOR.get(each.name, set())):
             yield f"{place} needs {name}, which a core must not call"
-        for name in sorted(each.writable):
+        for name in sorted(each.writable - WRITABLE_FOR.get(each.name, set())):
             yield f"{place} has the writable global {name}; a core keeps its state in its member"
 
 

@@ -39,16 +39,23 @@ struct service_call {
     struct span bytes; /* one command, encoded; lives until the delivery is over. node/ makes a bundle of it. */
 };
 
+/* Takes lines for the operator of this node, which may hold any bytes. */
+struct service_log {
+    void *context;
+    void (*write)(void *context, struct span line); /* may be NULL */
+};
+
 struct service_out {
     struct buffer *reply; /* append exactly one RESP3 value, unless the request is held; NULL with news */
     int64_t tick_at_ns;   /* set to the agreed time at which a TICK is wanted, or SERVICE_NO_TICK; kept from delivery
                              to delivery, so write it only to change it */
     struct service_call *calls;
     uint32_t call_count, call_capacity;
-    const struct voice *voice; /* for a service that hears; NULL in reads, and where the group cannot speak */
-    uint8_t notices_wanted;    /* enum notices_wanted */
-    struct notices notices;    /* may be set by a delivery; they live until the next */
-    bool reports;              /* set by a read: there is something for `upkeep` to say */
+    const struct service_log *log; /* may be NULL */
+    const struct voice *voice;     /* for a service that hears; NULL in reads, and where the group cannot speak */
+    uint8_t notices_wanted;        /* enum notices_wanted */
+    struct notices notices;        /* may be set by a delivery; they live until the next */
+    bool reports;                  /* set by a read: there is something for `upkeep` to say */
 };
 #define SERVICE_NO_TICK INT64_MAX
 
@@ -65,11 +72,13 @@ enum { SERVICE_DATABASES_MAX = 16 };
 
 /* What a node tells of its copy for INFO. No part of the state: they begin at 0 with the node. */
 struct service_figures {
+    uint64_t scripts;      /* that are stored */
+    uint64_t script_bytes; /* that Lua held at the end of the last one */
     uint64_t awaited;      /* keys that clients of any node wait for, */
     uint64_t needed;       /* and those whose deletion would end that */
     uint64_t hits, misses; /* keys that this node's clients looked for, and found or not */
     uint64_t evicted;
-    uint64_t expired;  /* keys removed because their time was over */
+    uint64_t expired; /* keys removed because their time was over */
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };
 

@@ -340,7 +340,7 @@ static bool read_here(struct front_call *call, uint32_t group)
     buffer_clear(&front->other);
     buffer_clear(&front->value);
     front->listening.reader = connection;
-    bool done = front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1) &&
+    bool done = front_encode_call(&front->other, call) &&
                 node_read_local(front->node, group, buffer_span(&front->other), &front->value);
     front->listening.reader = NULL;
     if (done)
@@ -380,7 +380,7 @@ static enum front_outcome submit(struct front_call *call)
 
     bool by_log = !read || connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
-    if (!front_encode(bundle, call->spec->op, front_flags(connection), &call->words, 1)) {
+    if (!front_encode_call(bundle, call)) {
         node_request_abandon(front->node, group, !by_log);
         return reject(call, "OOM no memory left to hold the request");
     }

@@ -105,6 +105,11 @@ static void section_memory(struct front *front, struct buffer *out)
     }
     if (process.machine_bytes > 0)
         print_bytes(out, "total_system_memory", process.machine_bytes);
+    struct service_figures figures;
+    if (front_service_figures(front, &figures)) {
+        print_bytes(out, "used_memory_lua", figures.script_bytes);
+        front_print(out, "number_of_cached_scripts:%llu\r\n", (unsigned long long)figures.scripts);
+    }
     print_bytes(out, "maxmemory", front->options.memory_bytes_max);
     front_print(out, "maxmemory_policy:");
     config_shared.print(front, KV_POLICY, out);

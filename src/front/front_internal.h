@@ -143,9 +143,9 @@ struct front {
     struct listening listening;
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
-    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
-    struct shared_settings heard, wished;       /* from `default`; by this node's options */
-    uint64_t wished_places;                     /* bits: the names that those used */
+    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE];  /* values of config_idle; empty: not set */
+    struct shared_settings heard, wished;        /* from `default`; by this node's options */
+    uint64_t wished_places;                      /* bits: the names that those used */
     struct known_group groups[FRONT_GROUPS_MAX]; /* `default` first; behind it the number 0 is a free place */
     int64_t upkeep_ns;                           /* none before */
 };
@@ -185,6 +185,8 @@ front_plain *front_plain_of(uint16_t op);
 front_plain front_help;
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
+/* The same for the service, with the connection's flags (front_script.c). */
+bool front_encode_call(struct buffer *out, const struct front_call *call);
 
 /* Sets `full` and `memory_flags`. */
 void front_look_at_memory(struct front *front);

@@ -154,8 +154,8 @@ void front_multi_queue(struct front_call *call)
     if (size > call->front->limits.query_bytes_max) {
         transaction->failed = true;
         answer(call, "ERR the transaction is larger than the limit client-query-buffer-limit");
-    } else if (!front_encode(&transaction->queued, call->spec->op,
-                             local ? TRANSACTION_LOCAL : front_flags(call->connection), &call->words, first)) {
+    } else if (local ? !front_encode(&transaction->queued, call->spec->op, TRANSACTION_LOCAL, &call->words, first)
+                     : !front_encode_call(&transaction->queued, call)) {
         no_memory(call);
     } else {
         transaction->count++;

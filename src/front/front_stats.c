@@ -157,6 +157,8 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         any = true;
         out->awaited += figures.awaited;
         out->needed += figures.needed;
+        out->scripts += figures.scripts;
+        out->script_bytes += figures.script_bytes;
         out->hits += figures.hits;
         out->misses += figures.misses;
         out->expired += figures.expired;

@@ -165,6 +165,7 @@ struct node_options {
     /* Told while node_create reads a checkpoint or the log, which may take a while. May be NULL. */
     void (*progress)(void *context, const char *what, uint64_t done_bytes, uint64_t bytes);
     void *progress_context;
+    struct service_log service_log;
     uint64_t boot; /* differs after each boot of the machine; 0: not known */
     uint64_t seed;
     struct disk *disk;

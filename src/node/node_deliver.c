@@ -79,6 +79,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
     struct service_call calls[DELIVER_CALLS_MAX];
     struct service_out out = {.reply = &member->reply,
                               .tick_at_ns = member->tick_at_ns,
+                              .log = &member->node->options->service_log,
                               .calls = calls,
                               .call_capacity = DELIVER_CALLS_MAX,
                               .notices_wanted = member->node->notices_wanted,
@@ -262,8 +263,10 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
                                 .level = member_level(member),
                                 .asked_here = origin == member->node->options->id};
     if (!command_open(command_bytes, &delivery.command)) return false;
-    struct service_out out = {
-        .reply = reply, .tick_at_ns = member->tick_at_ns, .notices_wanted = member->node->notices_wanted};
+    struct service_out out = {.reply = reply,
+                              .log = &member->node->options->service_log,
+                              .tick_at_ns = member->tick_at_ns,
+                              .notices_wanted = member->node->notices_wanted};
     size_t from = reply->size;
     member->service->deliver(member->service_self, &delivery, &out);
     if (out.notices.list.size > 0 || out.notices.missed)

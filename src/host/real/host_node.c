@@ -275,6 +275,15 @@ static void tell_progress(void *context, const char *what, uint64_t done_bytes, 
            host->options.id, what, done_bytes >> 20, bytes >> 20);
 }
 
+static void tell_script_line(void *context, struct span line)
+{
+    struct real_host *host = context;
+    char text[400] = {0};
+    for (size_t i = 0; i < line.size && i < sizeof text - 1; i++)
+        text[i] = (char)(line.data[i] < ' ' ? ' ' : line.data[i]); /* it must not forge another line */
+    report(&host->report, REPORT_NOTICE, "node %" PRIu32 ": a script says: %s", host->options.id, text);
+}
+
 static void fill_node_options(struct real_host *host, uint64_t identity)
 {
     const struct host_options *options = &host->options;
@@ -308,6 +317,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
         node->accept_loss = (uint32_t)strtoul(options->accept_loss, NULL, 16);
     node->progress = tell_progress;
     node->progress_context = host;
+    node->service_log = (struct service_log){host, tell_script_line};
     node->boot = boot_of_machine();
     node->seed = host_draw_seed();
     node->disk = real_disk_door(host->disk);

@@ -1,6 +1,8 @@
 /* The prefixes of groups as bytes (directory_borders.h). */
 #include "service/directory/directory_borders.h"
 
+#include "contract/command.h"
+
 struct span directory_borders(const struct directory *directory, uint8_t out[BORDERS_SIZE_MAX])
 {
     size_t size = 0;
@@ -14,6 +16,16 @@ struct span directory_borders(const struct directory *directory, uint8_t out[BOR
         size += BORDER_HEAD_SIZE + group->prefix_size;
     }
     return (struct span){out, size};
+}
+
+struct span directory_borders_take(struct span *arguments)
+{
+    struct span last = {0};
+    for (struct span rest = *arguments; rest.size > 0;)
+        (void)argument_next(&rest, &last);
+    if (arguments->size > 0)
+        arguments->size -= ARGUMENT_HEADER_SIZE + last.size;
+    return last;
 }
 
 uint32_t directory_borders_owner(struct span borders, struct span key)

@@ -12,6 +12,9 @@ enum { BORDER_HEAD_SIZE = 5, BORDERS_SIZE_MAX = DIRECTORY_GROUPS_MAX * (BORDER_H
 /* Empty when all keys belong to `default`. */
 struct span directory_borders(const struct directory *directory, uint8_t out[BORDERS_SIZE_MAX]);
 
+/* Takes them off the end of a command's arguments. */
+struct span directory_borders_take(struct span *arguments);
+
 /* The number of a key's group. `borders` may be any bytes. */
 uint32_t directory_borders_owner(struct span borders, struct span key);
 

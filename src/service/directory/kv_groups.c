@@ -36,8 +36,10 @@ static void *groups_create(struct heap *heap, const struct group_spec *spec)
     self->spec = spec;
     directory_init(&self->directory);
     self->kv = kv_service.create(heap, spec);
-    if (self->kv != NULL)
+    if (self->kv != NULL) {
+        kv_follow_directory(self->kv, &self->directory);
         return self;
+    }
     heap_free(heap, self);
     return NULL;
 }
@@ -109,8 +111,9 @@ static void create_group(struct kv_groups *self, const struct delivery *delivery
         return;
     }
     if (group.prefix_size > 0 && kv_holds_prefix(self->kv, span_of(group.prefix, group.prefix_size))) {
-        (void)reply_error(reply, "ERR the group default holds keys with that prefix, which nobody could reach any more; "
-                                 "rename or delete them first, and let nobody wait for one");
+        (void)reply_error(reply,
+                          "ERR the group default holds keys with that prefix, which nobody could reach any more; "
+                          "rename or delete them first, and let nobody wait for one");
         return;
     }
     self->directory = tried;

@@ -172,6 +172,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
 {
     struct kv *kv = self;
     kv->asked_here = delivery->asked_here;
+    kv->log = out->log;
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
     if (!delivery->read)
@@ -246,6 +247,7 @@ static void kv_figures(const void *self, struct service_figures *out)
 {
     const struct kv *kv = self;
     *out = kv->figures;
+    out->scripts = kv_script_count(kv);
     kv_wait_count_keys(kv, out);
     for (uint32_t db = 0; db < KV_DATABASES; db++) {
         const struct database *database = kv->databases[db];

@@ -14,6 +14,7 @@ enum kv_flag {
     KV_FLAG_NO_TOUCH = 1 << 5, /* what it reads does not count as used */
     KV_FLAG_TRACKED = 1 << 10, /* its client may cache what it reads (NOTICE_READ) */
     KV_FLAG_FULL = 1 << 6,     /* the node that took it is over its limit, and has nothing to evict */
+    KV_FLAG_BORDERS = 1 << 12, /* of a script: one more argument follows the client's (directory_borders.h) */
     KV_FLAG_EVICT = 1 << 14,   /* it is over its limit, and has */
 };
 
@@ -24,5 +25,9 @@ extern const struct service kv_service;
 /* True when a state of that service holds a key that begins with `prefix`, which is not empty; expired keys that are
  * not yet deleted count, and those that somebody waits for. Looks at all keys. */
 bool kv_holds_prefix(const void *self, struct span prefix);
+
+/* For the group that has the directory in its state: scripts keep to that. It is borrowed. */
+struct directory;
+void kv_follow_directory(void *self, const struct directory *directory);
 
 #endif

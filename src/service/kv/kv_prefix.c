@@ -17,3 +17,8 @@ bool kv_holds_prefix(const void *self, struct span prefix)
     }
     return kv_wait_has_prefix(kv, prefix);
 }
+
+void kv_follow_directory(void *self, const struct directory *directory)
+{
+    ((struct kv *)self)->directory = directory;
+}

@@ -49,6 +49,8 @@ enum kv_event_class {
     X(KV_LIST_SIZE, "list-max-listpack-size", -2, INT32_MIN, INT32_MAX) \
     X(KV_STREAM_ENTRIES, "stream-node-max-entries", 100, 0, INT64_MAX) \
     X(KV_HLL_SPARSE_BYTES, "hll-sparse-max-bytes", 3000, 0, INT64_MAX) \
+    X(KV_SCRIPT_STEPS, "script-max-steps", 50000000, 100000, INT64_MAX) \
+    X(KV_SCRIPT_MEMORY, "script-max-memory", 128 << 20, 1 << 20, 1 << 30) \
     X(KV_EVENTS, "notify-keyspace-events", 0, 0, 2 * NOTIFY_NEW - 1) \
     X(KV_POLICY, "maxmemory-policy", POLICY_NOEVICTION, POLICY_NOEVICTION, POLICY_VOLATILE_TTL) \
     X(KV_SAMPLES, "maxmemory-samples", 5, 1, 64) \

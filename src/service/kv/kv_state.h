@@ -99,6 +99,7 @@ struct kv_telling {
 struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
+    const struct directory *directory; /* borrowed; NULL but in `default` */
     struct item_pool pool;
     struct database *databases[KV_ALL_DATABASES];
     uint64_t swapped[KV_ALL_DATABASES]; /* index of the last SWAPDB, which changed all its keys */
@@ -120,9 +121,10 @@ struct kv {
     struct service_figures figures;
     struct buffer read_keys; /* since the last report, as arguments (kv_evict.h) */
     uint32_t read_count;
-    bool asked_here;           /* the present delivery counts for them */
-    const struct voice *voice; /* of the present delivery */
-    struct buffer notices;     /* of the present delivery (kv_notice.h) */
+    bool asked_here;               /* the present delivery counts for them */
+    const struct service_log *log; /* of the present delivery */
+    const struct voice *voice;     /* of the present delivery */
+    struct buffer notices;         /* of the present delivery (kv_notice.h) */
     struct kv_telling telling;
 };
 
@@ -209,6 +211,10 @@ void kv_collect(struct kv *kv, uint64_t bytes);
 void kv_reclaim(struct kv *kv);
 /* When the next one does; KV_NEVER: none. */
 int64_t kv_reclaim_due_ms(const struct kv *kv);
+
+/* --- script/kv_script.c --- */
+
+uint64_t kv_script_count(const struct kv *kv);
 
 /* --- kv_undo.c: all or nothing, for a script. Not nested. --- */
 

@@ -1,0 +1,193 @@
+/* EVAL and SCRIPT. Sources are stored in own rows, under their SHA-1 in hexadecimal:
+ *
+ *   "loaded scripts"      SHA-1 -> source, of SCRIPT LOAD
+ *   "evaluated scripts"   the same, of those that came by EVAL alone
+ *   "evaluated order"     their SHA-1s as keys, oldest first; at most EVALUATED_MAX */
+#include "service/kv/script/script.h"
+
+static const char LOADED[] = "loaded scripts", EVALUATED[] = "evaluated scripts", ORDER[] = "evaluated order";
+static const char NO_SCRIPT[] = "NOSCRIPT No matching script. Please use EVAL.";
+enum { EVALUATED_MAX = 500 };
+
+static bool source_find(struct kv *kv, struct span sha, struct span *source)
+{
+    uint8_t lower[SCRIPT_NAME_SIZE_MAX];
+    sha = script_lower(sha, lower);
+    return script_row_get(kv, LOADED, sha, source) || script_row_get(kv, EVALUATED, sha, source);
+}
+
+static void keep_evaluated(struct kv *kv, struct span sha, struct span source)
+{
+    script_row_add(kv, EVALUATED, sha, source);
+    struct kv_value order = kv_value_own(kv, ORDER);
+    struct items *row = kv_value_edit(&order);
+    items_insert(row, items_count(row), &(struct item_key){.tail = sha}, (struct span){0});
+    if (items_count(row) > EVALUATED_MAX) {
+        (void)script_row_remove(kv, EVALUATED, items_at(row, 0).key);
+        items_erase(row, 0, 1);
+    }
+    kv_value_done(&order, NULL);
+}
+
+uint64_t kv_script_count(const struct kv *kv)
+{
+    return script_row_count(kv, LOADED) + script_row_count(kv, EVALUATED);
+}
+
+static bool refuse(struct script *script, const char *head, struct span word)
+{
+    kv_call_error_with(script->call, head, word, "");
+    return false;
+}
+
+/* #!lua flags=a,b */
+static bool read_flags(struct script *script)
+{
+    struct span source = script->job.source, line;
+    if (!script_take_prefix(&source, "#!")) {
+        script->flags = SCRIPT_UNDECLARED;
+        return true;
+    }
+    if (!script_first_line(source, &line))
+        return !kv_call_failed(script->call, "ERR Invalid script shebang");
+    struct span engine = script_take_word(&line, " \t\r");
+    if (!kv_argument_is(engine, "lua"))
+        return refuse(script, "ERR Unexpected engine in script shebang: #!", engine);
+    while (line.size > 0) {
+        struct span option = script_take_word(&line, " \t\r");
+        if (!script_take_prefix(&option, "flags="))
+            return refuse(script, "ERR Unknown lua shebang option: ", option);
+        for (option = script_unquote(option); option.size > 0;) {
+            struct span name = script_take_word(&option, ",");
+            if (script_flag_named(name) == 0)
+                return refuse(script, "ERR Unexpected flag in script shebang: ", name);
+            script->flags |= script_flag_named(name);
+        }
+    }
+    return true;
+}
+
+/* Pops both. */
+static void set_keys_and_arguments(lua_State *lua)
+{
+    const void *globals = lua_topointer(lua, LUA_GLOBALSINDEX);
+    script_seal(globals, false);
+    lua_setglobal(lua, "ARGV");
+    lua_setglobal(lua, "KEYS");
+    script_seal(globals, true);
+}
+
+static bool prepare(lua_State *lua, struct span source)
+{
+    /* Their places are made once, in the image. */
+    lua_pushboolean(lua, false);
+    lua_pushboolean(lua, false);
+    set_keys_and_arguments(lua);
+    return script_compile(lua, source, "@user_script", "ERR Error compiling script (new function)");
+}
+
+static void evaluate(lua_State *lua)
+{
+    script_push_arguments(lua);
+    set_keys_and_arguments(lua);
+    script_invoke(lua, 0);
+}
+
+void kv_eval(struct kv_call *call)
+{
+    uint8_t sha[SCRIPT_SHA_SIZE];
+    struct span source = kv_call_next(call), known;
+    script_sha(source, sha);
+    struct script script = {
+        .job = {.source = source, .prepare = prepare, .act = evaluate}, .call = call, .name = span_of(sha, sizeof sha)};
+    if (!script_count_keys(&script, KV_ERROR_INTEGER) || !read_flags(&script))
+        return;
+    script_run(&script);
+    if (script.began && call->kv->bytes + source.size <= call->bytes_max && !source_find(call->kv, script.name, &known))
+        keep_evaluated(call->kv, script.name, source);
+}
+
+void kv_eval_ro(struct kv_call *call)
+{
+    kv_eval(call);
+}
+
+void kv_evalsha(struct kv_call *call)
+{
+    struct script script = {.job = {.prepare = prepare, .act = evaluate}, .call = call, .name = kv_call_next(call)};
+    if (script.name.size == SCRIPT_SHA_SIZE && !script_count_keys(&script, KV_ERROR_INTEGER))
+        return;
+    if (!source_find(call->kv, script.name, &script.job.source))
+        kv_call_error(call, NO_SCRIPT);
+    else if (read_flags(&script))
+        script_run(&script);
+}
+
+void kv_evalsha_ro(struct kv_call *call)
+{
+    kv_evalsha(call);
+}
+
+static void keep_loaded(lua_State *lua)
+{
+    (void)lua;
+    struct script *script = script_now();
+    uint8_t digits[SCRIPT_SHA_SIZE];
+    script_sha(script->job.source, digits);
+    struct span sha = span_of(digits, sizeof digits);
+    (void)script_row_remove(script->call->kv, EVALUATED, sha);
+    script_row_add(script->call->kv, LOADED, sha, script->job.source);
+    kv_call_bulk(script->call, sha);
+}
+
+void kv_script_load(struct kv_call *call)
+{
+    struct script script = {.job = {.source = kv_call_next(call), .prepare = prepare, .act = keep_loaded},
+                            .call = call};
+    if (call->kv->bytes + script.job.source.size > call->bytes_max)
+        kv_call_error(call, KV_ERROR_MEMORY);
+    else if (read_flags(&script))
+        (void)script_work(&script);
+}
+
+void kv_script_exists(struct kv_call *call)
+{
+    kv_call_array(call, call->argc);
+    for (struct span source; kv_call_more(call);)
+        kv_call_count(call, source_find(call->kv, kv_call_next(call), &source));
+}
+
+void kv_script_show(struct kv_call *call)
+{
+    struct span source;
+    if (source_find(call->kv, kv_call_next(call), &source))
+        kv_call_bulk(call, source);
+    else
+        kv_call_error(call, NO_SCRIPT);
+}
+
+void kv_script_flush(struct kv_call *call)
+{
+    struct span mode = kv_call_next(call);
+    if (call->argc > 1 || (call->argc == 1 && !kv_argument_is(mode, "sync") && !kv_argument_is(mode, "async"))) {
+        kv_call_error(call, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+        return;
+    }
+    script_row_clear(call->kv, LOADED);
+    script_row_clear(call->kv, EVALUATED);
+    script_row_clear(call->kv, ORDER);
+    kv_call_ok(call);
+}
+
+void kv_script_kill(struct kv_call *call)
+{
+    kv_call_error(call, SCRIPT_ERROR_NOT_BUSY);
+}
+
+void kv_script_debug(struct kv_call *call)
+{
+    if (kv_argument_is(kv_call_next(call), "no"))
+        kv_call_ok(call);
+    else
+        kv_call_error(call, SCRIPT_ERROR_DEBUGGER);
+}

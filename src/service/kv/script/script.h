@@ -1,0 +1,157 @@
+/* Scripts and functions: what their files share. Every member runs every script that may write, on the machine of
+ * script_machine.h; docs/scripts.md says what users may rely on. */
+#ifndef LOCKSTEP_SERVICE_KV_SCRIPT_H
+#define LOCKSTEP_SERVICE_KV_SCRIPT_H
+
+#include "service/directory/directory_borders.h"
+#include "service/kv/kv_value.h"
+#include "service/kv/script/script_hooks.h"
+#include "service/kv/script/script_machine.h"
+
+/* Stored with functions. */
+enum script_flag {
+    SCRIPT_NO_WRITES = 1 << 0,
+    SCRIPT_ALLOW_OOM = 1 << 1,
+    SCRIPT_FLAG_COUNT = 5,      /* that have names; the others mean nothing here */
+    SCRIPT_UNDECLARED = 1 << 7, /* it has no line with #! */
+};
+extern const char *const script_flag_names[SCRIPT_FLAG_COUNT];
+
+enum { SCRIPT_SHA_SIZE = 40, SCRIPT_NAME_SIZE_MAX = 255 };
+
+#define SCRIPT_ERROR_DEBUGGER "ERR there is no debugger of scripts: they run on all members, and none may wait"
+#define SCRIPT_ERROR_NOT_BUSY "NOTBUSY No scripts in execution right now."
+
+struct script {
+    struct script_job job; /* first */
+    struct kv_call *call;  /* its `rest` are the keys and arguments */
+    struct span name;      /* SHA-1, function or library */
+    unsigned flags;
+    uint32_t key_count;
+    struct span borders; /* in the command, or in the next */
+    uint8_t own_borders[BORDERS_SIZE_MAX];
+
+    uint32_t db;
+    bool resp3;
+    bool began, wrote;
+    uint64_t grown_bytes; /* of the data, since the last flush */
+    uint64_t held_bytes;  /* outside the arena until its end, beside kv.undo.bytes */
+};
+
+static inline struct script *script_now(void)
+{
+    return (struct script *)script_job();
+}
+
+/* Of a string or a number; else empty. */
+static inline struct span script_span(lua_State *lua, int index)
+{
+    size_t size = 0;
+    const char *bytes = lua_tolstring(lua, index, &size);
+    return span_of(bytes, size);
+}
+
+static inline struct span script_check_span(lua_State *lua, int index)
+{
+    size_t size = 0;
+    const char *bytes = luaL_checklstring(lua, index, &size);
+    return span_of(bytes, size);
+}
+
+static inline void script_push(lua_State *lua, struct span bytes)
+{
+    lua_pushlstring(lua, bytes.size > 0 ? (const char *)bytes.data : "", bytes.size);
+}
+
+/* Without its fraction; INT64_MIN when that does not fit. */
+static inline int64_t script_integer(double number)
+{
+    return number >= -0x1p63 && number < 0x1p63 ? (int64_t)number : INT64_MIN;
+}
+
+/* --- script_run.c. What returns false has answered with an error. --- */
+
+/* Takes the number of keys; `error` is the answer to what is no number. */
+bool script_count_keys(struct script *script, const char *error);
+/* Does the job, under the budgets of the settings. */
+bool script_work(struct script *script);
+/* The same for one that runs commands: heeds its flags, and takes back what it did when it is over a budget. */
+void script_run(struct script *script);
+/* Ends the job unless it can hold so many bytes more. */
+void script_need(const struct script *script, uint64_t bytes);
+
+/* For `prepare`: pushes the source, less a line with #!, as a function. */
+bool script_compile(lua_State *lua, struct span source, const char *name, const char *error_head);
+/* For `act`: pushes the table of keys and that of arguments; calls a function with its arguments and answers. */
+void script_push_arguments(lua_State *lua);
+void script_invoke(lua_State *lua, int argument_count);
+
+/* --- script_text.c --- */
+
+void script_sha(struct span bytes, uint8_t out[SCRIPT_SHA_SIZE]);
+/* Empty when it is too long for a name. */
+struct span script_lower(struct span name, uint8_t out[SCRIPT_NAME_SIZE_MAX]);
+bool script_is_name(struct span name);
+/* True when the text begins with the prefix, which is then taken off. */
+bool script_take_prefix(struct span *text, const char *prefix);
+/* Takes what stands before the next of these separators, and all that follow it at once. */
+struct span script_take_word(struct span *text, const char *separators);
+struct span script_unquote(struct span word);
+/* False when it has no end. */
+bool script_first_line(struct span source, struct span *out);
+/* 0: there is none of that name. */
+unsigned script_flag_named(struct span name);
+
+/* --- script_value.c: between RESP and Lua --- */
+
+void script_push_reply(lua_State *lua, struct span reply, bool resp3);
+/* Answers the call with the value on top of the stack. */
+void script_answer(lua_State *lua);
+/* The value on top becomes {field = value}. */
+void script_wrap(lua_State *lua, const char *field);
+/* Pushes a field of the value on top if that is a table and the field of this type. Asks no metatable. */
+bool script_field(lua_State *lua, const char *field, int type);
+
+/* --- script_command.c --- */
+
+/* The command that the stack names, or NULL. */
+const struct command_spec *script_command_named(lua_State *lua);
+/* Executes the command that the stack holds and pushes its answer. False: that is an error. */
+bool script_command(lua_State *lua);
+
+/* --- script_price.c --- */
+
+/* Steps for what a command may look through, beside its arguments and its answer. */
+uint64_t script_command_steps(const struct script *script, const struct command_spec *spec,
+                              const struct command *command);
+
+/* --- what scripts find. Each adds to the table on top of the stack. --- */
+
+void script_open_api(lua_State *lua);
+void script_open_common_api(lua_State *lua); /* the part that a library has while it loads */
+void script_open_patterns(lua_State *lua);
+void script_open_msgpack(lua_State *lua);
+void script_open_struct(lua_State *lua);
+/* Seals it, and makes reading what it lacks an error (script_globals.c). */
+void script_make_strict(lua_State *lua);
+
+/* --- script_library.c --- */
+
+void script_library_open(lua_State *lua);
+/* A `prepare`. Leaves a table: for each function's name in lower case, a table with these places. */
+bool script_library_prepare(lua_State *lua, struct span source);
+enum { REGISTERED_NAME = 1, REGISTERED_CALLBACK, REGISTERED_DESCRIPTION, REGISTERED_FLAGS };
+/* From its first line. False after an answered error. */
+bool script_library_name(struct kv_call *call, struct span source, struct span *out);
+
+/* --- script_rows.c: own rows whose keys ascend --- */
+
+bool script_row_get(struct kv *kv, const char *row, struct span key, struct span *value);
+/* Adds what is not there. */
+void script_row_add(struct kv *kv, const char *row, struct span key, struct span value);
+/* False: it was not there. */
+bool script_row_remove(struct kv *kv, const char *row, struct span key);
+void script_row_clear(struct kv *kv, const char *row);
+uint64_t script_row_count(const struct kv *kv, const char *row);
+
+#endif

@@ -1,0 +1,214 @@
+/* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
+ * where the script's will. No budget ends a script while the command runs. */
+#include "service/kv/script/script.h"
+
+enum { STEPS_PER_COMMAND = 64, STEPS_PER_ARGUMENT = 16 };
+
+/* --- commands of the front that have the same answer on every member --- */
+
+static void own_ping(struct kv_call *call)
+{
+    if (call->argc > 1)
+        kv_call_error_arity(call);
+    else if (call->argc == 1)
+        kv_call_bulk(call, kv_call_next(call));
+    else
+        (void)reply_simple(call->reply, "PONG");
+}
+
+static void own_select(struct kv_call *call)
+{
+    int64_t db;
+    if (!kv_call_integer(call, kv_call_next(call), &db) ||
+        kv_call_failed(call, db < 0 || db >= KV_DATABASES ? "ERR DB index is out of range" : NULL))
+        return;
+    script_now()->db = (uint32_t)db;
+    kv_call_ok(call);
+}
+
+static void own_time(struct kv_call *call)
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    int64_t time_ns = call->time_ms > call->kv->now_ms ? call->time_ms * NS_PER_MS : call->kv->now_ns;
+    kv_call_array(call, 2);
+    kv_call_bulk(call, span_of(digits, number_print_i64(digits, time_ns / NS_PER_S)));
+    kv_call_bulk(call, span_of(digits, number_print_i64(digits, time_ns % NS_PER_S / 1000)));
+}
+
+/* A script cannot wait, so nothing is confirmed. */
+static void own_wait(struct kv_call *call)
+{
+    kv_call_count(call, 0);
+}
+
+static void own_waitaof(struct kv_call *call)
+{
+    kv_call_array(call, 2);
+    kv_call_count(call, 0);
+    kv_call_count(call, 0);
+}
+
+typedef void own_command(struct kv_call *call);
+
+static own_command *own_of(const struct command_spec *spec)
+{
+    static const struct {
+        const char *name;
+        own_command *function;
+    } own[] = {{"ping", own_ping}, {"echo", own_ping}, {"select", own_select},
+               {"time", own_time}, {"wait", own_wait}, {"waitaof", own_waitaof}};
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+        if (strcmp(spec->name, own[i].name) == 0)
+            return own[i].function;
+    return NULL;
+}
+
+/* --- what may be called. Texts are errors. --- */
+
+const struct command_spec *script_command_named(lua_State *lua)
+{
+    const struct command_spec *spec = command_find(script_span(lua, 1));
+    if (spec == NULL || spec->kind != COMMAND_FRONT || own_of(spec) != NULL)
+        return spec;
+    const struct command_spec *sub = command_find_sub(spec, script_span(lua, 2));
+    return sub != NULL ? sub : spec;
+}
+
+static const char *check_words(lua_State *lua, const struct command_spec *spec)
+{
+    int count = lua_gettop(lua);
+    if (count == 0)
+        return "ERR Please specify at least one argument for this call";
+    for (int i = 1; i <= count; i++)
+        if (!lua_isstring(lua, i))
+            return "ERR Command arguments must be strings or integers";
+    if (spec == NULL)
+        return "ERR Unknown command called from script";
+    return command_arity_suits(spec, (uint64_t)count) ? NULL : "ERR Wrong number of args calling command from script";
+}
+
+static const char *check_rights(const struct script *script, const struct command_spec *spec)
+{
+    if (spec->kind == COMMAND_FRONT ? own_of(spec) == NULL : (spec->flags & CMD_NOSCRIPT) != 0)
+        return "ERR This command is not allowed from script";
+    if (spec->kind == COMMAND_UPDATE && (script->flags & SCRIPT_NO_WRITES) != 0)
+        return "ERR Write commands are not allowed from read-only scripts.";
+    /* Once it has written, a script may finish. */
+    bool limited = (script->call->command->flags & KV_FLAG_FULL) != 0 && !script->wrote &&
+                   (script->flags & SCRIPT_ALLOW_OOM) == 0;
+    return limited && (spec->flags & CMD_DENYOOM) != 0 ? KV_ERROR_MEMORY : NULL;
+}
+
+static const char *check_keys(const struct script *script, const struct command_spec *spec,
+                              const struct command *command)
+{
+    if (script->borders.size == 0)
+        return NULL;
+    if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
+        return "CROSSGROUP this concerns all groups, and a script runs in one";
+    struct command_keys keys = command_keys_of(spec, command);
+    for (struct span key; command_keys_next(&keys, &key);)
+        if (directory_borders_owner(script->borders, key) != script->call->kv->spec->group)
+            return "CROSSGROUP the script named a key of another group than that of its KEYS";
+    return NULL;
+}
+
+/* --- calling --- */
+
+/* Lua itself would print only 14 digits of a number. */
+static struct span argument_at(lua_State *lua, int index, char digits[NUMBER_DOUBLE_SIZE_MAX])
+{
+    if (lua_type(lua, index) != LUA_TNUMBER)
+        return script_span(lua, index);
+    double number = lua_tonumber(lua, index);
+    if ((double)script_integer(number) == number)
+        return span_of(digits, number_print_i64(digits, script_integer(number)));
+    script_spend(SCRIPT_STEPS_PER_DOUBLE);
+    return span_of(digits, number_print_score(digits, number));
+}
+
+static void encode(lua_State *lua, struct script *script, uint16_t op, struct command *out)
+{
+    struct buffer *scratch = &script->job.scratch;
+    unsigned flags = script->db | (script->resp3 ? KV_FLAG_RESP3 : 0) |
+                     (script->call->command->flags & KV_FLAG_NO_TOUCH);
+    int count = lua_gettop(lua);
+    buffer_clear(scratch);
+    if (command_begin(scratch, op, (uint16_t)flags, (uint32_t)count - 1) == SIZE_MAX)
+        script_stop(SCRIPT_OUT_OF_MEMORY);
+    for (int i = 2; i <= count; i++) {
+        char digits[NUMBER_DOUBLE_SIZE_MAX];
+        struct span argument = argument_at(lua, i, digits);
+        store_u32(script_grow(ARGUMENT_HEADER_SIZE), (uint32_t)argument.size);
+        script_put(argument);
+    }
+    command_end(scratch, 0);
+    struct span whole = buffer_span(scratch);
+    (void)command_next(&whole, out);
+}
+
+static void execute(struct script *script, const struct command_spec *spec, const struct command *command)
+{
+    struct kv_call inner = *script->call;
+    inner.nested = true;
+    inner.random = kv_call_random(script->call, UINT64_MAX);
+    script->wrote |= (spec->flags & CMD_WRITE) != 0;
+    if (spec->kind != COMMAND_FRONT) {
+        kv_execute(&inner, command);
+        return;
+    }
+    inner.spec = spec;
+    inner.rest = command->arguments;
+    inner.argc = command->argc;
+    own_of(spec)(&inner);
+}
+
+/* Messages wait for the script's end, and so does a flushed database with what the script had put there. */
+static void count_memory(struct script *script, const struct command_spec *spec, uint64_t bytes_before)
+{
+    uint64_t bytes = script->call->kv->bytes, grown = bytes > bytes_before ? bytes - bytes_before : 0;
+    script_spend(grown / (2 * SCRIPT_BYTES_PER_STEP));
+    script->grown_bytes += grown;
+    if (spec->group == GROUP_PUBSUB)
+        script->held_bytes += script->job.scratch.size;
+    if (spec->op == OP_FLUSHDB || spec->op == OP_FLUSHALL) {
+        script->held_bytes += script->grown_bytes;
+        script->grown_bytes = 0;
+    }
+}
+
+static bool execute_and_push(lua_State *lua, const struct command_spec *spec, const struct command *command)
+{
+    struct script *script = script_now();
+    struct kv_call *call = script->call;
+    uint64_t bytes_before = call->kv->bytes;
+    script_spend(script_command_steps(script, spec, command));
+    execute(script, spec, command);
+    struct span answer = span_of(call->reply->data + call->reply_begin, call->reply->size - call->reply_begin);
+    call->reply->size = call->reply_begin;
+    count_memory(script, spec, bytes_before);
+    script_need(script, answer.size);
+    script_push_reply(lua, answer, script->resp3);
+    return answer.data[0] != '-';
+}
+
+bool script_command(lua_State *lua)
+{
+    struct script *script = script_now();
+    script_spend(STEPS_PER_COMMAND + STEPS_PER_ARGUMENT * (uint64_t)lua_gettop(lua));
+    const struct command_spec *spec = script_command_named(lua);
+    struct command command = {0};
+    const char *error = check_words(lua, spec);
+    if (error == NULL)
+        error = check_rights(script, spec);
+    if (error == NULL) {
+        encode(lua, script, spec->op, &command);
+        error = check_keys(script, spec, &command);
+    }
+    lua_settop(lua, 0);
+    if (error == NULL)
+        return execute_and_push(lua, spec, &command);
+    lua_pushstring(lua, error);
+    script_wrap(lua, "err");
+    return false;
+}

@@ -1,0 +1,203 @@
+/* What Lua calls in place of libc and of its own functions (script_hooks.h). */
+#include "service/kv/script/script_hooks.h"
+
+#include <float.h>
+
+#include "service/kv/script/script_machine.h"
+
+/* Inside of Lua 5.1.5, for which no header is installed. */
+int lua51_luaO_str2d(const char *text, double *out);
+void *lua51_luaS_newlstr(lua_State *lua, const char *bytes, size_t size);
+void *lua51_luaH_set(lua_State *lua, void *table, const void *key);
+void lua51_luaG_runerror(lua_State *lua, const char *format, ...);
+
+void *const script_hook_stdin = NULL;
+void *const script_hook_stdout = NULL;
+void *const script_hook_stderr = NULL;
+
+void *script_hook_malloc(size_t size)
+{
+    return script_resize(NULL, size);
+}
+
+void *script_hook_realloc(void *block, size_t size)
+{
+    return script_resize(block, size);
+}
+
+void script_hook_free(void *block)
+{
+    (void)script_resize(block, 0);
+}
+
+/* POSIX's lrand48, so that a seed gives the numbers that it gives in Redis. */
+int script_hook_rand(void)
+{
+    uint64_t *state = &script_job()->random;
+    *state = *state * UINT64_C(0x5deece66d) + 11;
+    return (int)(*state >> 17 & INT32_MAX);
+}
+
+void script_hook_srand(unsigned seed)
+{
+    script_job()->random = (uint64_t)seed << 16 | 0x330e;
+}
+
+/* For tostring: the place in the arena. */
+const void *script_hook_lua_topointer(lua_State *lua, int index)
+{
+    return (const void *)((uintptr_t)lua_topointer(lua, index) & UINT32_MAX);
+}
+
+/* libm chooses its functions of doubles by the processor, and their last bits differ. Those of binary128 are computed
+ * with integers. */
+#if LDBL_MANT_DIG == 113
+#define QUAD long double
+#else
+#define QUAD __float128
+#endif
+enum { STEPS_PER_QUAD = 200 };
+
+#define THROUGH_QUAD(name)                                                                                             \
+    __extension__ QUAD quad_##name(QUAD x) __asm__(#name "f128");                                                      \
+    double script_hook_##name(double x)                                                                                \
+    {                                                                                                                  \
+        script_spend(STEPS_PER_QUAD);                                                                                  \
+        return (double)quad_##name(x);                                                                                 \
+    }
+THROUGH_QUAD(acos)
+THROUGH_QUAD(asin)
+THROUGH_QUAD(atan)
+THROUGH_QUAD(cos)
+THROUGH_QUAD(cosh)
+THROUGH_QUAD(exp)
+THROUGH_QUAD(log)
+THROUGH_QUAD(log10)
+THROUGH_QUAD(sin)
+THROUGH_QUAD(sinh)
+THROUGH_QUAD(tan)
+THROUGH_QUAD(tanh)
+__extension__ QUAD quad_atan2(QUAD y, QUAD x) __asm__("atan2f128");
+__extension__ QUAD quad_pow(QUAD x, QUAD y) __asm__("powf128");
+
+double script_hook_atan2(double y, double x)
+{
+    script_spend(STEPS_PER_QUAD);
+    return (double)quad_atan2(y, x);
+}
+
+double script_hook_pow(double x, double y)
+{
+    if (y == 2)
+        return x * x;
+    if (x == 2 && y >= 0 && y < 64 && y == (int)y)
+        return (double)(UINT64_C(1) << (int)y);
+    script_spend(2 * STEPS_PER_QUAD);
+    return (double)quad_pow(x, y);
+}
+
+/* A new string is compared with all of its hash. */
+int script_hook_memcmp(const void *one, const void *other, size_t size)
+{
+    script_spend(1 + size / (8 * SCRIPT_BYTES_PER_STEP));
+    return size == 0 ? 0 : memcmp(one, other, size);
+}
+
+int script_hook_strcoll(const char *one, const char *other)
+{
+    script_spend(2 + strlen(one) / (4 * SCRIPT_BYTES_PER_STEP));
+    return strcmp(one, other);
+}
+
+int script_hook_luaO_str2d(const char *text, double *out)
+{
+    script_spend(8 + strlen(text) / 4);
+    return lua51_luaO_str2d(text, out);
+}
+
+void *script_hook_luaS_newlstr(lua_State *lua, const char *bytes, size_t size)
+{
+    script_spend(8 + size / SCRIPT_BYTES_PER_STEP);
+    return lua51_luaS_newlstr(lua, bytes, size);
+}
+
+void script_hook_luaL_addlstring(luaL_Buffer *buffer, const char *bytes, size_t size)
+{
+    script_spend(1 + size / 4);
+    luaL_addlstring(buffer, bytes, size);
+}
+
+void script_hook_luaL_checkstack(lua_State *lua, int count, const char *why)
+{
+    luaL_checkstack(lua, count, why);
+    script_spend(count > 0 ? (uint64_t)count : 0);
+}
+
+void script_hook_lua_rawgeti(lua_State *lua, int index, int place)
+{
+    script_spend(2);
+    lua_rawgeti(lua, index, place);
+}
+
+int script_hook_lua_next(lua_State *lua, int index)
+{
+    script_spend(4);
+    return lua_next(lua, index);
+}
+
+/* The price of a block pays for the collector at its usual pace, so that stays. */
+int script_hook_lua_gc(lua_State *lua, int what, int amount)
+{
+    if (what == LUA_GCSETPAUSE || what == LUA_GCSETSTEPMUL)
+        return what == LUA_GCSETPAUSE ? LUAI_GCPAUSE : LUAI_GCMUL;
+    if (what == LUA_GCCOLLECT || what == LUA_GCSTEP || what == LUA_GCRESTART)
+        script_spend(script_bytes_used() / SCRIPT_BYTES_PER_STEP);
+    return lua_gc(lua, what, amount);
+}
+
+struct reading {
+    lua_Reader reader;
+    void *context;
+};
+
+static const char *read_counted(lua_State *lua, void *context, size_t *size)
+{
+    const struct reading *reading = context;
+    const char *bytes = reading->reader(lua, reading->context, size);
+    script_spend(bytes != NULL ? 4 * *size : 0);
+    return bytes;
+}
+
+int script_hook_lua_load(lua_State *lua, lua_Reader reader, void *context, const char *name)
+{
+    /* The parser keeps the name from the collector too late, when it has begun to read. */
+    lua_pushstring(lua, name);
+    int status = lua_load(lua, read_counted, &(struct reading){reader, context}, name);
+    lua_remove(lua, -2);
+    return status;
+}
+
+/* Lua looks ahead only to tell bytecode, which it cannot check, from text. All is text. */
+int script_hook_luaZ_lookahead(void *stream)
+{
+    (void)stream;
+    return ' ';
+}
+
+static void refuse_sealed(lua_State *lua, const void *table)
+{
+    if (script_is_sealed(table))
+        lua51_luaG_runerror(lua, "Attempt to modify a readonly table");
+}
+
+void *script_hook_luaH_set(lua_State *lua, void *table, const void *key)
+{
+    refuse_sealed(lua, table);
+    return lua51_luaH_set(lua, table, key);
+}
+
+int script_hook_lua_setmetatable(lua_State *lua, int index)
+{
+    refuse_sealed(lua, lua_topointer(lua, index));
+    return lua_setmetatable(lua, index);
+}

@@ -1,0 +1,141 @@
+/* From a command to the machine and back: arguments, flags, budgets, errors. */
+#include "contract/text.h"
+#include "service/kv/script/script.h"
+
+bool script_count_keys(struct script *script, const char *error)
+{
+    struct kv_call *call = script->call;
+    int64_t count;
+    if (!kv_call_between(call, kv_call_next(call), INT64_MIN, INT64_MAX, error, &count))
+        return false;
+    if ((call->command->flags & KV_FLAG_BORDERS) != 0 && kv_call_more(call)) {
+        script->borders = directory_borders_take(&call->rest);
+        call->argc--;
+    }
+    if (count > call->argc - 2)
+        return !kv_call_failed(call, "ERR Number of keys can't be greater than number of args");
+    if (count < 0)
+        return !kv_call_failed(call, "ERR Number of keys can't be negative");
+    script->key_count = (uint32_t)count;
+    return true;
+}
+
+static void answer_over_budget(struct kv_call *call, enum kv_setting budget)
+{
+    char error[192];
+    struct text line = text_begin(error, sizeof error);
+    bool slow_load = call->spec->op == OP_FUNCTION_LOAD && budget == KV_SCRIPT_STEPS;
+    text_add(&line, slow_load ? "ERR FUNCTION LOAD timeout: the library" : "ERR the script");
+    text_add(&line, " went over its budget (");
+    text_add(&line, kv_setting_specs[budget].name);
+    text_add(&line, " ");
+    text_add_i64(&line, call->kv->settings[budget]);
+    text_add(&line, ") and was ended; it has changed nothing");
+    (void)kv_call_failed(call, error);
+}
+
+bool script_work(struct script *script)
+{
+    const int64_t *settings = script->call->kv->settings;
+    script->job.steps_max = (uint64_t)settings[KV_SCRIPT_STEPS];
+    script->job.bytes_max = (uint64_t)settings[KV_SCRIPT_MEMORY];
+    enum script_end end = script_machine_run(&script->job);
+    if (end != SCRIPT_DONE)
+        answer_over_budget(script->call, end == SCRIPT_OUT_OF_STEPS ? KV_SCRIPT_STEPS : KV_SCRIPT_MEMORY);
+    return end == SCRIPT_DONE;
+}
+
+void script_run(struct script *script)
+{
+    struct kv_call *call = script->call;
+    uint16_t op = call->spec->op;
+    bool read_only = op == OP_EVAL_RO || op == OP_EVALSHA_RO || op == OP_FCALL_RO;
+    bool declares_writes = (script->flags & (SCRIPT_UNDECLARED | SCRIPT_NO_WRITES)) == 0;
+    if (declares_writes && read_only) {
+        kv_call_error(call, "ERR Can not execute a script with write flag using *_ro command.");
+        return;
+    }
+    if (declares_writes && (script->flags & SCRIPT_ALLOW_OOM) == 0 && (call->command->flags & KV_FLAG_FULL) != 0) {
+        kv_call_error(call, KV_ERROR_MEMORY);
+        return;
+    }
+    script->flags |= read_only ? SCRIPT_NO_WRITES : 0;
+    /* The node that took the command may not have heard of a new group yet. */
+    if (call->kv->directory != NULL)
+        script->borders = directory_borders(call->kv->directory, script->own_borders);
+    script->db = call->db;
+    script->job.random = kv_call_random(call, UINT64_MAX);
+    kv_undo_begin(call->kv);
+    kv_undo_end(call->kv, script_work(script));
+}
+
+void script_need(const struct script *script, uint64_t bytes)
+{
+    const struct kv *kv = script->call->kv;
+    uint64_t outside = kv->undo.bytes + script->held_bytes + bytes;
+    /* The second bound is for a small heap, which has little room beside the data. */
+    if (outside + script_bytes_used() > script->job.bytes_max || outside > kv->admitted_max / 4)
+        script_stop(SCRIPT_OUT_OF_MEMORY);
+}
+
+bool script_compile(lua_State *lua, struct span source, const char *name, const char *error_head)
+{
+    struct span line;
+    if (script_take_prefix(&source, "#!") && script_first_line(source, &line))
+        source = span_of(source.data + line.size, source.size - line.size);
+    if (luaL_loadbuffer(lua, (const char *)source.data, source.size, name) == 0)
+        return true;
+    kv_call_error(script_now()->call, lua_pushfstring(lua, "%s: %s", error_head, lua_tostring(lua, -1)));
+    return false;
+}
+
+static void push_next(lua_State *lua, struct kv_call *call, uint32_t count)
+{
+    lua_createtable(lua, (int)count, 0);
+    for (int place = 1; place <= (int)count; place++) {
+        script_push(lua, kv_call_next(call));
+        lua_rawseti(lua, -2, place);
+    }
+}
+
+void script_push_arguments(lua_State *lua)
+{
+    struct script *script = script_now();
+    push_next(lua, script->call, script->key_count);
+    push_next(lua, script->call, script->call->argc - 2 - script->key_count);
+}
+
+/* Makes {err = text and place} of whatever was raised, while the stack still tells where. */
+static int describe_error(lua_State *lua)
+{
+    if (lua_isstring(lua, 1))
+        lua_pushfstring(lua, "ERR %s", lua_tostring(lua, 1));
+    else if (!script_field(lua, "err", LUA_TSTRING))
+        lua_pushstring(lua, lua_isnil(lua, 1) ? "ERR nil" : "ERR unknown error");
+    lua_Debug place;
+    for (int level = 1; level <= 2 && lua_getstack(lua, level, &place); level++) {
+        lua_getinfo(lua, "Sl", &place);
+        if (level == 1 && strcmp(place.what, "C") == 0)
+            continue;
+        lua_pushliteral(lua, " script: ");
+        script_push(lua, script_now()->name);
+        lua_pushfstring(lua, ", on %s:%d.", place.source, place.currentline);
+        lua_concat(lua, 4);
+        break;
+    }
+    script_wrap(lua, "err");
+    return 1;
+}
+
+void script_invoke(lua_State *lua, int argument_count)
+{
+    struct script *script = script_now();
+    script->began = true;
+    lua_pushcfunction(lua, describe_error);
+    lua_insert(lua, 1);
+    if (lua_pcall(lua, argument_count, 1, 1) != 0 && !lua_istable(lua, -1))
+        kv_call_error_with(script->call, "ERR Error running script: ", script_span(lua, -1), "");
+    else
+        script_answer(lua);
+    script->call->kv->figures.script_bytes = script_bytes_used();
+}
