@@ -251,13 +251,33 @@ static void test_limit(void **state)
     kv_test_free(t);
 }
 
+static void test_if_equal(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    t->level = LEVEL_TYPES - 1;
+    expect(t, "SET k b IFEQ a", "-ERR syntax error|");
+    t->level = LEVEL_TYPES;
+    expect(t, "SET k b IFEQ \"\"", "_|");
+    expect(t, "SET k a", "+OK|");
+    expect(t, "SET k b IFEQ a XX", "-ERR syntax error|");
+    expect(t, "SET k b IFEQ", "-ERR syntax error|");
+    expect(t, "SET k b IFEQ c GET", "$1|a|");
+    expect(t, "SET k b IFEQ a", "+OK|");
+    expect(t, "DELIFEQ k a", ":0|");
+    expect(t, "DELIFEQ k b", ":1|");
+    expect(t, "RPUSH k a", ":1|");
+    expect(t, "SET k b IFEQ a", "-" KV_ERROR_TYPE "|");
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_set_get), cmocka_unit_test(test_set_options), cmocka_unit_test(test_set_variants),
         cmocka_unit_test(test_getex),   cmocka_unit_test(test_many),        cmocka_unit_test(test_ranges),
         cmocka_unit_test(test_numbers), cmocka_unit_test(test_sizes),       cmocka_unit_test(test_limit),
-        cmocka_unit_test(test_memory),
+        cmocka_unit_test(test_memory),  cmocka_unit_test(test_if_equal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -151,9 +151,11 @@ struct stream_consumer kv_stream_consumer_meet(struct kv_value *stream, uint64_t
 
 bool kv_stream_count_holds(const struct items *row, const struct stream_group *group)
 {
-    return group->read != STREAM_UNKNOWN && kv_stream_length(row) > 0 &&
-           !stream_id_less(group->delivered, kv_stream_first_id(row)) &&
-           stream_id_less(kv_stream_head(row).deleted_max, group->delivered);
+    struct stream_id deleted = kv_stream_head(row).deleted_max;
+    if (group->read == STREAM_UNKNOWN)
+        return false;
+    return stream_id_less(deleted, group->delivered) || stream_id_less(deleted, kv_stream_first_id(row)) ||
+           kv_stream_length(row) == 0;
 }
 
 uint64_t kv_stream_step(const struct kv_value *stream)

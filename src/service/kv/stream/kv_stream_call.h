@@ -65,7 +65,7 @@ bool kv_stream_group_need(struct kv_call *call, const struct kv_value *stream, s
                           struct stream_group *out);
 /* The consumer of that name, seen now. A new one is stored and notified; an old one is for the caller to store. */
 struct stream_consumer kv_stream_consumer_meet(struct kv_value *stream, uint64_t group, struct span name);
-/* True when the group's count of what it read can go on by one for each entry: none ahead of it is missing. */
+/* True when the group's count of what it read is of use: XDEL has left no gap from where it stands on. */
 bool kv_stream_count_holds(const struct items *row, const struct stream_group *group);
 
 /* How many entries `~` trims at a time: about as many as Redis keeps in one node. */

@@ -138,10 +138,12 @@ static void answer_if_known(struct kv_call *call, bool known, int64_t number)
 /* Three pairs. */
 static void answer_progress(struct kv_call *call, const struct items *row, const struct stream_group *group)
 {
-    int64_t passed = kv_stream_count_holds(row, group) ? group->read : kv_stream_added_until(row, group->delivered);
+    uint64_t added = kv_stream_head(row).added;
+    bool counted = added > 0 && kv_stream_count_holds(row, group);
+    int64_t passed = counted ? group->read : kv_stream_added_until(row, group->delivered);
     kv_stream_answer_id(pair(call, "last-delivered-id"), group->delivered);
     answer_if_known(pair(call, "entries-read"), group->read != STREAM_UNKNOWN, group->read);
-    answer_if_known(pair(call, "lag"), passed != STREAM_UNKNOWN, (int64_t)(kv_stream_head(row).added - (uint64_t)passed));
+    answer_if_known(pair(call, "lag"), passed != STREAM_UNKNOWN, (int64_t)(added - (uint64_t)passed));
 }
 
 static bool stream_need(struct kv_call *call, struct kv_value *out)

@@ -62,8 +62,9 @@ static bool streams_read(struct kv_call *call, struct reading *reading)
     reading->key_count = count / 2;
     if (count % 2 != 0)
         kv_call_error_named(call, "ERR Unbalanced '",
-                            reading->grouped ? "' list of streams: for each stream key an ID or '>' must be specified."
-                                             : "' list of streams: for each stream key an ID or '$' must be specified.");
+                            reading->grouped
+                                ? "' list of streams: for each stream key an ID or '>' must be specified."
+                                : "' list of streams: for each stream key an ID or '$' must be specified.");
     return count % 2 == 0;
 }
 
@@ -204,9 +205,9 @@ static uint64_t deliver_new(struct kv_call *call, struct reading *reading, struc
         if (!kv_stream_next_entry(&entries, &entry))
             break;
         reading->bytes += kv_stream_answer_entry(call, entry);
+        group->delivered = source->behind = entry.id;
         counting = counting || kv_stream_count_holds(row, group);
         group->read = counting ? group->read + (group->read < INT64_MAX) : kv_stream_added_until(row, entry.id);
-        group->delivered = source->behind = entry.id;
         struct stream_pending pending = {entry.id, consumer, call->kv->now_ms, 1};
         if (!reading->no_ack)
             kv_stream_pending_put(row, group->number, &pending);

@@ -81,7 +81,8 @@ static bool options_read(struct kv_call *call, bool adds, struct options *out)
     return good && !kv_call_failed(call, options_error(out, adds));
 }
 
-/* How many of the `excess` entries `~` removes: all of the stream, or whole steps, counted from its first entry ever. */
+/* How many of the `excess` entries `~` removes: all of the stream, or whole steps, counted from its first entry ever.
+ */
 static uint64_t rough_count(const struct kv_value *stream, int64_t limit, uint64_t excess, uint64_t length)
 {
     enum { USUAL_STEPS = 100, STEP_MAX = 10000 };

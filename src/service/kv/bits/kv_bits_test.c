@@ -1,0 +1,131 @@
+/* Bitmaps, bit fields and LCS; the fast ways beside naive ones. */
+#include "base/test_seed.h"
+#include "service/kv/kv_test.h"
+
+enum { TEXT_SIZE = 200 };
+
+static long long number_of(struct kv_test *t, const char *line)
+{
+    const char *answer = kv_test_run(t, line);
+    assert_int_equal(answer[0], ':');
+    return atoll(answer + 1);
+}
+
+static void test_counts_and_positions_beside_an_array(void **state)
+{
+    (void)state;
+    enum { BITS = 1024 };
+    struct kv_test *t = kv_test_start();
+    struct random random;
+    bool bits[BITS] = {false};
+    char line[64];
+    random_seed(&random, test_seed("kv_bits_test"));
+    expect(t, "SETBIT k 1023 0", ":0|");
+    for (unsigned step = 0; step < 300; step++) {
+        int at = (int)random_below(&random, BITS), first = (int)random_below(&random, BITS);
+        int last = (int)random_between(&random, first, BITS - 1), count = 0, position = -1;
+        snprintf(line, sizeof line, "SETBIT k %d %d", at, step % 8 == 0);
+        assert_int_equal(number_of(t, line), bits[at]);
+        bits[at] = step % 8 == 0;
+        for (int i = first; i <= last; i++)
+            if (bits[i] && count++ == 0)
+                position = i;
+        snprintf(line, sizeof line, "BITCOUNT k %d %d BIT", first, last - BITS);
+        assert_int_equal(number_of(t, line), count);
+        snprintf(line, sizeof line, "BITPOS k 1 %d %d BIT", first, last);
+        assert_int_equal(number_of(t, line), position);
+        expect(t, "BITOP NOT inverse k", ":128|");
+        snprintf(line, sizeof line, "BITPOS inverse 0 %d %d BIT", first, last);
+        assert_int_equal(number_of(t, line), position);
+    }
+    kv_test_free(t);
+}
+
+static void test_bitop_pads_with_zeros(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    expect(t, "MSET a 33333333333 b 555555555", "+OK|");
+    expect(t, "BITOP AND c a b", ":11|");
+    expect(t, "BITCOUNT c", ":27|");
+    expect(t, "BITOP OR a a none b", ":11|");
+    expect(t, "GET a", "$11|77777777733|");
+    expect(t, "BITOP XOR a none", ":0|");
+    expect(t, "EXISTS a", ":0|");
+    kv_test_free(t);
+}
+
+static void test_fields_overflow(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    expect(t, "BITFIELD k SET u8 0 1 GET u8", "-ERR syntax error|");
+    expect(t, "BITFIELD k SET u8 0 1 SET u8 4294967295 1", "-" KV_ERROR_SIZE "|");
+    expect(t, "BITFIELD_RO k SET u8 0 1", "-ERR BITFIELD_RO only supports the GET subcommand|");
+    expect(t, "EXISTS k", ":0|");
+    expect(t, "BITFIELD k SET i5 #1 15 INCRBY i5 5 1 GET u5 5 OVERFLOW FAIL INCRBY i5 5 -1", "*4|:0|:-16|:16|_|");
+    expect(t, "BITFIELD l SET i64 3 9223372036854775807 OVERFLOW SAT INCRBY i64 3 9 OVERFLOW WRAP INCRBY i64 3 1",
+           "*3|:0|:9223372036854775807|:-9223372036854775808|");
+    uint64_t version = kv_store_version(t->kv, 0, span_string("l"));
+    expect(t, "SETBIT l 3 1", ":1|");
+    assert_int_equal(kv_store_version(t->kv, 0, span_string("l")), version);
+    kv_test_free(t);
+}
+
+static void set_random_text(struct kv_test *t, struct random *random, char key, char text[TEXT_SIZE])
+{
+    char line[TEXT_SIZE + 8];
+    memset(text, 0, TEXT_SIZE);
+    for (int64_t at = random_between(random, 1, TEXT_SIZE - 1); at-- > 0;)
+        text[at] = (char)('a' + random_below(random, 4));
+    snprintf(line, sizeof line, "SET %c %s", key, text);
+    expect(t, line, "+OK|");
+}
+
+static int naive_length(const char *a, const char *b)
+{
+    int row[TEXT_SIZE] = {0};
+    for (; *a != '\0'; a++) {
+        for (int j = 0, diagonal = 0; b[j] != '\0'; j++) {
+            int above = row[j + 1];
+            row[j + 1] = *a == b[j] ? diagonal + 1 : above > row[j] ? above : row[j];
+            diagonal = above;
+        }
+    }
+    return row[strlen(b)];
+}
+
+static void test_lcs_beside_the_whole_table(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    struct random random;
+    char a[TEXT_SIZE], b[TEXT_SIZE];
+    random_seed(&random, test_seed("kv_bits_test"));
+    for (unsigned round = 0; round < 100; round++) {
+        set_random_text(t, &random, 'a', a);
+        set_random_text(t, &random, 'b', b);
+        int length = naive_length(a, b);
+        assert_int_equal(number_of(t, "LCS a b LEN"), length);
+        const char *common = kv_test_run(t, "LCS a b");
+        assert_int_equal(naive_length(common, a), length);
+        assert_int_equal(naive_length(common, b), length);
+    }
+    expect(t, "MSET a lockstep b l-step", "+OK|");
+    expect(t, "LCS a b IDX MINMATCHLEN 2 WITHMATCHLEN", "%2|$7|matches|*1|*3|*2|:4|:7|*2|:2|:5|:4|$3|len|:5|");
+    expect(t, "LCS none a", "$0||");
+    expect(t, "SETRANGE a 12000 x", ":12001|");
+    assert_non_null(strstr(kv_test_run(t, "LCS a a"), "-ERR String too long"));
+    kv_test_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_counts_and_positions_beside_an_array),
+        cmocka_unit_test(test_bitop_pads_with_zeros),
+        cmocka_unit_test(test_fields_overflow),
+        cmocka_unit_test(test_lcs_beside_the_whole_table),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
