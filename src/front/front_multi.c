@@ -239,7 +239,7 @@ static struct span finish_locals(struct connection *connection, struct span answ
 struct span front_exec_answer(struct connection *connection, struct span value)
 {
     struct transaction *transaction = connection->transaction;
-    if (transaction == NULL || transaction->local_count == 0)
+    if (transaction == NULL || transaction->open || transaction->local_count == 0)
         return value;
     uint64_t count;
     size_t head_size;
@@ -339,6 +339,10 @@ enum front_outcome front_exec(struct front_call *call)
     }
     if (!front_may_submit(connection, group_of(transaction), false))
         return FRONT_STALL;
+    if (transaction->local_count > 0 && connection->updates > 0) {
+        front_stall(connection, STALL_BARRIER); /* the answer to an earlier EXEC would be taken for this one's */
+        return FRONT_STALL;
+    }
     if (exec_size(transaction) > call->front->command_bytes_max) {
         front_multi_reset(connection);
         return answer(call, "EXECABORT Transaction larger than the limit command_bytes_max; nothing was executed.");

@@ -65,6 +65,18 @@ static void test_front_commands_inside(void **state)
     end(&f);
 }
 
+/* The answer to one transaction leaves the next alone, be that still open or complete. */
+static void test_transactions_in_a_pipeline(void **state)
+{
+    (void)state;
+    struct fixture f = begin();
+    ASK("MULTI\r\nINCR a\r\nEXEC\r\nMULTI\r\nPING", "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n+OK\r\n+QUEUED\r\n");
+    ASK("INCR a\r\nDISCARD", "+QUEUED\r\n+OK\r\n");
+    ASK("MULTI\r\nINCR a\r\nEXEC\r\nMULTI\r\nPING\r\nINCR a\r\nEXEC",
+        "+OK\r\n+QUEUED\r\n*1\r\n:2\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+PONG\r\n:3\r\n");
+    end(&f);
+}
+
 static void test_abort(void **state)
 {
     (void)state;
@@ -272,6 +284,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_exec),
         cmocka_unit_test(test_front_commands_inside),
+        cmocka_unit_test(test_transactions_in_a_pipeline),
         cmocka_unit_test(test_abort),
         cmocka_unit_test(test_watch),
         cmocka_unit_test(test_watch_in_a_pipeline),
