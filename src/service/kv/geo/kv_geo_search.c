@@ -45,6 +45,19 @@ static bool read_size(struct kv_call *call, struct search *search, bool box)
     return true;
 }
 
+/* Of GEORADIUS and GEORADIUSBYMEMBER. Around a member of an absent key Redis takes any radius and unit. */
+static bool read_circle(struct kv_call *call, struct search *search)
+{
+    if (!read_middle(call, search, search->origin))
+        return false;
+    if (search->origin == FROM_POINT || search->zset.spot.entry != NULL)
+        return read_size(call, search, false);
+    (void)kv_call_next(call);
+    (void)kv_call_next(call);
+    search->unit_m = 1;
+    return true;
+}
+
 /* Whether a word is that option, and its arguments follow. */
 static bool is_option(const struct kv_call *call, struct span word, const char *name, unsigned arguments)
 {
@@ -214,7 +227,7 @@ static void run(struct kv_call *call, struct search *search)
 {
     if (!kv_value_look(call, kv_call_next(call), TYPE_ZSET, &search->zset))
         return;
-    if (!search->area_by_options && !(read_middle(call, search, search->origin) && read_size(call, search, false)))
+    if (!search->area_by_options && !read_circle(call, search))
         return;
     struct items hits = {.pool = &call->kv->pool};
     if (read_options(call, search) && find_hits(call, search, &hits))
