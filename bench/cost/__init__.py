@@ -1,0 +1,1 @@
+"""Sections of bench/run: what the data types cost, beside Redis."""

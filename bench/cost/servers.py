@@ -1,0 +1,102 @@
+"""What the sections get from bench/run, and how they talk to its servers."""
+
+import argparse
+import itertools
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager
+from typing import Any, Protocol
+
+PATIENCE_S = 300
+
+
+class Failure(Exception):
+    pass
+
+
+class System(Protocol):
+    name: str
+    ports: list[int]
+
+    def port(self) -> int:
+        """Of the server that takes writes."""
+
+    def resident_mib(self) -> float:
+        """Of one of its servers."""
+
+
+class Bench(Protocol):
+    options: argparse.Namespace
+
+    def running(self, kind: type[System]) -> AbstractContextManager[System]:
+        """Fresh servers."""
+
+    def say(self, text: str) -> None:
+        """Tells of progress."""
+
+    def section(self, title: str, text: str, head: list[str], rows: list[list[str]]) -> None:
+        """Prints a result."""
+
+
+def encode(line: str) -> bytes:
+    words = line.split()
+    return (f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode()
+
+
+class Client:
+    def __init__(self, port: int) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
+        self.answers = self.socket.makefile("rb")
+
+    def answer(self) -> Any:
+        line = self.answers.readline().decode().rstrip()
+        if line[:1] in ("", "-"):
+            raise Failure(line or "a server has closed the connection")
+        if line[0] == "+":
+            return line[1:]
+        number = int(line[1:])
+        if line[0] == "*":
+            return [self.answer() for _ in range(number)]
+        return number if line[0] == ":" else None if number < 0 else self.answers.read(number + 2)[:-2].decode()
+
+    def ask(self, line: str) -> Any:
+        self.socket.sendall(encode(line))
+        return self.answer()
+
+    def expect(self, line: str, wanted: object) -> None:
+        if (answer := self.ask(line)) != wanted:
+            raise Failure(f"{line}: {answer}, not {wanted}")
+
+    def figure(self, section: str, name: str) -> int:
+        return int(self.ask(f"INFO {section}").split(f"\n{name}:")[1].split()[0])
+
+    def is_saving(self) -> bool:
+        return self.figure("persistence", "rdb_bgsave_in_progress") == 1
+
+
+def wait_while(condition: Callable[[], bool], what: str, pause_s: float = 0.05) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while condition():
+        if time.monotonic() > deadline:
+            raise Failure(f"{what} after {PATIENCE_S} s")
+        time.sleep(pause_s)
+
+
+def wait_for_checkpoints(system: System) -> None:
+    for port in system.ports:
+        wait_while(Client(port).is_saving, "a checkpoint still runs")
+
+
+def pour(port: int, line: str, numbers: Iterable[int]) -> None:
+    """Sends a command once for each number, whose eight digits stand in the place of every ########."""
+    pattern = encode(line)
+    commands = (pattern.replace(b"########", b"%08d" % number) for number in numbers)
+    with subprocess.Popen(["redis-cli", "-h", "127.0.0.1", "-p", str(port), "--pipe"], stdin=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as pipe:
+        assert pipe.stdin is not None
+        while batch := b"".join(itertools.islice(commands, 100)):
+            pipe.stdin.write(batch)
+    if pipe.returncode != 0:
+        raise Failure(f"{line[:60]}: some were answered with an error")
