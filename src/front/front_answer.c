@@ -150,6 +150,8 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     } else if (slot->kind == SLOT_ERRAND) {
         errand_answer(connection, sequence, answer);
     } else {
+        if (answer->unnoticed)
+            listen_unnoticed(connection, sequence);
         settle(connection, slot, answer);
         connection_answer(connection, sequence, value_of(connection, slot, answer));
     }

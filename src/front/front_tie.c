@@ -32,6 +32,11 @@ void front_tied(void *context, uint64_t tie, enum tie_news news, struct span byt
         if (connection->over || connection->ending)
             connection_end(connection);
         break;
+    case TIE_NEWS_SERVED:
+        /* What its own command has changed is told behind the answer, as if it had not waited. */
+        if ((command_by_op(connection->last_op)->flags & CMD_WRITE) != 0)
+            listener_defer(connection, connection->tail - 1);
+        break;
     case TIE_NEWS_PUSH:
         connection_push(connection, bytes);
         break;

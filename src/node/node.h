@@ -49,15 +49,17 @@ struct answer {
     enum answer_kind kind;
     struct span bytes; /* borrowed for the call */
     uint64_t index;
+    bool unnoticed; /* it comes from a checkpoint, so there were no notices of its delivery */
     uint32_t count;
     int64_t taken_ns, now_ns; /* the turns in which the request was taken and is answered; 0 for a count */
 };
 
 /* What becomes of a connection that is tied to a service (node_request_tied). */
 enum tie_news {
-    TIE_NEWS_HELD, /* its request waits, for as long as it takes */
-    TIE_NEWS_PUSH, /* bytes: a RESP3 value */
-    TIE_NEWS_CUT,  /* it may have missed something: close it, and ask nothing more under its number */
+    TIE_NEWS_HELD,   /* its request waits, for as long as it takes */
+    TIE_NEWS_SERVED, /* its answer follows the notices that come next */
+    TIE_NEWS_PUSH,   /* bytes: a RESP3 value */
+    TIE_NEWS_CUT,    /* it may have missed something: close it, and ask nothing more under its number */
 };
 
 /* Each front has a door of its own, whose number stands in the highest bits of its cookies and connections' numbers. */

@@ -369,11 +369,9 @@ static void load(struct member *member)
                                 .seal = state->head.seal};
     member_queue_state(member, &event, (struct span){state->front.data, (size_t)state->head.part_size});
     buffer_free(&state->front);
-    /* Twice: the answers between may be newer than what clients have cached, and older than the state. */
     member_notices_missed(member);
     member_answers_from_sessions(member);
     member_ties_settle(member, true);
-    member_notices_missed(member);
     member->lanes[0].hand_in = member->lanes[1].hand_in = true;
 }
 

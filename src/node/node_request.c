@@ -603,7 +603,7 @@ void member_answers_from_sessions(struct member *member)
     struct lane *lane = &member->lanes[0];
     for (uint64_t number = lane->first_incomplete; number <= session->last_executed; number++) {
         if (!lane_waiting(lane, number)) continue;
-        struct answer answer = {.kind = ANSWER_VALUE, .index = member->state_index};
+        struct answer answer = {.kind = ANSWER_VALUE, .index = member->state_index, .unnoticed = true};
         if (!session_reply(session, number, &answer.bytes)) {
             answer.kind = ANSWER_INDETERMINATE;
             answer.bytes = span_string(reply_lost);

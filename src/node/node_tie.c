@@ -162,6 +162,9 @@ void member_tie_reply(struct member *member, uint64_t connection, struct span va
         reply_now(member, connection, value);
         return;
     }
+    const struct row *tie = tie_of(member, connection);
+    if (tie != NULL && (tie->flags & TIE_HELD) != 0)
+        tell(member, tie, TIE_NEWS_SERVED, (struct span){0});
     store_u64(at, connection);
     store_u64(at + 8, value.size);
     memcpy(at + REPLY_HEAD_SIZE, value.data, value.size);

@@ -82,6 +82,14 @@ void listen_invalidate_all(struct front *front)
     roster_clear(&front->listening.keys);
 }
 
+void listen_unnoticed(struct connection *asker, uint32_t sequence)
+{
+    if (listener_tracking(asker).flags == 0)
+        return;
+    listener_defer(asker, sequence);
+    invalidate(asker, NULL);
+}
+
 /* ---- BCAST ---- */
 
 /* Counts the keys with a prefix, and appends them unless `out` is NULL. */

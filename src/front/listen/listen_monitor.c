@@ -102,7 +102,8 @@ void listen_show_delivered(struct front *front, struct span notices, const struc
         opened = true;
         if ((command.flags & KV_FLAG_BORDERS) != 0)
             (void)directory_borders_take(&command.arguments);
-        show(front, db, notice.flags != 0 ? "lua" : who, spec->parent != 0 ? spec->parent : spec->op, command.arguments);
+        show(front, db, notice.flags != 0 ? "lua" : who, spec->parent != 0 ? spec->parent : spec->op,
+             command.arguments);
     }
     if (transaction && opened)
         show(front, db, who, OP_EXEC, (struct span){0});

@@ -136,12 +136,26 @@ static void transactions_subscribe_and_publish(void **state)
     ask(one, "CLIENT REPLY OFF;SUBSCRIBE b c;PING", "> subscribe b 2 > subscribe c 3");
 }
 
+static void scripts_are_heard_unless_they_are_undone(void **state)
+{
+    (void)state;
+    said(one, "HELLO 3;SUBSCRIBE a;CLIENT TRACKING on");
+    ask(one, "EVAL \"redis.call('get', 'r') redis.call('incr', 'w') return redis.call('publish', 'a', 1)\" 0",
+        "1 > message a 1");
+    ask_for(far, "EVAL \"redis.call('incr', 'r') redis.call('publish', 'a', 2) return ('x'):rep(2^30)\" 0", "-");
+    ask(far, "INCR w;GET r", "2 nil");
+    hears(one, "");
+    ask(far, "INCR r", "1");
+    hears(one, "> invalidate r");
+}
+
 static void events_are_of_clients_keys_alone(void **state)
 {
     (void)state;
     ask(one, "CONFIG SET notify-keyspace-events EAnm;PSUBSCRIBE _*", "OK psubscribe _* 1");
     ask(far, "SELECT 3;GET k;SET k v;SUBSCRIBE x", "OK nil OK subscribe x 1");
-    hears(one, "pmessage _* __keyevent@3__:keymiss k pmessage _* __keyevent@3__:new k pmessage _* __keyevent@3__:set k");
+    hears(one,
+          "pmessage _* __keyevent@3__:keymiss k pmessage _* __keyevent@3__:new k pmessage _* __keyevent@3__:set k");
 }
 
 static void invalidations_stand_between_old_and_new_answers(void **state)
@@ -156,6 +170,16 @@ static void invalidations_stand_between_old_and_new_answers(void **state)
     ask(one, "READONLY;GET here;BLPOP list 0", "OK nil");
     said(far, "SET here 1;FLUSHALL");
     hears(one, "> invalidate here > invalidate nil");
+}
+
+static void who_waited_hears_of_its_own_change_behind_the_answer(void **state)
+{
+    (void)state;
+    said(one, "HELLO 3;CLIENT TRACKING on;LLEN to;XLEN s;BLMOVE from to LEFT LEFT 0;XREAD BLOCK 0 STREAMS s 0");
+    said(far, "RPUSH from x");
+    hears(one, "x > invalidate to");
+    said(far, "XADD s 1 f v");
+    hears(one, "> invalidate s s 1-0 f v");
 }
 
 static void what_has_expired_is_invalidated_before_it_is_missed(void **state)
@@ -240,8 +264,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(messages_reach_those_that_are_counted),
         TEST(transactions_subscribe_and_publish),
+        TEST(scripts_are_heard_unless_they_are_undone),
         TEST(events_are_of_clients_keys_alone),
         TEST(invalidations_stand_between_old_and_new_answers),
+        TEST(who_waited_hears_of_its_own_change_behind_the_answer),
         TEST(what_has_expired_is_invalidated_before_it_is_missed),
         TEST(modes_choose_the_keys),
         TEST(keys_over_the_limit_are_invalidated),

@@ -177,6 +177,8 @@ static inline int64_t listener_redirect(const struct connection *connection)
 void listen_track(struct connection *asker, struct span key);
 void listen_invalidate(struct front *front, struct span key, const struct connection *writer);
 void listen_invalidate_all(struct front *front);
+/* Nobody knows what the answer that this slot is about to get has read, or changed. */
+void listen_unnoticed(struct connection *asker, uint32_t sequence);
 /* The keys of notices of those kinds (a bit each), in one push for each prefix. */
 void listen_broadcast(struct front *front, struct span notices, unsigned kinds, const struct connection *writer);
 bool listen_keys_over(const struct front *front);

@@ -140,7 +140,8 @@ static void execute(struct kv_call *call, enum topic_kind kind, bool joins)
     if (joins && !has_room(call))
         return;
     if (kv->voice == NULL || !kv->voice->listen(kv->voice->context, &who.id)) {
-        kv_call_error(call, "ERR this connection cannot listen: it is no member's, or 65536 of its node wait or listen");
+        kv_call_error(call,
+                      "ERR this connection cannot listen: it is no member's, or 65536 of its node wait or listen");
         return;
     }
     rows_open(&who, kv);
