@@ -118,6 +118,17 @@ static void answers_come_in_order_and_only_from_poll(void **state)
     assert_int_equal(lockstep_unanswered(fixture->node), 0);
 }
 
+static void a_blocking_pop_keeps_no_other_caller_waiting(void **state)
+{
+    struct fixture *fixture = *state;
+    assert_int_equal(execute(fixture, "BLPOP", "k", "0"), LOCKSTEP_OK);
+    assert_int_equal(execute(fixture, "RPUSH", "k", "x"), LOCKSTEP_OK);
+    assert_int_equal(execute(fixture, "BLPOP", "k", "0"), LOCKSTEP_OK);
+    wait_for(fixture, 3);
+    assert_memory_equal(fixture->replies[0], "-ERR there is nothing to take", 29);
+    assert_string_equal(fixture->replies[2], "*2\r\n$1\r\nk\r\n$1\r\nx\r\n");
+}
+
 static void arguments_may_hold_any_bytes(void **state)
 {
     struct fixture *fixture = *state;
@@ -347,6 +358,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         LIBRARY_TEST(answers_come_in_order_and_only_from_poll),
+        LIBRARY_TEST(a_blocking_pop_keeps_no_other_caller_waiting),
         LIBRARY_TEST(arguments_may_hold_any_bytes),
         LIBRARY_TEST(a_callback_may_hand_in_commands),
         LIBRARY_TEST(what_was_answered_survives),
