@@ -79,6 +79,8 @@ struct service_figures {
     uint64_t hits, misses; /* keys that this node's clients looked for, and found or not */
     uint64_t evicted;
     uint64_t expired; /* keys removed because their time was over */
+    uint64_t changes;          /* commands that changed keys since the last checkpoint */
+    uint64_t discarded, freed; /* large values and flushed databases that are freed piece by piece, and that were */
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };
 
@@ -119,6 +121,8 @@ struct service {
     uint64_t (*item_count)(const void *self);
     /* NULL: it has none. */
     void (*figures)(const void *self, struct service_figures *out);
+    /* Once a turn: a little work that changes nothing of the state, such as freeing memory. May be NULL. */
+    void (*tidy)(void *self);
 
     /* Of a service that can evict; else NULL. Has it something to evict now? */
     bool (*evicts)(const void *self);

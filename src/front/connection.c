@@ -97,6 +97,7 @@ uint32_t connection_slot_add(struct connection *connection, enum slot_kind kind,
     *connection_slot(connection, sequence) = (struct slot){.kind = (uint8_t)kind,
                                                            .meaning = (uint8_t)meaning,
                                                            .op = connection->last_op,
+                                                           .upper = connection->last_upper,
                                                            .resp3 = connection->resp3,
                                                            .silent = take_silence(connection)};
     return sequence;
@@ -327,6 +328,7 @@ void connection_break(struct connection *connection)
     front_wait_free(connection);
     connection_list_remove(connection, LIST_RUNNABLE);
     connection_list_remove(connection, LIST_ROOM);
+    connection_list_remove(connection, LIST_POSTPONED);
     if (!connection->gone)
         connection_list_add(connection, LIST_READY);
 }
@@ -422,6 +424,7 @@ void connection_output_sent(struct connection *connection, size_t size)
     invariant(size <= output->size - connection->output_sent, "no more is sent than there is");
     connection->output_sent += size;
     connection->front->counters.bytes_out += size;
+    connection->bytes_out += size;
     if (connection->stall == STALL_OUTPUT)
         front_unstall(connection);
     if (connection->output_sent < output->size) {

@@ -38,6 +38,7 @@ struct slot {
     uint8_t kind, meaning;
     uint16_t op;
     bool answered;
+    bool upper;  /* its name came in capitals */
     bool resp3;  /* the protocol when the request came */
     bool silent; /* CLIENT REPLY OFF or SKIP: nothing is sent */
 };
@@ -48,6 +49,7 @@ enum connection_list {
     LIST_RUNNABLE, /* was stopped by its own unanswered requests and can go on */
     LIST_ROOM,     /* stopped because the node's window is full */
     LIST_WAITING,  /* in WAIT */
+    LIST_POSTPONED, /* stopped until some time (front_pause.c) */
     LIST_COUNT,
 };
 
@@ -67,6 +69,7 @@ enum stall {
     STALL_BARRIER,     /* waits until all before it is answered */
     STALL_ROOM_READ,   /* the node's window for reads is full */
     STALL_ROOM_UPDATE, /* that for updates */
+    STALL_TIME,        /* postponed */
     STALL_OUTPUT,      /* much waits to be sent, or will as soon as it is answered */
 };
 
@@ -97,6 +100,7 @@ struct wait {
     uint64_t index;
     int64_t deadline_ns; /* INT64_MAX: none */
     int64_t poll_ns;     /* when to ask again */
+    bool with_local;     /* WAITAOF */
     bool asked;          /* a count is under way */
 };
 
@@ -129,7 +133,7 @@ struct connection {
     bool barrier;   /* the next command waits until all slots are answered */
     bool resp3;
     uint8_t db;
-    bool no_touch;
+    bool no_touch, no_evict;
     bool readonly;
     uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */
     bool silent;         /* CLIENT REPLY OFF */
@@ -156,6 +160,9 @@ struct connection {
 
     char *peer, *local, *name, *library_name, *library_version;
     int64_t created_ns, active_ns;
+    int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
+    uint64_t bytes_in, bytes_out, commands;
+    bool last_upper;
     uint16_t last_op; /* the present command's, while there is one */
     struct connection_link links[LIST_COUNT];
 };

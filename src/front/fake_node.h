@@ -428,6 +428,12 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
     return true;
 }
 
+void node_checkpoint_ask(struct node *node, uint32_t group)
+{
+    (void)group;
+    node->saving.asked = true;
+}
+
 bool node_service_figures(const struct node *node, uint32_t group, struct service_figures *out)
 {
     *out = node->figures;

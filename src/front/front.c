@@ -100,6 +100,7 @@ void front_destroy(struct front *front)
         }
     }
     front_slowlog_trim(front, 0);
+    front_histograms_free(front);
     listening_free(front);
     resp_scratch_free(&front->parse);
     buffer_free(&front->value);
@@ -242,6 +243,7 @@ static void scratch_shrink(struct buffer *buffer)
 void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size)
 {
     front->counters.bytes_in += size;
+    connection->bytes_in += size;
     connection->active_ns = front->now_ns;
     if (connection->ending)
         return;
@@ -280,6 +282,7 @@ void front_unstall(struct connection *connection)
     bool free = false;
     switch ((enum stall)connection->stall) {
     case STALL_NONE:
+    case STALL_TIME:
     case STALL_ROOM_READ:
     case STALL_ROOM_UPDATE:
         return;
@@ -340,7 +343,7 @@ static void sweep(struct front *front)
         int64_t idle_ns = front->now_ns - connection->active_ns;
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
-        if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns &&
+        if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns && connection->stall != STALL_TIME &&
             connection_unanswered(connection) == 0 && !connection->may_get_pushes && !listener_only_hears(connection))
             connection_end(connection);
     }
@@ -362,6 +365,8 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_rates_turn(front);
     front_wait_turn(front);
     front_upkeep_turn(front);
+    front_pause_turn(front);
+    front_latency_turn(front);
     resume_all(front);
     listening_turn(front);
     sweep(front);
@@ -375,6 +380,8 @@ int64_t front_next_timer_ns(const struct front *front)
     if (listen_keys_over(front))
         return front->now_ns;
     int64_t next = front_wait_next_ns(front);
+    if (front->queues[LIST_POSTPONED].first != NULL && front->wake_ns < next)
+        next = front->wake_ns;
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;
     if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)

@@ -45,7 +45,8 @@ static struct span value_of(struct connection *connection, const struct slot *sl
     case MEANING_WRITE:
         return value;
     case MEANING_EXEC:
-        return front_exec_answer(connection, value);
+        /* What is collected by now may be a later transaction. Nothing follows one that needs its answer. */
+        return slot == connection_slot(connection, connection->tail - 1) ? front_exec_answer(connection, value) : value;
     case MEANING_WATCH:
         return front_watch_answer(connection, value);
     case MEANING_GROUP_LIST:
@@ -122,7 +123,7 @@ static void count_answer(struct connection *connection, const struct slot *slot,
     struct command command;
     if (took_ns >= front->slowlog.slower_ns && fate != FATE_REJECTED && node_answered_command(front->node, &command) &&
         command.op != OP_UNBLOCK)
-        front_slowlog_note(connection, &command, false, took_ns);
+        front_slowlog_note(connection, &command, slot->upper ? NAME_UPPER : NAME_LOWER, took_ns);
 }
 
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)

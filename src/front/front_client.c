@@ -1,4 +1,4 @@
-/* CLIENT and its subcommands. The line of CLIENT LIST has the fields of Redis 7.0, and lib-name and lib-ver of 7.2. */
+/* CLIENT and its subcommands. The line of CLIENT LIST has the fields of Valkey 8. */
 #include "base/number.h"
 #include "base/time.h"
 #include "front/front_internal.h"
@@ -75,30 +75,41 @@ static const char *text_or_empty(const char *text)
     return text == NULL ? "" : text;
 }
 
+static void print_flags(const struct connection *connection, struct buffer *out)
+{
+    size_t begin = out->size;
+    bool blocked = connection->held || connection->wait != NULL || connection->stall == STALL_TIME;
+    listener_print_flags(connection, out);
+    front_print(out, "%s%s%s%s%s%s", front_multi_open(connection) ? "x" : "", blocked ? "b" : "",
+                connection->ending ? "A" : "", connection->readonly ? "r" : "", connection->no_evict ? "e" : "",
+                connection->no_touch ? "T" : "");
+    if (out->size == begin)
+        front_print(out, "N");
+}
+
 static void describe(const struct connection *connection, struct buffer *out)
 {
     const struct front *front = connection->front;
     const struct command_spec *last = command_by_op(connection->last_op);
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
-    const char *flags = connection->ending ? "A" : connection->held ? "b" : collecting ? "x" : connection->readonly ? "r" : "";
     front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=",
                 (unsigned long long)connection->id, connection->peer, connection->local, connection->place,
                 text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
                 (long long)((front->now_ns - connection->active_ns) / NS_PER_S));
-    size_t flags_begin = out->size;
-    listener_print_flags(connection, out);
-    front_print(out, "%s db=%d sub=%u psub=%u ssub=%u ", flags[0] == '\0' && out->size == flags_begin ? "N" : flags,
-                connection->db, listener_count(connection, TOPIC_CHANNEL), listener_count(connection, TOPIC_PATTERN),
+    print_flags(connection, out);
+    front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->db, listener_count(connection, TOPIC_CHANNEL), listener_count(connection, TOPIC_PATTERN),
                 listener_count(connection, TOPIC_SHARD));
-    front_print(out, "multi=%lld qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
-                collecting ? (long long)transaction->count : -1LL, resp_parser_kept(&connection->parser),
+    front_print(out, "multi=%lld watch=%u qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
+                collecting ? (long long)transaction->count : -1LL, front_watch_count(connection), resp_parser_kept(&connection->parser),
                 connection->parser.rest.capacity - connection->parser.rest.size,
                 transaction == NULL ? (size_t)0 : transaction->queued.size, connection->output.capacity,
                 connection->output.size - connection->output_sent);
     front_print(out, "tot-mem=%zu events=r cmd=%s user=default redir=%lld resp=%d lib-name=%s lib-ver=%s",
                 connection_memory(connection), last == NULL ? "NULL" : last->name, (long long)listener_redirect(connection), connection->resp3 ? 3 : 2,
                 text_or_empty(connection->library_name), text_or_empty(connection->library_version));
+    front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu", (unsigned long long)connection->bytes_in,
+                (unsigned long long)connection->bytes_out, (unsigned long long)connection->commands);
 }
 
 void front_client_info(struct front_call *call, struct buffer *reply)
@@ -234,9 +245,13 @@ static bool kill_filter_read(const struct front_call *call, uint32_t at, struct 
         return filter->by_id;
     }
     if (front_same(name, "MAXAGE")) {
-        filter->by_age = front_number(value, &filter->age_s);
+        int64_t age_s = 0;
+        bool parsed = number_parse_i64(value, &age_s);
+        filter->by_age = parsed && age_s >= 0;
+        filter->age_s = (uint64_t)age_s;
         if (!filter->by_age)
-            (void)reply_error(reply, "ERR maxage is not an integer or out of range");
+            (void)reply_error(reply, parsed ? "ERR maxage should be greater than 0"
+                                            : "ERR maxage is not an integer or out of range");
         return filter->by_age;
     }
     if (front_same(name, "ADDR")) {
@@ -290,13 +305,25 @@ void front_client_kill(struct front_call *call, struct buffer *reply)
 
 /* ---- the rest ---- */
 
-void front_client_no_evict(struct front_call *call, struct buffer *reply)
+static void switch_set(const struct front_call *call, bool *on, struct buffer *reply)
 {
     struct span word = call_argument(call, 2);
-    if (front_same(word, "on") || front_same(word, "off"))
+    if (front_same(word, "on") || front_same(word, "off")) {
+        *on = front_same(word, "on");
         (void)reply_simple(reply, "OK");
-    else
+    } else {
         (void)reply_error(reply, "ERR syntax error");
+    }
+}
+
+void front_client_no_evict(struct front_call *call, struct buffer *reply)
+{
+    switch_set(call, &call->connection->no_evict, reply);
+}
+
+void front_client_no_touch(struct front_call *call, struct buffer *reply)
+{
+    switch_set(call, &call->connection->no_touch, reply);
 }
 
 void front_client_reply(struct front_call *call, struct buffer *reply)
@@ -334,6 +361,12 @@ void front_client_help(struct front_call *call, struct buffer *reply)
         "    Describes connections, one a line.",
         "NO-EVICT (ON|OFF)",
         "    Taken for compatibility: connections are never evicted.",
+        "NO-TOUCH (ON|OFF)",
+        "    Whether what this connection reads counts as unused.",
+        "PAUSE <milliseconds> [WRITE|ALL]",
+        "    Holds the commands, or the writes, of this node's clients.",
+        "UNPAUSE",
+        "    Ends that.",
         "REPLY (ON|OFF|SKIP)",
         "    Switches the answers to this connection.",
         "SETINFO (LIB-NAME|LIB-VER) <text>",

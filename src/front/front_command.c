@@ -288,6 +288,22 @@ static bool passes(const struct command_spec *spec, enum filter_kind kind, struc
     return false;
 }
 
+static void reply_names(struct buffer *reply, enum filter_kind kind, struct span text)
+{
+    uint64_t count = 0;
+    for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;)
+        count += passes(spec, kind, text);
+    (void)reply_array(reply, count);
+    for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;)
+        if (passes(spec, kind, text))
+            reply_text(reply, spec->name);
+}
+
+void front_reply_category(struct buffer *reply, struct span category)
+{
+    reply_names(reply, FILTER_CATEGORY, category);
+}
+
 /* COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern] */
 void front_command_list(struct front_call *call, struct buffer *reply)
 {
@@ -305,13 +321,7 @@ void front_command_list(struct front_call *call, struct buffer *reply)
         (void)reply_error(reply, "ERR syntax error");
         return;
     }
-    uint64_t count = 0;
-    for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;)
-        count += passes(spec, kind, text);
-    (void)reply_array(reply, count);
-    for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;)
-        if (passes(spec, kind, text))
-            reply_text(reply, spec->name);
+    reply_names(reply, kind, text);
 }
 
 /* ---- GETKEYS ---- */

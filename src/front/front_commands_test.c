@@ -38,7 +38,7 @@ static void test_connection(void **state)
     ASK("PING a b", "-ERR wrong number of arguments for 'ping' command\r\n");
     ASK("ECHO a", "$1\r\na\r\n");
     ASK("SELECT 0", "+OK\r\n");
-    ASK("SELECT 1", "-ERR DB index is out of range\r\n");
+    ASK("SELECT 16", "-ERR DB index is out of range\r\n");
     ASK("SELECT x", "-ERR value is not an integer or out of range\r\n");
     ASK("SELECT 0", "+OK\r\n");
     ASK("AUTH secret", "-ERR AUTH <password> called without any password configured for the default user. Are you "
@@ -148,8 +148,8 @@ static void test_maxmemory(void **state)
 }
 
 #define NO_DATABASE                                                                                                    \
-    "no database is selected, since the last SELECT of this connection was refused: there is database 0 only. "        \
-    "SELECT 0 or RESET lets it go on\r\n"
+    "no database is selected, since the last SELECT of this connection was refused. "        \
+    "SELECT 0 to 15 or RESET lets it go on\r\n"
 
 /* Clients that do not look at the answer to SELECT must not go on in somebody else's database. */
 static void test_refused_select(void **state)
@@ -157,7 +157,7 @@ static void test_refused_select(void **state)
     (void)state;
     struct fixture f = begin();
     ASK("SET a 1", "+OK\r\n");
-    static const char *const refused[] = {"SELECT 1\r\n", "SELECT x\r\n", "SELECT\r\n", "SELECT 99999999999\r\n"};
+    static const char *const refused[] = {"SELECT 16\r\n", "SELECT x\r\n", "SELECT\r\n", "SELECT 99999999999\r\n"};
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         assert_has(client_answer(&f.w, f.c, refused[i]), "-ERR ");
         ASK("FLUSHDB", "-ERR " NO_DATABASE);
@@ -168,10 +168,10 @@ static void test_refused_select(void **state)
         ASK("SELECT 0", "+OK\r\n");
         ASK("GET a", "$1\r\n1\r\n");
     }
-    HAS("SELECT 1", "-ERR ");
+    HAS("SELECT 16", "-ERR ");
     ASK("RESET", "+RESET\r\n");
     ASK("GET a", "$1\r\n1\r\n");
-    client_ask(&f.w, f.c, "SELECT 1\r\nFLUSHALL\r\n", "-ERR DB index is out of range\r\n-ERR " NO_DATABASE);
+    client_ask(&f.w, f.c, "SELECT 16\r\nFLUSHALL\r\n", "-ERR DB index is out of range\r\n-ERR " NO_DATABASE);
     ASK("QUIT", "+OK\r\n");
     end(&f);
 }
@@ -187,7 +187,7 @@ static void test_refused_select_in_transaction(void **state)
     for (int ended_by_exec = 0; ended_by_exec < 2; ended_by_exec++) {
         ASK("MULTI", "+OK\r\n");
         ASK("SET a 2", "+QUEUED\r\n");
-        ASK("SELECT 1", "-ERR DB index is out of range\r\n");
+        ASK("SELECT 16", "-ERR DB index is out of range\r\n");
         ASK("SET a 3", "-ERR " NO_DATABASE);
         if (ended_by_exec)
             ASK("EXEC", "-EXECABORT Transaction discarded because of: " NO_DATABASE);
@@ -198,7 +198,7 @@ static void test_refused_select_in_transaction(void **state)
     }
     /* A database in between does not save the transaction. */
     ASK("MULTI", "+OK\r\n");
-    ASK("SELECT 1", "-ERR DB index is out of range\r\n");
+    ASK("SELECT 16", "-ERR DB index is out of range\r\n");
     ASK("SELECT 0", "+QUEUED\r\n");
     ASK("SET a 4", "+QUEUED\r\n");
     ASK("EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n");
@@ -368,7 +368,7 @@ static void test_info(void **state)
     assert_has(answer, "role:master\r\n");
     assert_has(answer, "connected_clients:1\r\n");
     assert_has(answer, "\r\ndb0:keys=5,expires=2,avg_ttl=700\r\n");
-    assert_has(answer, "expired_keys:3\r\nkeyspace_hits:20\r\nkeyspace_misses:10\r\n");
+    assert_has(answer, "expired_keys:3\r\nevicted_keys:0\r\nkeyspace_hits:20\r\nkeyspace_misses:10\r\n");
     assert_has(answer, "# Lockstep\r\nnode:1\r\n");
     assert_has(answer, "group0:name=main,protocol=raft,service=kv,role=leader,term=7,leader=1,voter=1\r\n");
     assert_has(answer, "peer2:connected=1,address=127.0.0.1:7002,suspicion=0,clock_error_ms=0\r\n");
@@ -524,7 +524,7 @@ static void test_config(void **state)
     ASK("CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n");
     ASK("CONFIG SET maxclients 20 save \"900 1\" loglevel debug", "+OK\r\n");
     ASK("CONFIG GET maxclients loglevel save",
-        "*6\r\n$8\r\nloglevel\r\n$5\r\ndebug\r\n$10\r\nmaxclients\r\n$2\r\n20\r\n$4\r\nsave\r\n$5\r\n900 1\r\n");
+        "*6\r\n$10\r\nmaxclients\r\n$2\r\n20\r\n$4\r\nsave\r\n$5\r\n900 1\r\n$8\r\nloglevel\r\n$5\r\ndebug\r\n");
     ASK("CONFIG SET maxclients 30 bogus 1",
         "-ERR Unknown option or number of arguments for CONFIG SET - 'bogus'\r\n");
     ASK("CONFIG SET maxclients 30 dir /",
@@ -534,7 +534,8 @@ static void test_config(void **state)
     ASK("CONFIG SET maxclients x", "-ERR CONFIG SET failed (possibly related to argument 'maxclients') - argument "
                                    "couldn't be parsed into an integer\r\n");
     ASK("CONFIG SET appendonly no",
-        "-ERR CONFIG SET failed (possibly related to argument 'appendonly') - can't set immutable config\r\n");
+        "-ERR CONFIG SET failed (possibly related to argument 'appendonly') - can't set immutable config: "
+        "every write is on the disks of a majority before it is answered\r\n");
     ASK("CONFIG SET appendonly yes", "+OK\r\n");
     ASK("CONFIG SET a b c", "-ERR syntax error\r\n");
     ASK("CONFIG SET timeout 1 Timeout 2",

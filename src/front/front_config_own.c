@@ -18,6 +18,7 @@ enum parameter {
     PARAMETER_SAVE,
     PARAMETER_SLOWLOG_SLOWER,
     PARAMETER_SLOWLOG_LEN,
+    PARAMETER_LATENCY,
     PARAMETER_PASSWORD,
     PARAMETER_MAXMEMORY,
 };
@@ -37,6 +38,7 @@ static const struct own_parameter {
     {"save", PARAMETER_SAVE},
     {"slowlog-log-slower-than", PARAMETER_SLOWLOG_SLOWER},
     {"slowlog-max-len", PARAMETER_SLOWLOG_LEN},
+    {"latency-monitor-threshold", PARAMETER_LATENCY},
     {"maxmemory", PARAMETER_MAXMEMORY},
     {"requirepass", PARAMETER_PASSWORD},
 };
@@ -90,6 +92,9 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         return;
     case PARAMETER_SLOWLOG_LEN:
         number = front->slowlog.count_max;
+        break;
+    case PARAMETER_LATENCY:
+        number = front->latency.threshold_ms;
         break;
     case PARAMETER_MAXMEMORY:
         number = options->memory_bytes_max;
@@ -245,6 +250,11 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
             front->slowlog.count_max = (uint32_t)number;
         if (ok && commit)
             front_slowlog_trim(front, (uint32_t)number);
+        return ok;
+    case PARAMETER_LATENCY:
+        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
+        if (ok && commit)
+            front->latency.threshold_ms = (uint32_t)number;
         return ok;
     case PARAMETER_SAVE:
         if (value.size >= sizeof front->save || !are_save_points(value)) {

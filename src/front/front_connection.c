@@ -136,7 +136,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     connection->resp3 = false;
     connection->readonly = false;
     connection->db = 0;
-    connection->no_touch = false;
+    connection->no_touch = connection->no_evict = false;
     connection->lacks = 0;
     front_login_begin(connection);
     connection->silent = false;

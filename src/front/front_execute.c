@@ -47,6 +47,25 @@ static const struct {
     {OP_CONFIG_RESETSTAT, front_config_resetstat},
     {OP_CONFIG_REWRITE, front_config_rewrite},
     {OP_CONFIG_HELP, front_config_help},
+    {OP_CLIENT_PAUSE, front_client_pause},
+    {OP_CLIENT_UNPAUSE, front_client_unpause},
+    {OP_CLIENT_NO_TOUCH, front_client_no_touch},
+    {OP_WAITAOF, front_wait_in_transaction},
+    {OP_BGSAVE, front_bgsave},
+    {OP_BGREWRITEAOF, front_bgsave},
+    {OP_LOLWUT, front_lolwut},
+    {OP_LATENCY_LATEST, front_latency_latest},
+    {OP_LATENCY_HISTORY, front_latency_history},
+    {OP_LATENCY_GRAPH, front_latency_graph},
+    {OP_LATENCY_DOCTOR, front_latency_doctor},
+    {OP_LATENCY_RESET, front_latency_reset},
+    {OP_LATENCY_HISTOGRAM, front_latency_histogram},
+    {OP_ACL_WHOAMI, front_acl_whoami},
+    {OP_ACL_USERS, front_acl_users},
+    {OP_ACL_LIST, front_acl_list},
+    {OP_ACL_CAT, front_acl_cat},
+    {OP_MODULE_LIST, front_module_list},
+    {OP_WAIT, front_wait_in_transaction},
     {OP_TIME, front_time},
     {OP_ROLE, front_role},
     {OP_SLOWLOG_GET, front_slowlog_get},
@@ -93,7 +112,15 @@ static front_control *control_of(uint16_t op)
         return front_watch;
     case OP_CLIENT_UNBLOCK:
         return front_client_unblock;
+    case OP_SAVE:
+        return front_save;
+    case OP_DEBUG_DIGEST:
+    case OP_DEBUG_DIGEST_VALUE:
+        return front_debug_digest;
+    case OP_DEBUG_SLEEP:
+        return front_debug_sleep;
     case OP_WAIT:
+    case OP_WAITAOF:
         return front_wait;
     case OP_GROUP_CREATE:
         return front_group_create;
@@ -519,7 +546,15 @@ static enum front_outcome execute_any(struct front_call *call)
         (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
         return refuse(call);
     }
-    return front_dispatch(call);
+    int64_t paused_ns = front_paused_until_ns(call);
+    return paused_ns != 0 ? front_postpone(connection, paused_ns) : front_dispatch(call);
+}
+
+static enum front_outcome refuse_unsupported(struct front_call *call)
+{
+    buffer_clear(&call->front->value);
+    front_print(&call->front->value, "-ERR %s\r\n", call->spec->summary);
+    return refuse(call);
 }
 
 static enum front_outcome collect(struct front_call *call)
@@ -533,7 +568,7 @@ static enum front_outcome collect(struct front_call *call)
         connection->lacks &= (uint8_t)~LACKS_DATABASE;
     }
     if ((call->spec->flags & CMD_NO_MULTI) != 0 ||
-        (control_of(call->spec->op) != NULL && front_plain_of(call->spec->op) == NULL))
+        (call->spec->kind == COMMAND_FRONT && front_plain_of(call->spec->op) == NULL))
         return front_refuse(call, "ERR Command not allowed inside a transaction");
     call->collected = true;
     front_multi_queue(call);
@@ -559,9 +594,7 @@ enum front_outcome front_dispatch(struct front_call *call)
     if (control != NULL)
         return control(call);
     front_plain *plain = front_plain_of(call->spec->op);
-    if (plain == NULL)
-        return front_refuse(call, "ERR this command is not supported");
-    return front_execute_plain(call, plain);
+    return plain != NULL ? front_execute_plain(call, plain) : refuse_unsupported(call);
 }
 
 /* The command has its answer already: the node was not asked. */
@@ -582,7 +615,7 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
     shown.count = front_words_shown(call);
     buffer_clear(&front->other);
     if (front_encode(&front->other, call->spec->op, 0, &shown, 0) && command_open(buffer_span(&front->other), &command))
-        front_slowlog_note(call->connection, &command, true, took_ns);
+        front_slowlog_note(call->connection, &command, NAME_GIVEN, took_ns);
 }
 
 /* Can a command of the service go straight to the group of its keys? */
@@ -606,8 +639,9 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     bool resumed = connection->errand != NULL;
     call.spec = resumed ? command_by_op(connection->last_op) : command_find(resp_argument(command, 0));
     bool usual = !resumed && call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
-                 connection->lacks == 0 && !listener_subscribes(connection) &&
+                 connection->lacks == 0 && front->writes_paused_ns == 0 && !listener_subscribes(connection) &&
                  !front->full && command_arity_suits(call.spec, command->count) && goes_straight(&call);
+    connection->last_upper = call.spec != NULL && resp_argument(command, 0).data[0] < 'a';
     if (usual)
         connection->last_op = call.spec->op;
     /* What is done here may take long, too. */
@@ -616,6 +650,7 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     uint32_t pending = connection->pending;
     uint64_t errors = front->errors;
     enum front_outcome outcome = usual ? submit(&call) : resumed ? errand_go_on(&call) : execute_any(&call);
+    connection->commands += outcome == FRONT_DONE;
     if (outcome == FRONT_DONE && connection->errand != NULL)
         errand_free(connection);
     if (outcome == FRONT_DONE && call.spec != NULL && !call.collected && connection->pending == pending)

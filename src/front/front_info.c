@@ -1,6 +1,6 @@
 /* INFO: Redis' sections and the fields that clients and dashboards read, and a section "Lockstep" about the group.
  *
- * Figures that have no meaning here (replication buffers, forks, evictions) have the value of a server that does not
+ * Figures that have no meaning here (replication buffers, forks) have the value of a server that does not
  * use them, because readers expect the field. What this node cannot know is left out. */
 #include "base/number.h"
 #include "base/time.h"
@@ -54,6 +54,9 @@ static void section_clients(struct front *front, struct buffer *out)
     uint32_t waiting = front_held_count(front);
     for (const struct connection *at = front->queues[LIST_WAITING].first; at != NULL;
          at = at->links[LIST_WAITING].next)
+        waiting++;
+    for (const struct connection *at = front->queues[LIST_POSTPONED].first; at != NULL;
+         at = at->links[LIST_POSTPONED].next)
         waiting++;
     front_print(out, "# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\nblocked_clients:%u\r\n",
                 front->counters.clients, front->options.clients_max, waiting);
@@ -114,6 +117,9 @@ static void section_memory(struct front *front, struct buffer *out)
     front_print(out, "maxmemory_policy:");
     config_shared.print(front, KV_POLICY, out);
     front_print(out, "\r\nmem_allocator:lockstep\r\n");
+    if (front_service_figures(front, &figures))
+        front_print(out, "lazyfree_pending_objects:%llu\r\nlazyfreed_objects:%llu\r\n",
+                    (unsigned long long)figures.discarded, (unsigned long long)figures.freed);
 }
 
 /* Like Redis, a node that has not saved since it began tells when that was. */
@@ -133,11 +139,14 @@ static void section_persistence(struct front *front, struct buffer *out)
 {
     struct node_group_status status = group_status(front);
     const struct node_saving *saving = &status.saving;
+    struct front_saving any = front_saving(front);
+    struct service_figures figures;
+    (void)front_service_figures(front, &figures);
     front_print(out,
                 "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
                 "rdb_bgsave_in_progress:%d\r\nrdb_last_save_time:%lld\r\nrdb_last_bgsave_status:%s\r\n",
-                (unsigned long long)(status.state_index - status.checkpoint_index), status.checkpointing ? 1 : 0,
-                (long long)last_save_s(front), saving->failed ? "err" : "ok");
+                (unsigned long long)figures.changes, any.asked || any.writing,
+                (long long)last_save_s(front), any.failed ? "err" : "ok");
     bool ended = saving->saved_wall_ns != 0 || saving->failed;
     front_print(out, "rdb_last_bgsave_time_sec:%lld\r\nrdb_current_bgsave_time_sec:%lld\r\nrdb_saves:%llu\r\n",
                 ended ? (long long)(saving->took_ns / NS_PER_S) : -1LL,

@@ -10,12 +10,17 @@
  *     front_info.c         INFO
  *     front_stats.c        what is counted for it
  *     front_slowlog.c      SLOWLOG
- *     front_status.c       ROLE TIME LOCKSTEP
+ *     front_status.c       ROLE TIME LOCKSTEP LOLWUT MODULE
  *     front_member.c       who else is there, for INFO ROLE WAIT
  *     front_command.c      COMMAND
  *     front_config*.c      CONFIG
  *     front_multi.c        MULTI EXEC DISCARD WATCH UNWATCH
- *     front_wait.c         WAIT
+ *     front_wait.c         WAIT WAITAOF
+ *     front_pause.c        CLIENT PAUSE; commands that wait for a time
+ *     front_save.c         SAVE BGSAVE BGREWRITEAOF
+ *     front_latency.c      LATENCY
+ *     front_debug.c        DEBUG
+ *     front_acl.c          ACL
  *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
  *     front_route.c        which group owns a command's keys
  *     front_everywhere.c   commands for all groups
@@ -70,6 +75,7 @@ enum front_fate { FATE_DONE, FATE_FAILED, FATE_REJECTED /* before anything was e
 struct command_figures {
     uint64_t calls, failed, rejected;
     int64_t time_ns;
+    uint64_t *histogram; /* LATENCY_BUCKETS counts: of times up to 2^place microseconds; NULL before the first */
 };
 
 /* How often errors began with that word. */
@@ -84,6 +90,22 @@ struct rate_mark {
     uint64_t commands, bytes_in, bytes_out;
 };
 enum { ERROR_WORDS_MAX = 32, RATE_MARKS = 17 };
+
+enum latency_event { LATENCY_COMMAND, LATENCY_FAST_COMMAND, LATENCY_SYNC, LATENCY_EVENT_COUNT };
+enum { LATENCY_SAMPLES = 160, LATENCY_BUCKETS = 32 };
+
+struct latency_series {
+    struct latency_sample {
+        uint32_t at_s, ms;
+    } samples[LATENCY_SAMPLES]; /* the oldest first */
+    uint32_t count, ms_max;
+};
+
+struct latency {
+    uint32_t threshold_ms; /* 0: no events are noted */
+    int64_t sync_ns;       /* of the last write of the log that was looked at */
+    struct latency_series series[LATENCY_EVENT_COUNT];
+};
 
 struct slowlog {
     struct slow_entry *youngest;
@@ -140,6 +162,9 @@ struct front {
     uint64_t memory_at_start, memory_peak;
     struct service_figures figures_before; /* CONFIG RESETSTAT */
     struct slowlog slowlog;
+    struct latency latency;
+    int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
+    int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct listening listening;
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
@@ -256,8 +281,8 @@ void front_stats_reset(struct front *front);
 
 /* front_slowlog.c */
 front_plain front_slowlog_get, front_slowlog_len, front_slowlog_reset, front_slowlog_help;
-/* `named`: the name is among the arguments. */
-void front_slowlog_note(struct connection *connection, const struct command *command, bool named, int64_t took_ns);
+enum slow_name { NAME_GIVEN /* among the arguments */, NAME_LOWER, NAME_UPPER };
+void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name, int64_t took_ns);
 /* Forgets the oldest entries above that number. */
 void front_slowlog_trim(struct front *front, uint32_t count_max);
 
@@ -355,6 +380,7 @@ struct slot *front_submit_subscribing(struct front_call *call);
 /* front_multi.c */
 front_control front_multi, front_exec, front_discard, front_watch;
 front_plain front_unwatch;
+uint32_t front_watch_count(const struct connection *connection);
 /* Collects a command in the open transaction. */
 void front_multi_queue(struct front_call *call);
 /* A command was refused while a transaction collects. */
@@ -375,12 +401,41 @@ struct span front_exec_answer(struct connection *connection, struct span value);
 
 /* front_wait.c */
 front_control front_wait;
+front_plain front_wait_in_transaction;
 void front_wait_answer(struct connection *connection, uint32_t sequence, const struct answer *answer);
 /* False: it is not in WAIT. */
 bool front_wait_unblock(struct connection *connection, bool error);
 void front_wait_turn(struct front *front);
 int64_t front_wait_next_ns(const struct front *front);
 void front_wait_free(struct connection *connection);
+
+/* front_pause.c */
+front_plain front_client_pause, front_client_unpause;
+/* The command is tried again at that time, or earlier. */
+enum front_outcome front_postpone(struct connection *connection, int64_t until_ns);
+/* 0: no pause holds this command. */
+int64_t front_paused_until_ns(const struct front_call *call);
+void front_pause_turn(struct front *front);
+
+/* front_save.c */
+front_control front_save;
+front_plain front_bgsave;
+/* Of any group with keys here. */
+struct front_saving {
+    bool asked, writing, failed;
+};
+struct front_saving front_saving(const struct front *front);
+
+/* front_latency.c */
+front_plain front_latency_latest, front_latency_history, front_latency_graph, front_latency_doctor, front_latency_reset,
+    front_latency_histogram;
+void front_latency_count(struct front *front, uint16_t op, int64_t took_ns);
+void front_latency_turn(struct front *front);
+void front_histograms_free(struct front *front);
+
+/* front_debug.c, front_acl.c */
+front_control front_debug_digest, front_debug_sleep;
+front_plain front_acl_whoami, front_acl_users, front_acl_list, front_acl_cat;
 
 /* front_login.c */
 front_plain front_auth;
@@ -403,6 +458,7 @@ const char *front_database_read(struct span text, uint8_t *db);
 /* front_client.c */
 front_plain front_client_id, front_client_setname, front_client_getname, front_client_setinfo, front_client_list,
     front_client_info, front_client_kill, front_client_no_evict, front_client_reply, front_client_help;
+front_plain front_client_no_touch;
 /* A name that CLIENT LIST can print. False: it has characters that would break the line. */
 bool front_client_set_text(struct connection *connection, char **field, struct span text);
 
@@ -411,6 +467,9 @@ front_plain front_info, front_role, front_time, front_lockstep_status, front_loc
 front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
     front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;
+front_plain front_lolwut, front_module_list;
+/* The names of the commands of an ACL category. */
+void front_reply_category(struct buffer *reply, struct span category);
 /* CONFIG GET at a gateway, which has no copy of the replicated settings. */
 front_control front_config_fetch;
 /* Is it a faultless CONFIG SET that names replicated settings? One that gives them all their defaults? */

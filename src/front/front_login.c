@@ -87,8 +87,10 @@ uint32_t front_words_shown(const struct front_call *call)
     switch (call->spec->op) {
     case OP_AUTH:
     case OP_HELLO:
+    case OP_MIGRATE:
         return 1;
     case OP_CONFIG_SET:
+    case OP_ACL_SETUSER:
         return 2;
     default: /* all other ops: uint16_t, no enum */
         return call->words.count;

@@ -41,9 +41,19 @@ static struct span inner_name(struct span argument)
     return span_string(spec != NULL ? spec->name : "");
 }
 
-static void reply_words(struct front *front, struct buffer *reply, const struct command *command, bool named)
+/* A subcommand's own name is among the arguments. */
+static void reply_name(struct front *front, struct buffer *reply, uint16_t op, bool upper)
 {
-    const struct command_spec *spec = command_by_op(command->op);
+    const struct command_spec *spec = command_of_service(op);
+    buffer_clear(&front->text);
+    for (const char *at = spec != NULL ? spec->name : ""; *at != '\0' && *at != '|'; at++)
+        front_print(&front->text, "%c", upper && *at >= 'a' ? *at - ('a' - 'A') : *at);
+    (void)reply_bulk(reply, buffer_span(&front->text));
+}
+
+static void reply_words(struct front *front, struct buffer *reply, const struct command *command, enum slow_name name)
+{
+    bool named = name == NAME_GIVEN;
     bool transaction = command->op == OP_EXEC && !named;
     struct span rest = command->arguments, word;
     uint32_t count = command->argc + !named - transaction;
@@ -52,7 +62,7 @@ static void reply_words(struct front *front, struct buffer *reply, const struct 
     uint32_t shown = count > WORDS_MAX ? WORDS_MAX - 1 : count;
     (void)reply_array(reply, count > WORDS_MAX ? WORDS_MAX : count);
     if (!named) {
-        (void)reply_bulk(reply, span_string(spec->name));
+        reply_name(front, reply, command->op, name == NAME_UPPER);
         shown--;
     }
     for (uint32_t i = 0; i < shown && argument_next(&rest, &word); i++)
@@ -82,7 +92,7 @@ void front_slowlog_trim(struct front *front, uint32_t count_max)
     forget_from(front, place);
 }
 
-void front_slowlog_note(struct connection *connection, const struct command *command, bool named, int64_t took_ns)
+void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name, int64_t took_ns)
 {
     struct front *front = connection->front;
     struct slowlog *slowlog = &front->slowlog;
@@ -94,7 +104,7 @@ void front_slowlog_note(struct connection *connection, const struct command *com
     reply_number(&entry, slowlog->next_id);
     reply_number(&entry, (uint64_t)(front->wall_ns / NS_PER_S));
     reply_number(&entry, (uint64_t)(took_ns / NS_PER_US));
-    reply_words(front, &entry, command, named);
+    reply_words(front, &entry, command, name);
     (void)reply_bulk(&entry, span_string(connection->peer));
     (void)reply_bulk(&entry, span_string(connection->name != NULL ? connection->name : ""));
     struct slow_entry *kept = NULL;

@@ -33,6 +33,7 @@ void front_count_command(struct front *front, uint16_t op, enum front_fate fate,
     figures->calls++;
     figures->failed += fate == FATE_FAILED;
     figures->time_ns += took_ns;
+    front_latency_count(front, op, took_ns);
 }
 
 enum front_fate front_fate_of(struct span value)
@@ -159,6 +160,9 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         out->needed += figures.needed;
         out->scripts += figures.scripts;
         out->script_bytes += figures.script_bytes;
+        out->changes += figures.changes;
+        out->discarded += figures.discarded;
+        out->freed += figures.freed;
         out->hits += figures.hits;
         out->misses += figures.misses;
         out->expired += figures.expired;
@@ -173,6 +177,7 @@ bool front_service_figures(const struct front *front, struct service_figures *ou
 {
     const struct service_figures *before = &front->figures_before;
     bool any = figures_sum(front, out);
+    out->freed = since(out->freed, before->freed);
     out->hits = since(out->hits, before->hits);
     out->misses = since(out->misses, before->misses);
     out->expired = since(out->expired, before->expired);
@@ -210,6 +215,7 @@ void front_stats_init(struct front *front)
 
 void front_stats_reset(struct front *front)
 {
+    front_histograms_free(front);
     memset(front->commands, 0, sizeof front->commands);
     memset(front->error_words, 0, sizeof front->error_words);
     memset(front->marks, 0, sizeof front->marks);

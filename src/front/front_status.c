@@ -235,3 +235,22 @@ void front_lockstep_help(struct front_call *call, struct buffer *reply)
     (void)call;
     front_reply_lines(reply, lines, sizeof lines / sizeof lines[0]);
 }
+
+void front_lolwut(struct front_call *call, struct buffer *reply)
+{
+    static const char *const walker[] = {"   o  ", "  /|\\ ", "  / > "};
+    struct buffer *text = &call->front->text;
+    uint32_t nodes = front_replica_count(call->front) + 1;
+    buffer_clear(text);
+    for (size_t line = 0; line < sizeof walker / sizeof walker[0]; line++)
+        for (uint32_t node = 1; node <= nodes; node++)
+            front_print(text, "%s%s", walker[line], node == nodes ? "\n" : "");
+    front_print(text, "%u in lockstep " LOCKSTEP_VERSION ". Redis ver. " FRONT_REDIS_VERSION "\n", nodes);
+    (void)reply_verbatim(reply, buffer_span(text));
+}
+
+void front_module_list(struct front_call *call, struct buffer *reply)
+{
+    (void)call;
+    (void)reply_array(reply, 0);
+}

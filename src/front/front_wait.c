@@ -18,14 +18,25 @@ void front_wait_free(struct connection *connection)
     connection->wait = NULL;
 }
 
+/* WAITAOF counts one of the copies as the local one. */
+static void reply_count(struct buffer *reply, bool with_local, uint32_t replicas)
+{
+    if (with_local) {
+        (void)reply_array(reply, 2);
+        (void)reply_integer(reply, 1);
+    }
+    (void)reply_integer(reply, replicas);
+}
+
 static void finish(struct connection *connection, bool failed)
 {
     struct front *front = connection->front;
     uint32_t sequence = connection->wait->sequence, seen = connection->wait->seen;
+    bool with_local = connection->wait->with_local;
     front_wait_free(connection);
-    front_count_command(front, OP_WAIT, failed ? FATE_FAILED : FATE_DONE, 0);
+    front_count_command(front, with_local ? OP_WAITAOF : OP_WAIT, failed ? FATE_FAILED : FATE_DONE, 0);
     buffer_clear(&front->value);
-    (void)reply_integer(&front->value, seen);
+    reply_count(&front->value, with_local, seen);
     connection_answer(connection, sequence, failed ? span_string(KV_ANSWER_UNBLOCKED) : buffer_span(&front->value));
     front_unstall(connection);
 }
@@ -54,28 +65,46 @@ static enum front_outcome answer_now(struct connection *connection)
     return FRONT_DONE;
 }
 
+/* False: `reply` has the error. */
+static bool arguments_read(const struct front_call *call, int64_t *target, int64_t *timeout_ms, struct buffer *reply)
+{
+    uint32_t last = call->words.count - 1;
+    int64_t local;
+    if (!number_parse_i64(call_argument(call, 1), &local) || !number_parse_i64(call_argument(call, last - 1), target))
+        (void)reply_error(reply, "ERR value is not an integer or out of range");
+    else if (call->spec->op == OP_WAITAOF && local != 0 && local != 1)
+        (void)reply_error(reply, "ERR value is out of range, value must between 0 and 1");
+    else if (!number_parse_i64(call_argument(call, last), timeout_ms))
+        (void)reply_error(reply, "ERR timeout is not an integer or out of range");
+    else if (*timeout_ms < 0)
+        (void)reply_error(reply, "ERR timeout is negative");
+    else
+        return true;
+    return false;
+}
+
+/* It does not wait, and says what is certain: a write that outlives k failures has k more copies. */
+void front_wait_in_transaction(struct front_call *call, struct buffer *reply)
+{
+    struct node_group_status status;
+    int64_t target, timeout_ms;
+    bool known = node_group_status(call->front->node, call->connection->last_write_group, &status);
+    if (arguments_read(call, &target, &timeout_ms, reply))
+        reply_count(reply, call->spec->op == OP_WAITAOF, known ? status.spec->k : 0);
+}
+
 enum front_outcome front_wait(struct front_call *call)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
     if (connection_unanswered(connection) > 0)
         return front_stall(connection, STALL_BARRIER);
-    int64_t target, timeout_ms;
+    int64_t target = 0, timeout_ms = 0;
     buffer_clear(&front->value);
-    if (!number_parse_i64(call_argument(call, 1), &target)) {
-        (void)reply_error(&front->value, "ERR value is not an integer or out of range");
+    if (!arguments_read(call, &target, &timeout_ms, &front->value))
         return answer_now(connection);
-    }
-    if (!number_parse_i64(call_argument(call, 2), &timeout_ms)) {
-        (void)reply_error(&front->value, "ERR timeout is not an integer or out of range");
-        return answer_now(connection);
-    }
-    if (timeout_ms < 0) {
-        (void)reply_error(&front->value, "ERR timeout is negative");
-        return answer_now(connection);
-    }
     if (connection->last_write_index == 0) {
-        (void)reply_integer(&front->value, front_replica_count(front));
+        reply_count(&front->value, call->spec->op == OP_WAITAOF, front_replica_count(front));
         return answer_now(connection);
     }
     struct wait *wait = heap_alloc_zero(front->heap, sizeof *wait);
@@ -89,6 +118,7 @@ enum front_outcome front_wait(struct front_call *call)
     bool for_ever = timeout_ms == 0 || timeout_ms > (INT64_MAX - front->now_ns) / NS_PER_MS - 1;
     *wait = (struct wait){
         .target = target <= 0 ? 0 : target > UINT32_MAX ? UINT32_MAX : (uint32_t)target,
+        .with_local = call->spec->op == OP_WAITAOF,
         .sequence = sequence,
         .group = connection->last_write_group,
         .index = connection->last_write_index,

@@ -325,6 +325,8 @@ bool node_answered_command(struct node *node, struct command *out);
 void node_request_count(struct node *node, uint32_t group, uint64_t index, uint64_t cookie);
 /* Executes a read now on this node's own, possibly stale state; false if the member has none (adopting). */
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply);
+/* Asks the member for a checkpoint of at least its present state; node_group_status tells what comes of it. */
+void node_checkpoint_ask(struct node *node, uint32_t group);
 
 /* ---- looking in ---- */
 
@@ -333,6 +335,7 @@ struct node_saving {
     int64_t saved_wall_ns;     /* when the last one became durable; 0: none has */
     int64_t began_ns, took_ns; /* the present or last one */
     bool failed;               /* the last one */
+    bool asked;                /* for one that has not begun yet */
 };
 
 struct node_group_status {

@@ -98,6 +98,15 @@ static bool is_worth_hurry(const struct member *member)
     return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, bytes, 0) != 0;
 }
 
+void node_checkpoint_ask(struct node *node, uint32_t group)
+{
+    struct member *member = node_member_of(node, group);
+    if (member->state_index == member->checkpoint_index)
+        member->saving.saved_wall_ns = node->wall_ns; /* it is there */
+    else
+        member->saving.asked = member->cutting.asked = true;
+}
+
 uint64_t member_log_cut(struct member *member)
 {
     const struct node *node = member->node;
@@ -106,6 +115,10 @@ uint64_t member_log_cut(struct member *member)
         return 0;
     if (member->spec->ablations & ABLATION_LOG_NOT_CUT)
         return 0;
+    if (member->cutting.asked) {
+        member->cutting.asked = false;
+        return member->cutting.told > 0 ? member->cutting.told : 1; /* no more of the log need go for it */
+    }
     uint64_t gap = gap_cut(member);
     if (gap > 0 && may_tell(member, gap))
         return tell_cut(member, gap);
@@ -210,6 +223,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     }
     state->head.table_size = state->piece.size - state->head.part_size;
     member->saving.began_ns = node->now_ns;
+    member->saving.asked = member->cutting.asked = false;
     int error = good ? checkpoint_begin(&state->writer, node->heap, node->disk, &state->head) : ERROR_NO_MEMORY;
     if (error < 0) {
         if (error == ERROR_NO_SPACE)

@@ -123,6 +123,7 @@ struct checkpointing {
 
 /* What the member was told last of the log's size. */
 struct cutting {
+    bool asked;    /* by node_checkpoint_ask, and the member has not heard it yet */
     uint64_t told; /* position; 0: nothing */
     int64_t told_ns;
     uint32_t failures; /* checkpoints in a row that found no room, the last at told_ns */

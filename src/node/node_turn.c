@@ -390,6 +390,8 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         step_timeouts(member);
         step_turn(member);
         member_checkpoint_drive(member);
+        if (member->service->tidy != NULL)
+            member->service->tidy(member->service_self);
         member_adopt_drive(member);
         member_answer_clients(member);
     }

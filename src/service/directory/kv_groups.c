@@ -346,6 +346,11 @@ static bool groups_upkeep(void *service, uint64_t bytes_max, struct buffer *out)
     return kv_service.upkeep(((struct kv_groups *)service)->kv, bytes_max, out);
 }
 
+static void groups_tidy(void *service)
+{
+    kv_service.tidy(((struct kv_groups *)service)->kv);
+}
+
 const struct service kv_groups_service = {
     .name = "kv+groups",
     .needs_order = ORDER_TOTAL,
@@ -365,6 +370,7 @@ const struct service kv_groups_service = {
     .bytes_used = groups_bytes_used,
     .item_count = groups_item_count,
     .figures = groups_figures,
+    .tidy = groups_tidy,
     .evicts = groups_evicts,
     .upkeep = groups_upkeep,
 };

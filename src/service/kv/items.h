@@ -24,6 +24,7 @@
 struct item_pool {
     struct heap *heap;
     struct item_branch *garbage;
+    uint64_t discarded; /* rows, or parts of them, that became garbage; for its owner to set back */
 };
 
 /* Empty: {pool}. */

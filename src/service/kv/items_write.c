@@ -19,6 +19,7 @@ static size_t release(struct item_pool *pool, struct item_node *node)
     if (node->height > 0) {
         as_branch(node)->next = pool->garbage;
         pool->garbage = as_branch(node);
+        pool->discarded++;
         return 0;
     }
     size_t size = heap_size_of(node);

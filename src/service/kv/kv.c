@@ -62,6 +62,7 @@ void kv_execute(struct kv_call *call, const struct command *command)
 {
     unsigned flags = call->typed ? command->flags : 0;
     call->command = command;
+    call->kv->change_counted = false;
     call->rest = command->arguments;
     call->argc = command->argc;
     call->db = flags & KV_FLAG_DATABASE;
@@ -247,6 +248,7 @@ static void kv_figures(const void *self, struct service_figures *out)
 {
     const struct kv *kv = self;
     *out = kv->figures;
+    out->discarded = kv->pool.discarded;
     out->scripts = kv_script_count(kv);
     kv_wait_count_keys(kv, out);
     for (uint32_t db = 0; db < KV_DATABASES; db++) {
@@ -256,6 +258,11 @@ static void kv_figures(const void *self, struct service_figures *out)
         out->databases[db].expiring = database->deadlines.count;
         out->databases[db].left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0;
     }
+}
+
+static void kv_tidy(void *self)
+{
+    kv_collect(self, 4 * COLLECT_BYTES);
 }
 
 static uint64_t kv_item_count(const void *self)
@@ -286,6 +293,7 @@ const struct service kv_service = {
     .bytes_used = kv_bytes_used,
     .item_count = kv_item_count,
     .figures = kv_figures,
+    .tidy = kv_tidy,
     .evicts = kv_evicts,
     .upkeep = kv_upkeep_propose,
 };

@@ -5,7 +5,7 @@
 
 #include "contract/service.h"
 
-enum { KV_DATABASES = 16 };
+enum { KV_DATABASES = 16, KV_DIGEST_SIZE = 20 /* of the answer to OP_CONTENTS */ };
 
 /* command.flags, from LEVEL_TYPES on; each command inside a transaction has its own. */
 enum kv_flag {

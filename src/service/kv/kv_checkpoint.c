@@ -24,6 +24,7 @@ void kv_checkpoint_begin(void *self)
         .typed = kv->typed,
         .index = kv->index,
         .now_ns = kv->now_ns,
+        .changes = kv->figures.changes,
         .part_count = kv->typed ? KV_ALL_DATABASES : 1,
     };
     for (uint32_t db = 0; db < kv->checkpoint.part_count; db++) {
@@ -238,6 +239,8 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
 void kv_checkpoint_end(void *self)
 {
     struct kv *kv = self;
+    if (kv->checkpoint.part == kv->checkpoint.part_count)
+        kv->figures.changes -= kv->checkpoint.changes;
     while (kv->checkpoint.part < kv->checkpoint.part_count)
         part_end(kv);
     items_clear(&kv->checkpoint.row);

@@ -23,6 +23,7 @@ void kv_database_release(struct kv *kv, struct database *database)
     items_clear(&database->due);
     database->next = kv->garbage;
     kv->garbage = database;
+    kv->pool.discarded++;
 }
 
 void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
@@ -61,7 +62,7 @@ void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other)
     kv_notice_database(kv, other);
 }
 
-void kv_collect(struct kv *kv, uint64_t bytes)
+static void collect(struct kv *kv, uint64_t bytes)
 {
     if (kv->pool.garbage != NULL)
         items_collect(&kv->pool, bytes);
@@ -74,4 +75,12 @@ void kv_collect(struct kv *kv, uint64_t bytes)
         kv->garbage = database->next;
         heap_free(kv->heap, database);
     }
+}
+
+void kv_collect(struct kv *kv, uint64_t bytes)
+{
+    uint64_t discarded = kv->pool.discarded; /* what they fall into does not count */
+    collect(kv, bytes);
+    kv->pool.discarded = kv->garbage != NULL || kv->pool.garbage != NULL ? discarded : 0;
+    kv->figures.freed += discarded - kv->pool.discarded;
 }

@@ -73,6 +73,7 @@ void kv_notice_change(struct kv *kv, const struct spot *spot)
 
 void kv_notice_database(struct kv *kv, uint32_t db)
 {
+    kv_count_change(kv, db);
     if ((kv->telling.wanted & WANTS_KEYS) != 0 && db != KV_OWN)
         kv_notice(kv, NOTICE_FLUSHED, 0, (struct span){0}, (struct span){0});
 }

@@ -39,9 +39,18 @@ static inline void kv_notify(struct kv *kv, const struct spot *spot, enum kv_eve
         kv_notice_event(kv, spot, event);
 }
 
+static inline void kv_count_change(struct kv *kv, uint32_t db)
+{
+    if (db == KV_OWN)
+        return;
+    kv->figures.changes += !kv->change_counted;
+    kv->change_counted = true;
+}
+
 /* From the store: a key has changed, or is about to go. */
 static inline void kv_notice_key(struct kv *kv, const struct spot *spot)
 {
+    kv_count_change(kv, spot->db);
     if ((kv->telling.wanted & WANTS_KEYS) != 0)
         kv_notice_change(kv, spot);
 }

@@ -41,6 +41,7 @@ struct kv_checkpoint {
     bool typed;
     uint64_t index; /* entries of versions up to this belong to it */
     int64_t now_ns;
+    uint64_t changes; /* of the figures, that it holds */
     struct {
         struct database *database;
         uint64_t count, swapped;
@@ -119,6 +120,7 @@ struct kv {
 
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
+    bool change_counted;       /* of the present command */
     struct buffer read_keys; /* since the last report, as arguments (kv_evict.h) */
     uint32_t read_count;
     bool asked_here;               /* the present delivery counts for them */
