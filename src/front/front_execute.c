@@ -303,12 +303,11 @@ bool front_hand_in(struct front *front, uint32_t group, bool read, struct span c
     return true;
 }
 
-bool front_read_here(struct front *front, uint32_t group, uint16_t op, const char *argument, struct buffer *reply)
+bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument, struct buffer *reply)
 {
-    struct span word = span_string(argument != NULL ? argument : "");
     struct buffer command;
     buffer_init(&command, front->heap);
-    bool done = front_compose(&command, op, &word, argument != NULL) &&
+    bool done = front_compose(&command, op, argument, argument != NULL) &&
                 node_read_local(front->node, group, buffer_span(&command), reply);
     buffer_free(&command);
     return done;

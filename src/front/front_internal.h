@@ -221,7 +221,7 @@ bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments
 /* Hands an encoded command to a group whose window has room. False when the heap is full. */
 bool front_hand_in(struct front *front, uint32_t group, bool read, struct span command, uint64_t cookie);
 /* A read of this node's copy, with one argument or none (NULL). False: there is no copy now. */
-bool front_read_here(struct front *front, uint32_t group, uint16_t op, const char *argument, struct buffer *reply);
+bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument, struct buffer *reply);
 /* Sends a command that the connection may give on its way. */
 front_control front_dispatch;
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);

@@ -28,12 +28,18 @@ void front_pause_turn(struct front *front)
     }
 }
 
-/* Of Redis' PFCOUNT, which notes the count in the key, programs expect it too. */
+static bool declares_no_writes(struct front *front, uint16_t op, struct span script)
+{
+    buffer_clear(&front->text);
+    return front_read_here(front, 0, op == OP_FCALL ? OP_FUNCTION_READS : OP_SCRIPT_READS, &script, &front->text) &&
+           span_equal(buffer_span(&front->text), span_string(":1\r\n"));
+}
+
+/* The commands that Redis holds; its PFCOUNT writes the count into the key. */
 static bool may_write(struct front *front, const struct command_spec *spec, struct span first)
 {
-    (void)front, (void)first;
     if (spec->group == GROUP_SCRIPTING && command_has_keys(spec))
-        return (spec->flags & CMD_READONLY) == 0;
+        return (spec->flags & CMD_READONLY) == 0 && !declares_no_writes(front, spec->op, first);
     return (spec->flags & CMD_WRITE) != 0 || spec->op == OP_PUBLISH || spec->op == OP_SPUBLISH || spec->op == OP_PFCOUNT;
 }
 

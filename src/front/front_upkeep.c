@@ -17,11 +17,20 @@ static bool can_bequeath(const struct front *front, uint32_t group)
 static bool inheritance_encode(struct front *front, struct buffer *out)
 {
     struct shared_settings settings = front_settings_now(front);
-    buffer_clear(&front->text);
-    if (!front_settings_encode(&settings, &front->text))
+    struct buffer *commands = &front->text, *functions = &front->value;
+    struct span dump = span_string("dump");
+    buffer_clear(commands);
+    buffer_clear(functions);
+    if (!front_settings_encode(&settings, commands) || !front_read_here(front, 0, OP_FUNCTION_DUMP, &dump, functions))
         return false;
-    struct span command = buffer_span(&front->text);
-    return front_compose(out, OP_INHERIT, &command, 1);
+    size_t first_size = commands->size;
+    struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};
+    if (!front_compose(commands, OP_FUNCTION_RESTORE, restore, 3))
+        return false;
+    struct span both[] = {span_of(commands->data, first_size),
+                          span_of(commands->data + first_size, commands->size - first_size)};
+    bool fits = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + commands->size <= front->command_bytes_max;
+    return front_compose(out, OP_INHERIT, both, fits ? 2 : 1);
 }
 
 /* Cookies of connections have a generation above these bits, which is never 0. */

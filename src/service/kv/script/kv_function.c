@@ -48,6 +48,14 @@ void kv_fcall_ro(struct kv_call *call)
     kv_fcall(call);
 }
 
+void kv_function_reads(struct kv_call *call)
+{
+    uint8_t lower[SCRIPT_NAME_SIZE_MAX];
+    struct span function;
+    kv_call_count(call, script_row_get(call->kv, FUNCTIONS, script_lower(kv_call_next(call), lower), &function) &&
+                            (item_key_number(function, 0, 1) & SCRIPT_NO_WRITES) != 0);
+}
+
 /* --- the rows --- */
 
 /* Before a library's functions in LISTED. */

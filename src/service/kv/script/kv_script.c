@@ -128,6 +128,14 @@ void kv_evalsha_ro(struct kv_call *call)
     kv_evalsha(call);
 }
 
+void kv_script_reads(struct kv_call *call)
+{
+    struct span given = kv_call_next(call), known;
+    struct script script = {.job = {.source = source_find(call->kv, given, &known) ? known : given}, .call = call};
+    if (read_flags(&script))
+        kv_call_count(call, (script.flags & SCRIPT_NO_WRITES) != 0);
+}
+
 static void keep_loaded(lua_State *lua)
 {
     (void)lua;
