@@ -33,6 +33,22 @@ static void test_bytes_and_counts_are_those_of_redis(void **state)
     kv_test_free(t);
 }
 
+static void test_many_at_once(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    char line[4096] = "PFADD many";
+    for (unsigned i = 10; i < 200; i++)
+        snprintf(line + strlen(line), sizeof line - strlen(line), " element%u", i);
+    add_elements(t, "single", 0, 200);
+    add_elements(t, "many", 0, 10);
+    expect(t, line, ":1|");
+    expect(t, line, ":0|");
+    assert_true(span_equal(entry_value(kv_store_find(t->kv, 0, span_string("many")).entry),
+                           entry_value(kv_store_find(t->kv, 0, span_string("single")).entry)));
+    kv_test_free(t);
+}
+
 static void test_unions(void **state)
 {
     (void)state;
@@ -92,6 +108,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bytes_and_counts_are_those_of_redis),
+        cmocka_unit_test(test_many_at_once),
         cmocka_unit_test(test_unions),
         cmocka_unit_test(test_what_passes_for_sparse_stays_whole),
         cmocka_unit_test(test_full_registers_count_as_the_greatest_number),

@@ -39,10 +39,28 @@ static const char *add_in_place(struct kv_call *call, struct spot *spot, bool *c
     return NULL;
 }
 
+/* Each element would walk the runs; here they are unpacked once. */
+static void add_many(struct kv_call *call, struct hll *hll, bool *changed)
+{
+    uint8_t registers[HLL_REGISTERS] = {0};
+    hll_merge(registers, span_of(hll->bytes, hll->size));
+    while (kv_call_more(call)) {
+        struct hll_mark mark = hll_mark_of(kv_call_next(call));
+        if (registers[mark.place] < mark.value) {
+            registers[mark.place] = (uint8_t)mark.value;
+            *changed = true;
+        }
+    }
+    hll_assign(hll, registers);
+}
+
 static const char *add_to_copy(struct kv_call *call, struct spot *spot, bool *changed)
 {
+    enum { MANY = 64 };
     struct hll hll;
     hll_open(&hll, spot_string(spot), sparse_size_max(call));
+    if (call->argc > MANY)
+        add_many(call, &hll, changed);
     while (kv_call_more(call))
         *changed |= hll_add(&hll, hll_mark_of(kv_call_next(call)));
     return *changed ? store(call, spot, &hll) : NULL;
