@@ -1,9 +1,10 @@
 /* Fuzzes the key-value service: commands with whatever arguments, and damaged checkpoints.
  *
- * The first byte chooses: 'G' and 'g' kv with the directory of groups beside it, else kv. 'C' and 'G': what follows is a
- * sequence of steps, each u8 op, u8 number of arguments, then u8 size and bytes of each; an op that no command has moves
- * time, ticks, or takes a step of a checkpoint. At the end the service is checkpointed and restored into another one,
- * which must have the same digest. Else: what follows is a checkpoint. */
+ * The first byte chooses: 'G' and 'g' kv with the directory of groups beside it, else kv. 'C' and 'G': what follows is
+ * a sequence of steps, each u8 op, u8 number of arguments, then u8 size and bytes of each; an op that no command has
+ * moves time, ticks, or takes a step of a checkpoint. At the end the service is checkpointed and restored into another
+ * one, which must have the same digest. 'T': the same with commands of all families as lines of text, but for scripts,
+ * which are slow by right. Else: what follows is a checkpoint. */
 #include <stdlib.h>
 
 #include "base/heap_system.h"
@@ -16,7 +17,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { HEAP_SIZE = 512 << 10 };
+enum { HEAP_SIZE = 2 << 20 };
 
 struct fuzz {
     const struct service *service;
@@ -83,8 +84,39 @@ static void other_step(struct fuzz *fuzz, uint8_t op)
     }
 }
 
-static void commands(struct fuzz *fuzz, struct span rest)
+static struct span take_until(struct span *rest, uint8_t end)
 {
+    struct span part = {rest->data, 0};
+    while (rest->size > 0 && take(rest) != end)
+        part.size++;
+    return part;
+}
+
+static void line_step(struct fuzz *fuzz, struct span line)
+{
+    const struct command_spec *spec = command_find(take_until(&line, ' '));
+    struct span ahead = line;
+    if (spec != NULL && spec->kind == COMMAND_FRONT)
+        spec = command_find_sub(spec, take_until(&ahead, ' '));
+    if (spec == NULL || spec->group == GROUP_SCRIPTING) {
+        other_step(fuzz, take(&line));
+        return;
+    }
+    uint32_t argc = 0;
+    for (ahead = line; ahead.size > 0; argc++)
+        take_until(&ahead, ' ');
+    buffer_clear(&fuzz->command);
+    size_t at = command_begin(&fuzz->command, spec->op, 0, argc);
+    while (line.size > 0)
+        command_argument(&fuzz->command, take_until(&line, ' '));
+    command_end(&fuzz->command, at);
+    deliver(fuzz, spec->kind == COMMAND_READ);
+}
+
+static void commands(struct fuzz *fuzz, struct span rest, bool text)
+{
+    while (text && rest.size > 0)
+        line_step(fuzz, take_until(&rest, '\n'));
     while (rest.size > 0) {
         uint8_t op = take(&rest);
         if (command_by_op(op) == NULL) {
@@ -126,22 +158,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct fuzz fuzz = {.now_ns = NS_PER_S, .service = groups ? &kv_groups_service : &kv_service};
     fuzz.spec.members = nodes;
     fuzz.spec.member_count = 3;
-    void *memory = aligned_alloc(HEAP_ALIGNMENT, 4 * HEAP_SIZE);
-    uint8_t *regions = memory;
+    static _Alignas(HEAP_ALIGNMENT) uint8_t regions[35 * HEAP_SIZE];
     fuzz.heap = heap_init(regions, HEAP_SIZE);
-    fuzz.twin_heap = heap_init(regions + HEAP_SIZE, HEAP_SIZE);
-    fuzz.other = heap_init(regions + 2 * HEAP_SIZE, 2 * HEAP_SIZE);
+    fuzz.twin_heap = heap_init(regions + HEAP_SIZE, 2 * HEAP_SIZE);
+    fuzz.other = heap_init(regions + 3 * HEAP_SIZE, 16 * HEAP_SIZE);
     fuzz.spec.hash_key[0] = 1;
     fuzz.kv = fuzz.service->create(fuzz.heap, &fuzz.spec);
     buffer_init(&fuzz.command, fuzz.other);
-    buffer_init(&fuzz.reply, fuzz.other);
+    buffer_init(&fuzz.reply, heap_init(regions + 19 * HEAP_SIZE, 16 * HEAP_SIZE));
     buffer_init(&fuzz.checkpoint, fuzz.other);
     struct span rest = span_of(data + 1, size - 1);
-    if (data[0] == 'C' || data[0] == 'G')
-        commands(&fuzz, rest);
+    if (data[0] == 'C' || data[0] == 'G' || data[0] == 'T')
+        commands(&fuzz, rest, data[0] == 'T');
     else
         restore(&fuzz, rest);
     heap_check(fuzz.heap);
-    free(memory);
     return 0;
 }
