@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+"""A cluster as a cache: it stays at maxmemory, keeps what is read at any node, and all nodes hold the same keys."""
+import tempfile
+import time
+
+import redis
+
+from gateway_cluster import Up, connect, until
+from ports import free_ports
+
+LIMIT = 2 << 20
+VALUE = bytes(1000)
+
+
+def fill(client, name, count, **options):
+    with client.pipeline(transaction=False) as pipeline:
+        for number in range(count):
+            pipeline.set(f"{name}:{number}", VALUE, **options)
+        pipeline.execute()
+
+
+def used(client):
+    return client.memory_stats()["total.allocated"]
+
+
+def is_refused(client):
+    try:
+        client.set("more", VALUE)
+    except redis.ResponseError as error:
+        assert "maxmemory" in str(error), error
+        return True
+    return False
+
+
+def keeps_what_is_read(nodes):
+    writer, reader = nodes[0], nodes[-1]
+    hot = [f"old:{number}" for number in range(100)]
+    writer.config_set("maxmemory-policy", "allkeys-lfu")
+    writer.config_set("lfu-decay-time", 0)
+    fill(writer, "old", 1000)
+    until("the reads are reported", lambda: reader.mget(hot) and all(writer.object("freq", key) > 5 for key in hot))
+    for name in "abcdef":
+        fill(writer, name, 1000)
+    until("the data is within the limit", lambda: used(writer) <= LIMIT)
+    assert used(writer) > LIMIT * 0.8
+    assert writer.exists(*hot) == len(hot)
+    assert writer.info("stats")["evicted_keys"] > 4000
+    until("all hold the same keys", lambda: len({frozenset(node.keys()) for node in nodes}) == 1)
+
+
+def follows_a_lower_limit(nodes):
+    nodes[-1].config_set("maxmemory", LIMIT // 4)
+    until("it evicts without a write", lambda: used(nodes[0]) <= LIMIT // 4)
+    assert used(nodes[0]) > LIMIT // 5
+
+
+def spares_what_does_not_expire(nodes):
+    client = nodes[-1]
+    client.flushall()
+    client.config_set("maxmemory-policy", "volatile-lru")
+    fill(client, "lasting", 200)
+    fill(client, "passing", 1000, ex=1000)
+    client.config_set("maxmemory", LIMIT // 16)
+    until("nothing is left to evict", lambda: is_refused(client))
+    assert len(client.keys("lasting:*")) == 200 and not client.keys("passing:*")
+
+
+def main():
+    for protocol, count in ("raft", 3), ("pbft", 4):
+        with tempfile.TemporaryDirectory(prefix="lockstep-eviction-") as root:
+            began, port = time.monotonic(), free_ports(count + 1)
+            cluster = Up(root, port, "--nodes", str(count), "--protocol", protocol)
+            try:
+                nodes = [connect(port + (protocol == "pbft") + number, 30) for number in range(count)]
+                for node in nodes:
+                    node.config_set("maxmemory", LIMIT)
+                for test in keeps_what_is_read, follows_a_lower_limit, spares_what_does_not_expire:
+                    test(nodes)
+                cluster.stop()
+            finally:
+                cluster.kill()
+            print(f"{protocol}: evicts alike ({time.monotonic() - began:.1f} s)")
+
+
+if __name__ == "__main__":
+    main()
