@@ -19,12 +19,19 @@ function(script_test file)
   if(file MATCHES "\\.py$")
     set(interpreter /usr/bin/python3)
   endif()
+  # One at a time, but for those that only compute: they take what the others leave of the processors.
+  set(lock machine)
+  if(name MATCHES "^(mutants|determinism)_test$")
+    set(lock background)
+    list(PREPEND interpreter nice -n 19)
+  endif()
   add_test(NAME ${name} COMMAND ${interpreter} ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${ARGN})
   set(environment LOCKSTEP_SOURCE=${PROJECT_SOURCE_DIR} LOCKSTEP_BUILD=${PROJECT_BINARY_DIR} CC=${CMAKE_C_COMPILER})
   if(TARGET lockstep)
     list(APPEND environment LOCKSTEP_PROGRAM=$<TARGET_FILE:lockstep>)
   endif()
-  set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}" LABELS scripts TIMEOUT 300)
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "${environment}" LABELS scripts TIMEOUT 300
+    RESOURCE_LOCK ${lock} COST 1000)
 endfunction()
 
 script_test(layout_test.py)
@@ -96,6 +103,7 @@ if(TARGET lockstep)
   script_test(speech_test.py)
   script_test(listening_test.py)
   script_test(waiting_test.py)
+  script_test(eviction_test.py)
   script_test(gateway_test.py)
   script_test(clients_test.py)
   script_test(malice_test.py)
@@ -113,26 +121,27 @@ if(TARGET lockstep AND NOT LOCKSTEP_SANITIZE)
   script_test(determinism_test.sh)
   script_test(mutants_test.sh)
   script_test(campaign_test.sh)
-  set_tests_properties(determinism_test campaign_test mutants_test PROPERTIES TIMEOUT 900)
+  set_tests_properties(determinism_test campaign_test mutants_test PROPERTIES TIMEOUT 1800)
+  set_tests_properties(campaign_test PROPERTIES COST 500) # late, as all that leave nothing of the processors
 endif()
 
 # Traces and pictures; the page in a real browser, where there is one.
 if(TARGET lockstep AND NOT LOCKSTEP_SANITIZE)
   script_test(diagram_cli_test.py)
   script_test(viewer_test.sh)
-  set_tests_properties(viewer_test PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+  set_tests_properties(viewer_test PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE COST 400)
 endif()
 
 # A minute of fuzzing for each decoder, and a canary. The build is clang's, in a folder of its own.
 if(NOT LOCKSTEP_SANITIZE)
   script_test(fuzz_test.py)
-  set_tests_properties(fuzz_test PROPERTIES LABELS fuzz TIMEOUT 900)
+  set_tests_properties(fuzz_test PROPERTIES LABELS fuzz TIMEOUT 900 COST 500)
 endif()
 
 # The unit tests once more, under the address and undefined-behaviour sanitizers.
 if(TARGET lockstep AND NOT LOCKSTEP_SANITIZE)
   script_test(sanitizers_test.sh)
-  set_tests_properties(sanitizers_test PROPERTIES TIMEOUT 900)
+  set_tests_properties(sanitizers_test PROPERTIES TIMEOUT 900 COST 500)
 endif()
 
 # Bad input, lost and damaged directories, a full disk: real processes too.
