@@ -6,6 +6,7 @@ kill -9. The first release wrote them:
 
     LOCKSTEP_PROGRAM=…/lockstep tests/old_data_test.py --make tests/stored/format-1.tar.xz
 
+format-2.tar.xz has every type, another database, scripts and a setting beside that.
 A later format gets an archive of its own in the same way, and a line in ARCHIVES; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
@@ -13,7 +14,9 @@ usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
 from __future__ import annotations
 
 import argparse
+import hashlib
 import os
+import shlex
 import shutil
 import signal
 import socket
@@ -27,7 +30,7 @@ import redis
 
 from gateway_cluster import PROGRAM, SOURCE, Process, Up, connect, status, until, works
 
-ARCHIVES = ["format-1"]
+ARCHIVES = {"format-1": False, "format-2": True}  # whether it holds TYPED too
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
@@ -48,6 +51,41 @@ AFTER = {
 }
 STORED = {**BEFORE, **AFTER, "counter": b"50", "appended": b"onetwo", "float": b"3.75", "pad": b"end"}
 del STORED["removed"]
+
+# In database 3, once before the checkpoint and once after it: commands that make a key @, one that asks, its answer.
+MANY = " ".join(f"{number} m{number}" for number in range(600))
+TYPED = [
+    ("RPUSH @ a b c", "LRANGE @ 0 -1", "a b c"),
+    (f"RPUSH @ {MANY}", "LRANGE @ 0 -1", MANY),
+    ("HSET @ z 1 a 2", "HGETALL @", "z 1 a 2"),
+    (f"HSET @ {MANY}", "HMGET @ 0 599", "m0 m599"),
+    (f"HSET @ a 1 b 2; HEXPIREAT @ {FAR_AHEAD} FIELDS 1 b", "HEXPIRETIME @ FIELDS 2 a b", f"-1 {FAR_AHEAD}"),
+    ("SADD @ 70000 -3 5", "SMEMBERS @", "-3 5 70000"),
+    ("SADD @ b a", "SMEMBERS @", "b a"),
+    (f"SADD @ {MANY}", "SMISMEMBER @ m7 599 600", "1 1 0"),
+    ("ZADD @ 1.5 b -inf a", "ZRANGE @ 0 -1 WITHSCORES", "a -inf b 1.5"),
+    (f"ZADD @ {MANY}", "ZRANK @ m500 WITHSCORE", "500 500"),
+    ("XADD @ 1-1 a 1; XADD @ 2-0 a 2 b 3", "XRANGE @ - +", "1-1 a 1 2-0 a 2 b 3"),
+    ("XADD @ 1-1 a 1; XGROUP CREATE @ g 0; XREADGROUP GROUP g c STREAMS @ >", "XPENDING @ g", "1 1-1 1-1 c 1"),
+    ("PFADD @ a b c", "PFCOUNT @", "3"),
+    ("GEOADD @ 13.361389 38.115556 p", "GEOHASH @ p", "sqc8b49rny0"),
+    ("SCRIPT LOAD return(7)", f"EVALSHA {hashlib.sha1(b'return(7)').hexdigest()} 0", "7"),
+    ("FUNCTION LOAD '#!lua name=@\nredis.register_function(\"@\", function() return 8 end)'", "FCALL @ 0", "8"),
+    ("CONFIG SET set-max-listpack-entries 2; SADD @ a b c", "OBJECT ENCODING @", "hashtable"),
+]
+
+
+def flat(answer: object) -> str:
+    return " ".join(map(flat, answer)) if isinstance(answer, list) else str(answer)
+
+
+def typed(port: int, when: str, write: bool) -> None:
+    with redis.Redis("127.0.0.1", port, db=3, socket_timeout=30, decode_responses=True) as client:
+        client.response_callbacks.clear()
+        for number, (writes, question, expected) in enumerate(TYPED):
+            for line in [*writes.split("; "), question] if write else [question]:
+                found = flat(client.execute_command(*shlex.split(line.replace("@", f"{when}{number}"))))
+            assert found == expected, f"port {port}, {when}: {question} is {found!r}, not {expected!r}"
 
 
 def ports_are_free() -> bool:
@@ -116,11 +154,13 @@ def make(root: str, protocol: str) -> None:
         wait_served(protocol)
         with connect(PORT, 30) as client:
             write_before(client, protocol)
+            typed(PORT + 1, "before", write=True)
             # PBFT has a checkpoint after 4096 numbers, whose digests and proofs nothing compresses: there all is log.
             # Zeros become holes, which take no room in the archive.
             while protocol != "pbft" and not has_checkpoints(os.path.join(root, "data"), NODES[protocol]):
                 client.set("pad", bytes(PAD_BYTES))
             write_after(client)
+            typed(PORT + 1, "after", write=True)
         time.sleep(1)  # until the others have heard of the end
         pids = cluster.pids().values()
         cluster.signal(signal.SIGSTOP)  # or it would start them again
@@ -148,44 +188,59 @@ def make_archive(path: str, root: str) -> None:
 def compare(port: int, expected: dict[str, bytes]) -> None:
     """Each value as one node, or the gateway, tells it."""
     with connect(port) as client:
+        until("the second group is known", lambda: tried(client, "EXISTS", "order:1"))
         for key, value in expected.items():
             found = client.get(key)
             assert found == value, f"port {port}: {key!r} is {found!r}, not {value!r}"
 
 
-def compare_all(protocol: str, more: dict[str, bytes]) -> None:
+def compare_all(protocol: str, more: dict[str, bytes], types: bool) -> None:
     for port in wait_served(protocol):
         compare(port, {**STORED, **more})
+        for when in ["before", "after"] if types else []:
+            typed(port, when, write=False)
     with connect(PORT) as client:
         assert client.get("gone") is None and client.get("removed") is None, "what had ended is back"
         assert client.execute_command("EXPIRETIME", "later") == FAR_AHEAD
         assert client.ttl("text") == -1
-        count = sum(not key.startswith("order:") for key in {**STORED, **more, "works": b""})
+        count = len({**STORED, **more, "works": b""})
         assert client.dbsize() == count, f"{client.dbsize()} keys, not {count}"
         assert client.execute_command("GROUP.LIST") == [b"default", b"orders"]
         clients = str(client.execute_command("GROUP.CLIENTS"))
         assert (CLIENT_KEYS in clients) == (protocol != "paxos"), clients
 
 
-def opens_whole(root: str, protocol: str) -> None:
+def has_types(port: int) -> bool:
+    with connect(port) as client:
+        try:
+            return client.llen("none") == client.llen("order:none")
+        except redis.exceptions.ResponseError:
+            return False
+
+
+def opens_whole(root: str, protocol: str, types: bool) -> None:
     """The cluster comes up with all values, takes new ones, and has both after a restart."""
     options = ["--nodes", str(NODES[protocol]), "--protocol", protocol]
     cluster = Up(root, PORT, *options)
     try:
-        compare_all(protocol, {})
+        compare_all(protocol, {}, types)
         more = {"new": b"1", "order:new": b"2", "text": b"changed"}
         with connect(PORT) as client:
             for key, value in more.items():
                 assert client.set(key, value)
+        if not types:
+            until("the level is raised", lambda: has_types(PORT + 1))
+            typed(PORT + 1, "before", write=True)
+            typed(PORT + 1, "after", write=True)
         cluster.stop()
         cluster = Up(root, PORT, *options)
-        compare_all(protocol, more)
+        compare_all(protocol, more, True)
         cluster.stop()
     finally:
         cluster.kill()
 
 
-def opens_alone(root: str, protocol: str) -> None:
+def opens_alone(root: str, protocol: str, _types: bool) -> None:
     """One directory of it, without the others: the node starts, and tells what it knows to have been ordered."""
     peers = ",".join(f"{node}=127.0.0.1:{PORT + node - 1 + 10000}" for node in range(1, NODES[protocol] + 1))
     server = Process(os.path.join(root, "alone.log"), "server", "--id", "2", "--protocol", protocol, "--peers", peers,
@@ -202,7 +257,7 @@ def opens_alone(root: str, protocol: str) -> None:
         server.kill()
 
 
-def check(archive: str, protocol: str) -> None:
+def check(archive: str, protocol: str, types: bool) -> None:
     for part in (opens_whole, opens_alone):
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm
@@ -210,7 +265,7 @@ def check(archive: str, protocol: str) -> None:
         try:
             with tarfile.open(archive) as file:
                 file.extractall(root, [each for each in file if each.name.split("/")[0] == protocol])
-            part(os.path.join(root, protocol), protocol)
+            part(os.path.join(root, protocol), protocol, types)
         except BaseException:
             print(f"{os.path.basename(archive)}, {protocol}: {part.__name__} failed; logs and data: {root}", flush=True)
             raise
@@ -230,10 +285,10 @@ def main() -> None:
         make_archive(options.make, root)
         shutil.rmtree(root)
         return
-    for name in ARCHIVES:
+    for name, types in ARCHIVES.items():
         for protocol in [options.only] if options.only else NODES:
             began = time.monotonic()
-            check(os.path.join(SOURCE, "tests", "stored", f"{name}.tar.xz"), protocol)
+            check(os.path.join(SOURCE, "tests", "stored", f"{name}.tar.xz"), protocol, types)
             print(f"{name}, {protocol}: opens whole ({time.monotonic() - began:.1f} s)", flush=True)
 
 

@@ -26,7 +26,7 @@ import redis
 
 from failure_clients import Load
 from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
-from gateway_cluster import PROGRAM, SOURCE
+from gateway_cluster import PROGRAM, SOURCE, until
 
 RELEASE = "90cee35"
 BUILD = os.path.join(os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build"), f"release-{RELEASE}")
@@ -98,6 +98,13 @@ class Upgrade:
         node.start()
         self.well(f"node {node.number} is filled", FILLED_S)
 
+    def takes(self, node: Node, database: int, *words: str) -> bool:
+        try:
+            with redis.Redis("127.0.0.1", node.port, db=database, socket_timeout=30) as client:
+                return bool(client.execute_command(*words))
+        except redis.exceptions.RedisError:
+            return False
+
     def run(self) -> None:
         first, second, *rest = self.random.sample(self.cluster.nodes, len(self.cluster.nodes))
         # A group all of whose members are upgraded early must not make them refuse the others.
@@ -112,6 +119,9 @@ class Upgrade:
         self.exchange(second, PROGRAM)
         if self.cluster.gateway is not None:
             self.exchange(self.cluster.gateway, PROGRAM)
+        door = self.cluster.gateway or second
+        assert not self.takes(door, 0, "SADD", "early", "x"), "a set, of which old nodes know nothing"
+        assert not self.takes(door, 3, "SET", "early", "x"), "a database, of which old nodes know nothing"
         self.cluster.make_checkpoints()
         self.lose_disk(rest[0])  # new ones help to fill it
         for node in rest:
@@ -122,6 +132,8 @@ class Upgrade:
         for node in self.cluster.nodes:
             node.start()
         self.well("all nodes have the new program")
+        until("types and databases are served", lambda: self.takes(door, 3, "RPUSH", "late", "x"))
+        assert not self.takes(door, 0, "EXISTS", "early", "late")
 
 
 def run_test(folder: str, old: str, protocol: str, seed: int, disks: bool) -> list[str]:
