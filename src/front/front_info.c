@@ -113,6 +113,7 @@ static void section_memory(struct front *front, struct buffer *out)
         print_bytes(out, "used_memory_lua", figures.script_bytes);
         front_print(out, "number_of_cached_scripts:%llu\r\n", (unsigned long long)figures.scripts);
     }
+    front_print(out, "mem_not_counted_for_evict:%llu\r\n", (unsigned long long)overhead);
     print_bytes(out, "maxmemory", front->options.memory_bytes_max);
     front_print(out, "maxmemory_policy:");
     config_shared.print(front, KV_POLICY, out);

@@ -239,6 +239,8 @@ static void monitors_see_no_secrets(void **state)
                "1.500000 [0 10.0.0.1:5] \"get\" \"\\n\\xff\\\"\"");
     said(far, "SELECT 2;MULTI;INCR n;EXEC");
     hears(one, "1.500000 [2 node-1:0] \"multi\" 1.500000 [2 node-1:0] \"incr\" \"n\" 1.500000 [2 node-1:0] \"exec\"");
+    said(two, "MIGRATE h 1 k 0 1 AUTH2 me secret;MIGRATE h 1 k 0 1 AUTH secret");
+    assert_null(strstr(heard(one), "secret"));
     ask(one, "RESET;PING", "RESET PONG");
 }
 
