@@ -10,7 +10,6 @@ from .servers import Bench, Client, Failure, System, encode, pour, wait_for_chec
 
 REQUESTS_A_SECOND = 2000
 BATCH = 1000  # elements that one command adds or reads
-BALLAST = "SET ballast " + "x" * 2 ** 19
 ADD_AND_COUNT = {"set": ("SADD", "SCARD"), "list": ("RPUSH", "LLEN")}
 
 
@@ -87,20 +86,9 @@ class Trial:
         while time.monotonic() < end:
             self.client.ask(f"LRANGE list {first} {first + BATCH - 1}")
 
-    def provoke_checkpoint(self) -> None:
-        """lockstep begins one when its log has grown enough."""
-        saves = self.client.figure("persistence", "rdb_saves")
-
-        def needs_more() -> bool:
-            self.client.ask(BALLAST)
-            return not self.client.is_saving() and self.client.figure("persistence", "rdb_saves") == saves
-
-        if self.system.name != "redis":
-            wait_while(needs_more, "no checkpoint has begun", 0)
-
     def checkpoint(self) -> None:
-        if self.system.name == "redis":
-            self.client.ask("BGSAVE")
+        for port in self.system.ports:
+            Client(port).ask("BGSAVE")
         wait_for_checkpoints(self.system)
 
     def wait_for_size(self, size: int) -> None:
@@ -130,7 +118,7 @@ class Trial:
             self.fill(key)
         self.watch("SSCAN of the set, SCAN", self.scan)
         self.watch("LRANGE in the list's middle", self.page)
-        self.watch("checkpoint of both", self.checkpoint, self.provoke_checkpoint)
+        self.watch("checkpoint (BGSAVE on each node)", self.checkpoint)
         for key in ADD_AND_COUNT:
             self.watch(f"DEL of the {key}", lambda: self.client.expect(f"DEL {key}", 1))
         for key in ADD_AND_COUNT:
@@ -147,7 +135,7 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
             found.append(Trial(bench, system).run())
     bench.section("Large values and the other clients",
                   f"A set and a list of {bench.options.elements:,} elements each, on three nodes of lockstep and on "
-                  "one Redis (`appendfsync always`, no lazy freeing, BGSAVE as checkpoint). Another client sends "
+                  "one Redis (`appendfsync always`, no lazy freeing). Another client sends "
                   f"{REQUESTS_A_SECOND:,} SETs and GETs a second: its p99.9 in milliseconds, counted from when each "
                   f"was due, over {bench.options.seconds / 2:g} s before an event, and during it, for as long at "
                   "least. Each event is measured once.",

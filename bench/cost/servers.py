@@ -69,19 +69,16 @@ class Client:
         if (answer := self.ask(line)) != wanted:
             raise Failure(f"{line}: {answer}, not {wanted}")
 
-    def figure(self, section: str, name: str) -> int:
-        return int(self.ask(f"INFO {section}").split(f"\n{name}:")[1].split()[0])
-
     def is_saving(self) -> bool:
-        return self.figure("persistence", "rdb_bgsave_in_progress") == 1
+        return "rdb_bgsave_in_progress:0" not in self.ask("INFO persistence")
 
 
-def wait_while(condition: Callable[[], bool], what: str, pause_s: float = 0.05) -> None:
+def wait_while(condition: Callable[[], bool], what: str) -> None:
     deadline = time.monotonic() + PATIENCE_S
     while condition():
         if time.monotonic() > deadline:
             raise Failure(f"{what} after {PATIENCE_S} s")
-        time.sleep(pause_s)
+        time.sleep(0.05)
 
 
 def wait_for_checkpoints(system: System) -> None:
