@@ -58,13 +58,26 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
     bool timed = kv_value_first_deadline_ms(&value->items, value->type, value->encoding) != KV_NEVER;
     rdb_write_unsigned(writer, timed ? RDB_HASH_TIMED : tags[value->type], 1);
     switch (value->type) {
-    case TYPE_STRING: rdb_write_string(writer, entry_value(value->spot.entry)); break;
-    case TYPE_LIST: write_list(writer, value); break;
-    case TYPE_SET: write_set(writer, value); break;
-    case TYPE_ZSET: write_zset(writer, value); break;
-    case TYPE_HASH: write_hash(writer, value, timed); break;
-    case TYPE_STREAM: rdb_write_stream(writer, &value->items, begin + DUMP_BYTES_MAX); break;
-    case TYPE_COUNT: break;
+    case TYPE_STRING:
+        rdb_write_string(writer, entry_value(value->spot.entry));
+        break;
+    case TYPE_LIST:
+        write_list(writer, value);
+        break;
+    case TYPE_SET:
+        write_set(writer, value);
+        break;
+    case TYPE_ZSET:
+        write_zset(writer, value);
+        break;
+    case TYPE_HASH:
+        write_hash(writer, value, timed);
+        break;
+    case TYPE_STREAM:
+        rdb_write_stream(writer, &value->items, begin + DUMP_BYTES_MAX);
+        break;
+    case TYPE_COUNT:
+        break;
     }
     rdb_write_trailer(writer, begin, timed ? RDB_VERSION_VALKEY : RDB_VERSION_WRITTEN);
 }

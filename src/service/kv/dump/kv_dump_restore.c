@@ -26,7 +26,8 @@ struct restoring {
 
 static bool next_between(struct kv_call *call, int64_t max, const char *error, int64_t *out)
 {
-    return kv_call_integer(call, kv_call_next(call), out) && !kv_call_failed(call, *out < 0 || *out > max ? error : NULL);
+    return kv_call_integer(call, kv_call_next(call), out) &&
+           !kv_call_failed(call, *out < 0 || *out > max ? error : NULL);
 }
 
 static bool take_option(struct restoring *restoring)
@@ -36,7 +37,8 @@ static bool take_option(struct restoring *restoring)
     if (kv_argument_is(option, "IDLETIME") && kv_call_more(call) && restoring->frequency < 0)
         return next_between(call, INT64_MAX, "ERR Invalid IDLETIME value, must be >= 0", &restoring->idle_s);
     if (kv_argument_is(option, "FREQ") && kv_call_more(call) && restoring->idle_s < 0)
-        return next_between(call, USE_COUNT_MAX, "ERR Invalid FREQ value, must be >= 0 and <= 255", &restoring->frequency);
+        return next_between(call, USE_COUNT_MAX, "ERR Invalid FREQ value, must be >= 0 and <= 255",
+                            &restoring->frequency);
     if (kv_argument_is(option, "REPLACE"))
         restoring->replace = true;
     else if (kv_argument_is(option, "ABSTTL"))
@@ -123,17 +125,30 @@ static bool put_part(void *context, const struct rdb_part *part)
     if (restoring->parts++ == 0 && value->type == TYPE_STREAM)
         kv_stream_head_set(row, &(struct stream_head){0});
     switch (part->kind) {
-    case PART_STRING: return put_string(restoring, part->name);
-    case PART_ELEMENT: kv_list_append(value, part->name); break;
-    case PART_MEMBER: return kv_set_add(value, part->name);
-    case PART_SCORED: return kv_zset_put(value, part->name, part->score);
+    case PART_STRING:
+        return put_string(restoring, part->name);
+    case PART_ELEMENT:
+        kv_list_append(value, part->name);
+        break;
+    case PART_MEMBER:
+        return kv_set_add(value, part->name);
+    case PART_SCORED:
+        return kv_zset_put(value, part->name, part->score);
     case PART_FIELD:
         return is_over(restoring, part->deadline_ms) || kv_hash_put(value, part->name, part->value, part->deadline_ms);
-    case PART_ENTRY: kv_stream_append(row, part->id, part->value); break;
-    case PART_HEAD: kv_stream_head_set(row, &part->head); break;
-    case PART_GROUP: return put_group(restoring, row, part->group);
-    case PART_CONSUMER: return put_consumer(restoring, row, part->consumer);
-    case PART_PENDING: put_pending(restoring, row, part->pending); break;
+    case PART_ENTRY:
+        kv_stream_append(row, part->id, part->value);
+        break;
+    case PART_HEAD:
+        kv_stream_head_set(row, &part->head);
+        break;
+    case PART_GROUP:
+        return put_group(restoring, row, part->group);
+    case PART_CONSUMER:
+        return put_consumer(restoring, row, part->consumer);
+    case PART_PENDING:
+        put_pending(restoring, row, part->pending);
+        break;
     }
     return true;
 }
@@ -153,7 +168,7 @@ static const char *build(struct restoring *restoring, struct span payload)
     return restoring->error != NULL ? restoring->error : "ERR Bad data format";
 }
 
-/* Each option counts under its kind of policy only. */
+/* Each option counts under its kind of policy only. The longest idle time leaves room to grow before it wraps. */
 static uint32_t use_of(const struct restoring *restoring)
 {
     const struct kv *kv = restoring->call->kv;
@@ -188,6 +203,7 @@ void kv_restore(struct kv_call *call)
             return;
     if (!restoring.replace && kv_call_find(call, restoring.key).entry != NULL)
         kv_call_error(call, "BUSYKEY Target key name already exists.");
-    else if (!kv_call_failed(call, take_deadline(&restoring, time)) && !kv_call_failed(call, build(&restoring, payload)))
+    else if (!kv_call_failed(call, take_deadline(&restoring, time)) &&
+             !kv_call_failed(call, build(&restoring, payload)))
         store(&restoring);
 }

@@ -88,7 +88,8 @@ int64_t rdb_read_signed(struct rdb_reader *reader, unsigned size);
 /* The highest first. */
 uint64_t rdb_read_big_endian(struct rdb_reader *reader, unsigned size);
 uint64_t rdb_read_length(struct rdb_reader *reader);
-/* It lies in what is read or else in `scratch`, which is overwritten; it is at most 88 times as long as it was there. */
+/* It lies in what is read or else in `scratch`, which is overwritten; it is at most 88 times as long as it was there.
+ */
 struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch);
 /* The bytes that the next string takes in the scratch if it is packed; else 0. */
 uint64_t rdb_unpacked_size(struct rdb_reader reader);

@@ -115,11 +115,16 @@ static struct span ziplist_element(struct rdb_pack *pack)
         return rdb_read_bytes(reader, rdb_read_length(reader));
     int64_t first = (int64_t)rdb_read_unsigned(reader, 1);
     switch (first) {
-    case ZIPLIST_INTEGER_8: return spell(pack, rdb_read_signed(reader, 1));
-    case ZIPLIST_INTEGER_16: return spell(pack, rdb_read_signed(reader, 2));
-    case ZIPLIST_INTEGER_24: return spell(pack, rdb_read_signed(reader, 3));
-    case ZIPLIST_INTEGER_32: return spell(pack, rdb_read_signed(reader, 4));
-    case ZIPLIST_INTEGER_64: return spell(pack, rdb_read_signed(reader, 8));
+    case ZIPLIST_INTEGER_8:
+        return spell(pack, rdb_read_signed(reader, 1));
+    case ZIPLIST_INTEGER_16:
+        return spell(pack, rdb_read_signed(reader, 2));
+    case ZIPLIST_INTEGER_24:
+        return spell(pack, rdb_read_signed(reader, 3));
+    case ZIPLIST_INTEGER_32:
+        return spell(pack, rdb_read_signed(reader, 4));
+    case ZIPLIST_INTEGER_64:
+        return spell(pack, rdb_read_signed(reader, 8));
     }
     rdb_require(reader, first >= ZIPLIST_ZERO && first != PACK_END);
     return spell(pack, first - ZIPLIST_ZERO);
@@ -155,11 +160,16 @@ struct span rdb_pack_next(struct rdb_pack *pack)
 {
     pack->taken++;
     switch (pack->packing) {
-    case PACK_LISTPACK: return listpack_next(pack);
-    case PACK_ZIPLIST: return ziplist_next(pack);
-    case PACK_ZIPMAP: return zipmap_next(pack);
-    case PACK_INTSET: return intset_next(pack);
-    case PACK_NONE: break;
+    case PACK_LISTPACK:
+        return listpack_next(pack);
+    case PACK_ZIPLIST:
+        return ziplist_next(pack);
+    case PACK_ZIPMAP:
+        return zipmap_next(pack);
+    case PACK_INTSET:
+        return intset_next(pack);
+    case PACK_NONE:
+        break;
     }
     return rdb_read_bytes(&pack->reader, pack->reader.rest.size);
 }

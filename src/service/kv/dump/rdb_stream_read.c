@@ -100,7 +100,8 @@ static void read_head(struct rdb_reading *reading, const struct entries *entries
         head.deleted_max = read_id(reader);
         head.added = rdb_read_length(reader);
     }
-    rdb_require(reader, !stream_id_less(head.last, entries->last) && head.added >= entries->count && head.added <= INT64_MAX);
+    rdb_require(reader,
+                !stream_id_less(head.last, entries->last) && head.added >= entries->count && head.added <= INT64_MAX);
     rdb_reading_visit(reading, &(struct rdb_part){PART_HEAD, .head = head});
 }
 

@@ -45,8 +45,8 @@ enum kv_type rdb_type_of(unsigned tag, unsigned version)
 bool rdb_reading_afford(struct rdb_reading *reading, uint64_t bytes)
 {
     const struct rdb_visitor *visitor = reading->visitor;
-    return !reading->reader->failed &&
-           rdb_require(reading->reader, bytes == 0 || visitor->afford == NULL || visitor->afford(visitor->context, bytes));
+    return !reading->reader->failed && rdb_require(reading->reader, bytes == 0 || visitor->afford == NULL ||
+                                                                        visitor->afford(visitor->context, bytes));
 }
 
 struct span rdb_reading_string(struct rdb_reading *reading, struct buffer *scratch)
