@@ -12,6 +12,8 @@ static const struct subcommand *const commands[] = {
     &cli_keys,
     &cli_up,
     &cli_status,
+    &cli_import,
+    &cli_export,
     &cli_protocols,
     &cli_sim,
     &cli_run,

@@ -103,7 +103,7 @@ static int log_in(struct resp_client *client, const char *address, char *why, si
     return status;
 }
 
-int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size)
+int resp_client_connect(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size)
 {
     struct socket_address where;
     int status = socket_address_resolve(address, &where, why, why_size);
@@ -119,7 +119,16 @@ int resp_client_open(struct resp_client **out, const char *address, int timeout_
         resp_client_close(client);
         return ERROR_IO;
     }
-    status = log_in(client, address, why, why_size);
+    *out = client;
+    return OK;
+}
+
+int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size)
+{
+    struct resp_client *client = NULL;
+    int status = resp_client_connect(&client, address, timeout_ms, why, why_size);
+    if (status == OK)
+        status = log_in(client, address, why, why_size);
     if (status != OK) {
         resp_client_close(client);
         return status;
@@ -154,6 +163,16 @@ int resp_client_append(struct resp_client *client, int argc, const char *const *
         memcpy(out->data + out->size + size, "\r\n", 2);
         out->size += size + 2;
     }
+    return OK;
+}
+
+int resp_client_append_bytes(struct resp_client *client, const void *data, size_t size)
+{
+    if (bytes_reserve(&client->out, size) != OK)
+        return ERROR_NO_MEMORY;
+    if (size > 0)
+        memcpy(client->out.data + client->out.size, data, size);
+    client->out.size += size;
     return OK;
 }
 

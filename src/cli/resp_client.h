@@ -25,10 +25,14 @@ const char *resp_client_password(void);
 /* Connects to "host:port", and logs in where there is a password. `timeout_ms` bounds connecting, and later each send
  * and each wait for an answer. 0, or a negative error with a sentence in `why`. */
 int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size);
+/* The same without logging in: for a server that is not to learn that password. */
+int resp_client_connect(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size);
 void resp_client_close(struct resp_client *client);
 
 /* Appends a command to what will be sent; nothing is sent yet. A NULL `sizes` means zero-terminated arguments. */
 int resp_client_append(struct resp_client *client, int argc, const char *const *argv, const size_t *sizes);
+/* The same for commands that are RESP already. */
+int resp_client_append_bytes(struct resp_client *client, const void *data, size_t size);
 /* Sends everything appended. */
 int resp_client_flush(struct resp_client *client);
 /* Reads the next answer, which the caller frees. ERROR_TIMEOUT, ERROR_CLOSED, ERROR_INVALID (no RESP). */

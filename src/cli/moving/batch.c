@@ -1,0 +1,176 @@
+/* Numbered transactions (batch.h). */
+#include "cli/moving/batch.h"
+
+#include <sys/random.h>
+
+#include "base/number.h"
+
+enum { BATCH_BYTES = 256 << 10, BATCH_COMMANDS = 2000, WORDS_MAX = 1 << 20 };
+
+static int64_t watch_mark(struct remote *remote)
+{
+    requests_add(&remote->requests, "SELECT 0");
+    requests_add(&remote->requests, "UNWATCH");
+    requests_add(&remote->requests, "WATCH " BATCH_MARK);
+    requests_add(&remote->requests, "GET " BATCH_MARK);
+    struct resp_value answers = remote_ask(remote);
+    int64_t number = 0;
+    (void)number_parse_i64(answer_text(answer_at(&answers, 3)), &number);
+    resp_value_free(&answers);
+    return number;
+}
+
+static void refuse_prefix(struct remote *remote, struct span group)
+{
+    requests_add(&remote->requests, "GROUP.INFO %b", group);
+    struct resp_value answers = remote_ask(remote);
+    const struct resp_value *card = answer_at(&answers, 0);
+    for (size_t i = 0; i + 1 < card->count; i += 2)
+        if (span_equal(answer_text(&card->items[i]), span_string("prefix")) && card->items[i + 1].size > 0)
+            moving_fail("the group %s has keys of its own, and an import needs all in `default`", moving_quoted(group));
+    resp_value_free(&answers);
+}
+
+/* No transaction reaches over several groups. */
+static void refuse_prefixes(struct remote *remote)
+{
+    requests_add(&remote->requests, "GROUP.LIST");
+    struct resp_value answers = remote_ask(remote);
+    const struct resp_value *groups = answer_at(&answers, 0);
+    for (size_t i = 0; i < groups->count; i++)
+        refuse_prefix(remote, answer_text(&groups->items[i]));
+    resp_value_free(&answers);
+}
+
+void batch_open(struct batch *batch, struct remote *remote)
+{
+    refuse_prefixes(remote);
+    *batch = (struct batch){.remote = remote, .number = watch_mark(remote), .word_size_max = INT64_MAX};
+    requests_add(&remote->requests, "CONFIG GET proto-max-bulk-len");
+    struct resp_value answers = remote_ask(remote);
+    (void)number_parse_i64(answer_text(answer_at(answer_at(&answers, 0), 1)), &batch->word_size_max);
+    resp_value_free(&answers);
+    batch->piece_size = batch->word_size_max / 2 < BATCH_BYTES ? (size_t)(batch->word_size_max + 1) / 2 : BATCH_BYTES;
+}
+
+static void refuse_any_error(const struct resp_value *answers)
+{
+    for (size_t i = 0; i < answers->count; i++)
+        if (resp_value_is_error(&answers->items[i]))
+            moving_fail("the cluster refuses to write: %s", answers->items[i].text);
+}
+
+/* Without the mark, which a full cluster has no room for; and only once, or one might still come when all is copied. */
+static void flush_all(struct remote *remote)
+{
+    struct resp_value answers;
+    requests_add(&remote->requests, "FLUSHALL");
+    requests_add(&remote->requests, "FUNCTION FLUSH");
+    if (!remote_try(remote, &answers))
+        moving_fail("cannot empty the cluster: %s", remote->why);
+    refuse_any_error(&answers);
+    resp_value_free(&answers);
+}
+
+void batch_begin(struct batch *batch, bool flush)
+{
+    if (flush) {
+        (void)watch_mark(batch->remote); /* waits until the cluster serves */
+        flush_all(batch->remote);
+    }
+    /* The first transaction has no data: a late copy of it finds no mark again when the import is over. */
+    batch->number = 0;
+    batch_select(batch, 0);
+    batch_commit(batch);
+}
+
+void batch_select(struct batch *batch, int64_t db)
+{
+    if (batch->writes.count == 0 || db != batch->db)
+        requests_add(&batch->writes, "SELECT %d", db);
+    batch->db = db;
+}
+
+/* The node would close the connection, which looks like a failure that passes. */
+static void refuse_oversized(const struct batch *batch)
+{
+    struct request_words words = {.memory.heap = moving_heap()};
+    for (struct span rest = buffer_span(&batch->writes.bytes); request_take(&rest, &words);) {
+        if (words.count > WORDS_MAX)
+            moving_fail("a write to %s has more than %d arguments", moving_quoted(words.at[1]), WORDS_MAX);
+        for (size_t i = 1; i < words.count; i++)
+            if (words.at[i].size > (size_t)batch->word_size_max)
+                moving_fail("a write to %s has %zu bytes in one piece, and the cluster takes %" PRId64
+                            "; raise its --max-value-size",
+                            moving_quoted(words.at[1]), words.at[i].size, batch->word_size_max);
+    }
+    buffer_free(&words.memory);
+}
+
+/* True when it is known to have happened. The mark is away meanwhile, so that no SWAPDB takes it along. */
+static bool try_commit(struct batch *batch, int64_t number)
+{
+    struct requests *requests = &batch->remote->requests;
+    size_t count = batch->writes.count;
+    requests_add(requests, "MULTI");
+    requests_add(requests, "DEL " BATCH_MARK);
+    requests_append(requests, &batch->writes);
+    requests_add(requests, "SELECT 0");
+    requests_add(requests, "SET " BATCH_MARK " %d", number);
+    requests_add(requests, "EXEC");
+    struct resp_value answers;
+    if (!remote_try(batch->remote, &answers))
+        return false;
+    remote_refuse_errors(&batch->writes, answer_at(&answers, 2), count);
+    refuse_any_error(&answers);
+    const struct resp_value *results = answer_at(&answers, answers.count - 1);
+    bool happened = results->count > count;
+    if (happened)
+        remote_refuse_errors(&batch->writes, answer_at(results, 1), count);
+    resp_value_free(&answers);
+    return happened;
+}
+
+/* Random, so that no other import has the same. */
+static int64_t draw_number(void)
+{
+    int64_t number;
+    if (getentropy(&number, sizeof number) != 0)
+        moving_fail("the system has no random numbers");
+    return (number & INT64_MAX) | 1;
+}
+
+void batch_commit(struct batch *batch)
+{
+    if (batch->writes.count == 0)
+        return;
+    refuse_oversized(batch);
+    int64_t number = draw_number(), found;
+    for (uint64_t since_ns = 0; (found = watch_mark(batch->remote)) != number; remote_pause(batch->remote, &since_ns)) {
+        if (found != batch->number)
+            moving_fail("the key " BATCH_MARK " was changed: by another import, a flush, or eviction");
+        if (try_commit(batch, number))
+            break;
+    }
+    if (found == number)
+        moving_say("a transaction was executed once, but its answers are lost and cannot be checked for errors");
+    batch->number = number;
+    requests_clear(&batch->writes);
+}
+
+void batch_divide(struct batch *batch)
+{
+    if (batch->indivisible || (batch->writes.bytes.size < BATCH_BYTES && batch->writes.count < BATCH_COMMANDS))
+        return;
+    batch_commit(batch);
+    batch_select(batch, batch->db);
+}
+
+void batch_close(struct batch *batch)
+{
+    batch_commit(batch);
+    requests_add(&batch->remote->requests, "SELECT 0");
+    requests_add(&batch->remote->requests, "DEL " BATCH_MARK);
+    struct resp_value answers = remote_ask(batch->remote);
+    resp_value_free(&answers);
+}

@@ -1,0 +1,33 @@
+/* The writes of an import, each executed exactly once, whatever becomes of nodes and connections.
+ *
+ * They go in numbered transactions, one at a time. Each watches the key BATCH_MARK and leaves its number there. So the
+ * key says whether one without an answer has happened, and of two copies on their way only one can. */
+#ifndef LOCKSTEP_CLI_MOVING_BATCH_H
+#define LOCKSTEP_CLI_MOVING_BATCH_H
+
+#include "cli/moving/remote.h"
+
+#define BATCH_MARK "lockstep:import" /* in database 0 */
+
+struct batch {
+    struct remote *remote;
+    struct requests writes; /* of the next transaction; batch_select comes first */
+    bool indivisible;       /* batch_divide does nothing */
+    size_t piece_size;      /* that a command should not exceed by much */
+    int64_t number;         /* in the mark; 0: there is none */
+
+    int64_t db, word_size_max;
+};
+
+/* Writes nothing. */
+void batch_open(struct batch *batch, struct remote *remote);
+/* Sets the mark; with `flush`, in a cluster that it has emptied. */
+void batch_begin(struct batch *batch, bool flush);
+void batch_select(struct batch *batch, int64_t db);
+/* Between two commands: commits if enough has gathered. */
+void batch_divide(struct batch *batch);
+void batch_commit(struct batch *batch);
+/* Commits, and takes the mark away. */
+void batch_close(struct batch *batch);
+
+#endif

@@ -1,0 +1,126 @@
+/* Messages, memory and temporary files of import and export (moving.h). */
+#include "cli/moving/moving.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/heap_system.h"
+#include "base/time.h"
+#include "cli/cli.h"
+
+static const char *name;
+static const char *_Atomic left_behind;
+static struct heap *heap;
+static uint64_t said_ns;
+
+void moving_begin(const char *subcommand)
+{
+    name = subcommand;
+    said_ns = uv_hrtime();
+    for (size_t size = (size_t)16 << 30; heap == NULL && size >= 64 << 20; size /= 2)
+        heap = heap_create_system(size);
+    moving_require_memory(heap != NULL);
+}
+
+void moving_fail(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    fprintf(stderr, "lockstep %s: ", name);
+    vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    fputc('\n', stderr);
+    const char *left = left_behind;
+    if (left != NULL)
+        fprintf(stderr, "lockstep %s: %s\n", name, left);
+    exit(CLI_FAILED);
+}
+
+void moving_leaves(const char *sentence)
+{
+    left_behind = sentence;
+}
+
+void moving_say(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vprintf(format, arguments);
+    va_end(arguments);
+    putchar('\n');
+    fflush(stdout);
+    said_ns = uv_hrtime();
+}
+
+bool moving_progress_due(void)
+{
+    return uv_hrtime() - said_ns >= NS_PER_S;
+}
+
+const char *moving_quoted(struct span bytes)
+{
+    enum { SHOWN = 80 };
+    static char text[4 * SHOWN + sizeof "\"\"..."] = "\"";
+    char *end = text + 1;
+    for (size_t i = 0; i < bytes.size && i < SHOWN; i++) {
+        uint8_t byte = bytes.data[i];
+        end += snprintf(end, 5, byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\' ? "%c" : "\\x%02x", byte);
+    }
+    strcpy(end, bytes.size > SHOWN ? "\"..." : "\"");
+    return text;
+}
+
+struct heap *moving_heap(void)
+{
+    return heap;
+}
+
+void moving_require_memory(bool enough)
+{
+    if (!enough)
+        moving_fail("there is not enough memory");
+}
+
+void moving_append(struct buffer *buffer, struct span bytes)
+{
+    buffer->heap = heap;
+    moving_require_memory(buffer_append(buffer, bytes.data, bytes.size));
+}
+
+/* Not /tmp, which often is memory. */
+static const char *spool_folder(void)
+{
+    const char *folder = getenv("TMPDIR");
+    return folder != NULL && folder[0] != '\0' ? folder : "/var/tmp";
+}
+
+static _Noreturn void spool_failed(void)
+{
+    moving_fail("cannot write a temporary file in %s: %s; TMPDIR names another place", spool_folder(), strerror(errno));
+}
+
+int moving_spool(void)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/lockstep-XXXXXX", spool_folder());
+    int spool = mkstemp(path);
+    if (spool < 0)
+        spool_failed();
+    unlink(path);
+    return spool;
+}
+
+void moving_spool_write(int spool, struct span bytes)
+{
+    for (size_t done = 0; done < bytes.size;) {
+        ssize_t count = write(spool, bytes.data + done, bytes.size - done);
+        if (count < 0)
+            spool_failed();
+        done += (size_t)count;
+    }
+}

@@ -1,0 +1,32 @@
+/* What `lockstep import` and `lockstep export` share. Neither can go on after an error, so whatever fails in this
+ * folder says why and ends the process. */
+#ifndef LOCKSTEP_CLI_MOVING_MOVING_H
+#define LOCKSTEP_CLI_MOVING_MOVING_H
+
+#include <inttypes.h>
+
+#include "base/buffer.h"
+
+void moving_begin(const char *subcommand);
+
+_Noreturn void moving_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* What a failure leaves behind from now on, as a second line of its message; NULL: nothing. */
+void moving_leaves(const char *sentence);
+
+/* A line of standard output; of progress, at most one a second. */
+void moving_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+bool moving_progress_due(void);
+
+/* Any bytes for a message: quoted, escaped, shortened. Valid until the next call. */
+const char *moving_quoted(struct span bytes);
+
+struct heap *moving_heap(void);
+/* To a buffer that may be all zeros. */
+void moving_append(struct buffer *buffer, struct span bytes);
+void moving_require_memory(bool enough);
+
+/* The descriptor of a file without a name in TMPDIR. */
+int moving_spool(void);
+void moving_spool_write(int spool, struct span bytes);
+
+#endif

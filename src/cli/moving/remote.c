@@ -1,0 +1,166 @@
+/* The connection of import and export to a cluster (remote.h). */
+#include "cli/moving/remote.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <uv.h>
+
+#include "base/error.h"
+#include "cli/words.h"
+
+enum { TIMEOUT_MS = 30000, PAUSE_MS = 100 };
+
+static bool connect_next(struct remote *remote)
+{
+    if (remote->untried == NULL || remote->untried[0] == '\0')
+        remote->untried = remote->addresses;
+    if (remote->untried == NULL || !words_next(&remote->untried, remote->address, sizeof remote->address))
+        snprintf(remote->address, sizeof remote->address, "127.0.0.1:%" PRIu32, remote->port);
+    int status = resp_client_open(&remote->client, remote->address, TIMEOUT_MS, remote->why, sizeof remote->why);
+    if (status == ERROR_PERMISSION)
+        moving_fail("%s", remote->why);
+    return status == OK;
+}
+
+static bool is_error(const struct resp_value *answer, const char *kind)
+{
+    return resp_value_is_error(answer) && strncmp(answer->text, kind, strlen(kind)) == 0;
+}
+
+/* NULL, or what went wrong and may pass. */
+static const char *converse(struct remote *remote, struct resp_value *answers)
+{
+    const struct requests *requests = &remote->requests;
+    moving_require_memory(resp_client_append_bytes(remote->client, requests->bytes.data, requests->bytes.size) == OK);
+    int status = resp_client_flush(remote->client);
+    while (status == OK && answers->count < requests->count) {
+        struct resp_value *answer = &answers->items[answers->count++];
+        status = resp_client_read(remote->client, answer);
+        if (is_error(answer, "NOAUTH"))
+            moving_fail("%s wants a password; put it into REDISCLI_AUTH", remote->address);
+        if (is_error(answer, "INDETERMINATE") || is_error(answer, "CLUSTERDOWN") || is_error(answer, "TRYAGAIN") ||
+            is_error(answer, "LOADING"))
+            return answer->text;
+    }
+    return status == OK ? NULL : error_text(status);
+}
+
+static bool exchange(struct remote *remote, struct resp_value *answers)
+{
+    if (remote->client == NULL && !connect_next(remote))
+        return false;
+    *answers = (struct resp_value){.type = '*', .items = calloc(remote->requests.count, sizeof *answers)};
+    moving_require_memory(answers->items != NULL);
+    const char *trouble = converse(remote, answers);
+    if (trouble == NULL)
+        return true;
+    snprintf(remote->why, sizeof remote->why, "%s: %s", remote->address, trouble);
+    resp_value_free(answers);
+    resp_client_close(remote->client);
+    remote->client = NULL;
+    return false;
+}
+
+bool remote_try(struct remote *remote, struct resp_value *answers)
+{
+    bool answered = exchange(remote, answers);
+    requests_clear(&remote->requests);
+    return answered;
+}
+
+void remote_pause(struct remote *remote, uint64_t *since_ns)
+{
+    if (*since_ns == 0) {
+        *since_ns = uv_hrtime();
+        moving_say("%s; trying again", remote->why);
+    }
+    if (uv_hrtime() - *since_ns > (uint64_t)remote->patience_ns)
+        moving_fail("the cluster has not served for %" PRId64 " s (--patience): %s", remote->patience_ns / NS_PER_S,
+                    remote->why);
+    uv_sleep(PAUSE_MS);
+}
+
+struct resp_value remote_ask(struct remote *remote)
+{
+    struct resp_value answers;
+    for (uint64_t since_ns = 0; !exchange(remote, &answers);)
+        remote_pause(remote, &since_ns);
+    remote_refuse_errors(&remote->requests, answers.items, answers.count);
+    requests_clear(&remote->requests);
+    return answers;
+}
+
+void remote_refuse_errors(const struct requests *requests, const struct resp_value *answers, size_t count)
+{
+    size_t place = 0;
+    while (place < count && !resp_value_is_error(&answers[place]))
+        place++;
+    if (place == count)
+        return;
+    struct span rest = buffer_span(&requests->bytes);
+    struct request_words words = {0};
+    for (size_t i = 0; i <= place; i++)
+        (void)request_take(&rest, &words);
+    moving_fail("the cluster refuses %.*s%s%s: %s", (int)words.at[0].size, words.at[0].data, words.count > 1 ? " " : "",
+                words.count > 1 ? moving_quoted(words.at[1]) : "", answers[place].text);
+}
+
+const struct resp_value *answer_at(const struct resp_value *answer, size_t place)
+{
+    if (place >= answer->count)
+        moving_fail("the server does not answer as lockstep does");
+    return &answer->items[place];
+}
+
+void remote_open(struct remote *remote)
+{
+    while (!connect_next(remote))
+        if (remote->untried == NULL || remote->untried[0] == '\0')
+            moving_fail("%s; is a node running there? -p PORT or -a HOST:PORT names another", remote->why);
+    requests_add(&remote->requests, "LOCKSTEP STATUS");
+    moving_leaves("-p and -a must name nodes of lockstep");
+    struct resp_value answers = remote_ask(remote);
+    resp_value_free(&answers);
+    moving_leaves(NULL);
+}
+
+int64_t remote_count(struct remote *remote, int64_t db)
+{
+    requests_add(&remote->requests, "SELECT %d", db);
+    requests_add(&remote->requests, "DBSIZE");
+    struct resp_value answers = remote_ask(remote);
+    int64_t count = answer_at(&answers, 1)->integer;
+    resp_value_free(&answers);
+    return count;
+}
+
+static void add_scan(struct requests *requests, const struct remote_scan *scan, struct span cursor)
+{
+    requests_add(requests, "SELECT %d", scan->db);
+    if (scan->hash != NULL)
+        requests_put(requests, "HSCAN %b %b NOVALUES", *scan->hash, cursor);
+    else
+        requests_put(requests, "SCAN %b", cursor);
+    if (scan->type != NULL)
+        requests_put(requests, "TYPE %b", span_string(scan->type));
+    requests_add(requests, "COUNT %d", scan->count);
+}
+
+const struct resp_value *remote_scan(struct remote *remote, struct remote_scan *scan)
+{
+    for (;;) {
+        bool begun = scan->answers.count > 0;
+        struct span zero = span_string("0");
+        struct span cursor = begun ? answer_text(answer_at(answer_at(&scan->answers, 1), 0)) : zero;
+        bool over = begun && span_equal(cursor, zero);
+        if (!over)
+            add_scan(&remote->requests, scan, cursor);
+        resp_value_free(&scan->answers);
+        if (over)
+            return NULL;
+        scan->answers = remote_ask(remote);
+        const struct resp_value *found = answer_at(answer_at(&scan->answers, 1), 1);
+        if (found->count > 0)
+            return found;
+    }
+}

@@ -1,0 +1,117 @@
+/* Commands in RESP (requests.h). */
+#include "cli/moving/requests.h"
+
+#include <stdarg.h>
+
+#include "host/real/resp_scan.h"
+#include "service/kv/kv_call.h"
+#include "service/kv/stream/kv_stream.h"
+
+static void put_word(struct requests *requests, struct span word)
+{
+    requests->open.heap = moving_heap();
+    moving_require_memory(reply_bulk(&requests->open, word));
+    requests->open_count++;
+}
+
+static size_t print_id(char *out, struct stream_id id)
+{
+    size_t size = number_print_u64(out, id.ms);
+    out[size++] = '-';
+    return size + number_print_u64(out + size, id.sequence);
+}
+
+static void put_words(struct requests *requests, const char *format, va_list arguments)
+{
+    char text[2 * NUMBER_INTEGER_SIZE_MAX + 1];
+    while (*format != '\0') {
+        size_t size = strcspn(format, " ");
+        if (format[0] != '%')
+            put_word(requests, span_of(format, size));
+        else if (format[1] == 'b')
+            put_word(requests, va_arg(arguments, struct span));
+        else if (format[1] == 'd')
+            put_word(requests, span_of(text, number_print_i64(text, va_arg(arguments, int64_t))));
+        else
+            put_word(requests, span_of(text, print_id(text, va_arg(arguments, struct stream_id))));
+        format += size + (format[size] == ' ');
+    }
+}
+
+void requests_put(struct requests *requests, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    put_words(requests, format, arguments);
+    va_end(arguments);
+}
+
+void requests_add(struct requests *requests, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    put_words(requests, format, arguments);
+    va_end(arguments);
+    requests_end(requests);
+}
+
+void requests_end(struct requests *requests)
+{
+    if (requests->open_count == 0)
+        return;
+    requests->bytes.heap = moving_heap();
+    moving_require_memory(reply_array(&requests->bytes, requests->open_count));
+    moving_append(&requests->bytes, buffer_span(&requests->open));
+    requests->open.size = requests->open_count = 0;
+    requests->count++;
+}
+
+void requests_append(struct requests *requests, const struct requests *more)
+{
+    moving_append(&requests->bytes, buffer_span(&more->bytes));
+    requests->count += more->count;
+}
+
+void requests_clear(struct requests *requests)
+{
+    requests->bytes.size = requests->count = 0;
+}
+
+static void skip(struct span *rest, size_t size)
+{
+    *rest = span_of(rest->data + size, rest->size - size);
+}
+
+static size_t take_line(struct span *rest, char wanted, int64_t min)
+{
+    char type;
+    int64_t number, size = resp_scan_line(*rest, &type, &number);
+    if (size <= 0 || type != wanted || number < min)
+        moving_fail("this is no command: %s", moving_quoted(*rest));
+    skip(rest, (size_t)size);
+    return (size_t)number;
+}
+
+bool request_take(struct span *rest, struct request_words *out)
+{
+    int64_t size = resp_scan(*rest);
+    if (size == 0)
+        return false;
+    if (size < 0)
+        moving_fail("this is no command: %s", moving_quoted(*rest));
+    out->memory.size = 0;
+    out->count = take_line(rest, '*', 1);
+    for (size_t i = 0; i < out->count; i++) {
+        size_t word_size = take_line(rest, '$', 0);
+        struct span word = span_of(rest->data, word_size);
+        moving_append(&out->memory, span_of(&word, sizeof word));
+        skip(rest, word_size + 2);
+    }
+    out->at = (void *)out->memory.data;
+    return true;
+}
+
+bool request_says(const struct request_words *words, size_t place, const char *word)
+{
+    return place < words->count && kv_argument_is(words->at[place], word);
+}
