@@ -1,0 +1,138 @@
+#!/usr/bin/python3
+"""Real client libraries, and what people build on them, spread over three nodes.
+
+usage: libraries_test.py [Libraries.test_NAME]...
+
+The packages of tests/libraries/package.json are installed into the build directory at the first run. Exit status 77:
+they cannot be, and all else has passed.
+"""
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import redis
+
+from failure_cluster import Cluster
+from gateway_cluster import PROGRAM
+
+HERE = Path(__file__).resolve().parent / "libraries"
+WORK = Path(os.environ.get("LOCKSTEP_BUILD") or Path(PROGRAM).parent, "libraries-test")
+
+DROP_TAGGED = """
+local keys = redis.call('SUNION', unpack(KEYS))
+for _, key in ipairs(keys) do redis.call('UNLINK', key) end
+redis.call('DEL', unpack(KEYS))
+return #keys
+"""
+
+
+def output(*command, given=""):
+    run = subprocess.run(list(map(str, command)), input=given, capture_output=True, text=True, timeout=120)
+    assert run.returncode == 0, run.stdout + run.stderr
+    return run.stdout
+
+
+def install_packages():
+    lock, installed = HERE / "package-lock.json", WORK / "installed.json"
+    if installed.exists() and installed.read_bytes() == lock.read_bytes():
+        return
+    try:
+        output("npm", "ci", "--prefix", WORK, "--no-audit", "--no-fund", "--ignore-scripts", "--omit=optional",
+               "--prefer-offline")
+    except (AssertionError, OSError, subprocess.TimeoutExpired) as error:
+        raise unittest.SkipTest(f"npm cannot install the packages: {error}") from error
+    shutil.copy(lock, installed)
+
+
+class Libraries(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        shutil.copytree(HERE, WORK, dirs_exist_ok=True)
+        cls.cluster = Cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), "raft", "--request-timeout", "30s")
+        cls.addClassCleanup(cls.cluster.end)
+        cls.cluster.start()
+
+    def setUp(self):
+        self.ports = self.cluster.ports
+        self.clients = [self.enterContext(redis.Redis("127.0.0.1", port, 1, socket_timeout=60, decode_responses=True))
+                        for port in self.ports]
+        self.clients[0].flushall()
+
+    def test_redis_py_lock(self):
+        def count(client):
+            for _ in range(10):
+                with client.lock("lock", timeout=300, sleep=0.005) as lock:
+                    seen = int(client.get("count") or 0)
+                    lock.extend(10)
+                    client.set("count", seen + 1)
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(count, self.clients))
+        self.assertEqual(self.clients[0].get("count"), "30")
+        forgotten = self.clients[0].lock("lock", timeout=0.05)
+        self.assertTrue(forgotten.acquire())
+        self.assertTrue(self.clients[1].lock("lock").acquire(blocking_timeout=60))
+        self.assertRaises(redis.exceptions.LockNotOwnedError, forgotten.release)
+
+    def test_redis_py_cache_with_tags(self):
+        writer, dropper, reader = self.clients
+        for number in range(12):
+            page, tag, other_tag = f"page:{number}", f"a:{number % 2}", f"b:{number % 3}"
+            writer.pipeline().set(page, "text", ex=900).sadd(tag, page).sadd(other_tag, page).execute()
+        self.assertEqual(dropper.evalsha(writer.script_load(DROP_TAGGED), 2, "a:0", "b:0"), 8)
+        self.assertEqual(set(reader.scan_iter("page:*")), {"page:1", "page:5", "page:7", "page:11"})
+
+    def test_redis_py_consumers_take_over(self):
+        producer, first, second = self.clients
+        producer.xgroup_create("events", "all", mkstream=True)
+        with ThreadPoolExecutor() as pool:
+            read = pool.submit(first.xreadgroup, "all", "first", {"events": ">"}, block=0)
+            entry = producer.xadd("events", {"kind": "paid"}), {"kind": "paid"}
+        self.assertEqual(read.result(), [["events", [entry]]])
+        self.assertEqual(second.xclaim("events", "all", "second", 0, [entry[0]]), [entry])
+        self.assertEqual(producer.xpending("events", "all")["consumers"], [{"name": "second", "pending": 1}])
+
+    def test_hiredis(self):
+        program = WORK / "hiredis_client"
+        output(os.environ.get("CC", "cc"), "-o", program, HERE / "hiredis_client.c", "-lhiredis")
+        talk = {"RPUSH l a": ":1", "BLPOP l 0": "[ l a ]", "BLPOP l 0.01": "nil", "MULTI": "OK",
+                "ZINCRBY z 1.5 m": "QUEUED", "HGETALL z": "QUEUED", "EXEC": "[ 1.5 -WRONGTYPE ]",
+                "ZPOPMIN z": "[ m 1.5 ]", "EVAL return{1,{'a'},false} 0": "[ :1 [ a ] nil ]",
+                "SUBSCRIBE news": "[ subscribe news :1 ]", "PING x": "[ pong x ]"}
+        for port in self.ports:
+            answers = output(program, port, given="\n".join(talk))
+            self.assertEqual([line.strip() for line in answers.splitlines()], list(talk.values()))
+
+    def test_redis_cli(self):
+        def cli(node, line, given=""):
+            return output("redis-cli", "-p", self.ports[node], "-n", 3, *line.split(), given=given)
+
+        lines = "".join(f"RPUSH list {number}\r\nHSET hash field {number}\r\n" for number in range(100))
+        self.assertIn("errors: 0, replies: 200", cli(0, "--pipe", lines))
+        self.assertEqual(sorted(cli(1, "--scan").split()), ["hash", "list"])
+        self.assertIn("has 100 items", cli(2, "--bigkeys"))
+        self.assertRegex(cli(0, "--memkeys"), r"1 lists with [1-9]\d* bytes")
+        self.assertEqual(cli(1, "--json HGETALL hash"), '{"field":"99"}\n')
+        self.assertEqual(cli(2, "--eval /dev/stdin list , 7", "return redis.call('LINDEX', KEYS[1], ARGV[1])"), "7\n")
+
+    def test_node_js(self):
+        install_packages()
+        leader = self.cluster.leader()
+        others = [port for port in self.ports if port != leader.port]
+        try:
+            print(output("node", WORK / "applications.mjs", leader.port, *others, leader.process.pid))
+            self.assertTrue(leader.died())
+        finally:
+            leader.kill()
+            leader.start()
+            self.cluster.wait_whole("afterwards")
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False, verbosity=2).result
+    sys.exit(1 if not result.wasSuccessful() else 77 if result.skipped else 0)
