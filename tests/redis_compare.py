@@ -6,7 +6,10 @@
 
 The same stream of commands, first a script that covers every command with its errors, then a random one, goes to both
 over RESP2. Answers must be equal byte for byte, but for the permitted deviations, each of which has a name below and is
-counted. LOCKSTEP is the program's path, by default LOCKSTEP_PROGRAM of the environment. Exit code 0: nothing else
+counted. Then come random sequences of the commands of all families (compare_sequences.py; what may differ there is in
+compare_differences.py).
+
+LOCKSTEP is the program's path, by default LOCKSTEP_PROGRAM of the environment. Exit code 0: nothing else
 differed; 77: there is no redis-server to compare with (ctest counts that as skipped).
 """
 import argparse
@@ -15,70 +18,18 @@ import os
 import random
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
+from compare_client import Client, Error
+from compare_grammar import FAMILIES
+from compare_sequences import WAYS, compare_sequences
 from ports import free_ports
 
 SKIPPED = 77
 SHOWN_MAX = 60  # differences printed; all are counted
-
-
-class Error(str):
-    """An error reply."""
-
-
-class Status(str):
-    """A simple string reply."""
-
-
-class Client:
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=30)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.file = self.socket.makefile("rb")
-
-    def send(self, words):
-        self.socket.sendall(encode(words))
-
-    def call(self, words):
-        self.send(words)
-        return self.read()
-
-    def line(self):
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise ConnectionError("connection closed")
-        return line[:-2]
-
-    def read(self):
-        line = self.line()
-        kind, rest = line[:1], line[1:]
-        if kind == b"+":
-            return Status(rest.decode("latin-1"))
-        if kind == b"-":
-            return Error(rest.decode("latin-1"))
-        if kind == b":":
-            return int(rest)
-        if kind == b"$":
-            size = int(rest)
-            if size < 0:
-                return None
-            return self.file.read(size + 2)[:-2]
-        if kind == b"*":
-            count = int(rest)
-            return None if count < 0 else [self.read() for _ in range(count)]
-        raise ValueError("unexpected reply %r" % line)
-
-
-def encode(words):
-    out = [b"*%d\r\n" % len(words)]
-    for word in words:
-        out.append(b"$%d\r\n%s\r\n" % (len(word), word))
-    return b"".join(out)
 
 
 def words_of(line):
@@ -601,7 +552,7 @@ COMMAND COUNT
 COMMAND NOSUCH
 COMMAND GETKEYS SET a b
 COMMAND GETKEYS MSET a b c d
-COMMAND GETKEYS PING
+COMMAND GETKEYS PING x
 CLIENT LIST TYPE foo
 CLIENT LIST TYPE
 CLIENT LIST ID
@@ -779,7 +730,7 @@ class Comparison:
     def pipeline(self, commands):
         """The same with all commands sent before the first answer is read."""
         for client in (self.redis, self.ours):
-            client.socket.sendall(b"".join(encode(words) for words in commands))
+            client.send(*commands)
         for words in commands:
             self.commands += 1
             self.judge(words, self.redis.read(), self.ours.read())
@@ -862,34 +813,47 @@ def compare(redis_port, our_port, seed, steps):
     return 1 if comparison.failures else 0
 
 
+def compare_all(ports, options):
+    differs = options.only is None and compare(*ports, options.seed, options.steps)
+    seeds = range(options.seed, options.seed + options.sequences)
+    return 1 if compare_sequences(ports, seeds, options.only) or differs else 0
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("lockstep", nargs="?", default=os.environ.get("LOCKSTEP_PROGRAM"))
     parser.add_argument("--ports", nargs=2, type=int, metavar=("REDIS", "LOCKSTEP"))
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=5000)
+    parser.add_argument("--sequences", type=int, default=600, help="how many, with the seeds from --seed on")
+    parser.add_argument("--only", nargs="*", choices=[*FAMILIES, *WAYS],
+                        help="nothing but sequences: of these, or of all that the other server has")
+    parser.add_argument("--server", help="the program to compare with in place of redis-server, such as valkey-server")
     options = parser.parse_args()
     if options.ports:
-        return compare(*options.ports, options.seed, options.steps)
+        return compare_all(options.ports, options)
     if not options.lockstep:
         parser.error("name the lockstep program, or two ports")
-    redis_server = shutil.which("redis-server")
+    redis_server = options.server or shutil.which("redis-server")
     if redis_server is None:
         print("there is no redis-server here")
         return SKIPPED
-    directory = tempfile.mkdtemp(prefix="redis-compare-")
+    # A disk would take most of the time.
+    in_memory = os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 1 << 30
+    directory = tempfile.mkdtemp(prefix="redis-compare-", dir="/dev/shm" if in_memory else None)
     redis_port = free_ports(2)
     our_port = redis_port + 1
     quiet = {"stdout": subprocess.DEVNULL, "stdin": subprocess.DEVNULL}
     processes = []
     try:
         processes.append(subprocess.Popen([redis_server, "--port", str(redis_port), "--bind", "127.0.0.1", "--save", "",
-                                           "--appendonly", "no", "--dir", directory], **quiet))
+                                           "--appendonly", "no", "--dir", directory],
+                                          env={**os.environ, "LC_ALL": "C"}, **quiet))  # for SORT ALPHA
         processes.append(subprocess.Popen([options.lockstep, "server", "--listen", "127.0.0.1:%d" % our_port, "--data",
                                            os.path.join(directory, "data")], **quiet))
         wait_for(redis_port, processes[0])
         wait_for(our_port, processes[1])
-        return compare(redis_port, our_port, options.seed, options.steps)
+        return compare_all([redis_port, our_port], options)
     finally:
         for process in processes:
             process.terminate()

@@ -1,0 +1,271 @@
+"""Everything that compare_sequences.py lets differ.
+
+A rule names its commands and the versions of the other server for which it holds, and says why. It turns an answer into
+a normal form, and is applied to the answers of both servers. Where the states would part, a detour says what both are
+sent in place of a command. lockstep follows Redis 7.2, and Valkey where its suite asks for more.
+"""
+import collections
+import re
+import time
+
+from compare_client import Error
+from compare_grammar import FAR_S
+
+RULES = collections.defaultdict(list)
+DETOURS = {}
+SCORED = """ZADD ZINCRBY ZSCORE ZMSCORE ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGEBYSCORE ZUNION ZINTER ZDIFF ZPOPMIN
+    ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP ZRANDMEMBER ZSCAN"""
+
+
+def rule(names, of=list, since=(0,), before=(1000,)):
+    """`of`: the type of the answers that it concerns."""
+    def enter(function):
+        for name in names.encode().split():
+            RULES[name].append((function, of, since, before))
+        return function
+    return enter
+
+
+def normal(version, words, answer):
+    """Every script calls the command that its arguments are."""
+    for function, of, since, before in RULES[words[0]]:
+        if isinstance(answer, of) and since <= version < before:
+            answer = function(words, answer)
+    return normal(version, words[3:], answer) if words[0] == b"EVAL" else answer
+
+
+def detour(names, since=(0,), before=(1000,)):
+    def enter(function):
+        DETOURS.update({name: (function, since, before) for name in names.encode().split()})
+        return function
+    return enter
+
+
+def sent_for(version, words):
+    if words[0] == b"EVAL":
+        return [words[:3] + called for called in sent_for(version, words[3:])]
+    function, since, before = DETOURS.get(words[0], (None, version, version))
+    return function(words) if since <= version < before else [words]
+
+
+def each_leaf(answer, function):
+    return type(answer)(each_leaf(part, function) for part in answer) if isinstance(answer, list) else function(answer)
+
+
+def in_order(answer, width=1):
+    return type(answer)(sorted((answer[at:at + width] for at in range(0, len(answer), width)), key=repr))
+
+
+def without(answer, names):
+    """Takes these fields out of maps at any depth, also out of RESP2's flat ones."""
+    if not isinstance(answer, list):
+        return answer
+    return type(answer)(without(part, names) for at, part in enumerate(answer) if answer[at - at % 2] not in names)
+
+
+# --- between Redis 7.0 and 7.2 ---
+
+@rule("ZSCAN", since=(7, 2))
+@rule(SCORED, of=object, before=(7, 2))
+def seventeen_digits(words, answer):
+    """7.0 prints scores with 17 digits, later versions only in ZSCAN; and it keeps -0 in more places."""
+    def reprint(leaf):
+        try:
+            return type(leaf)(b"%r" % (float(leaf) + 0)) if isinstance(leaf, bytes) else leaf
+        except ValueError:
+            return leaf
+    return each_leaf(answer, reprint)
+
+
+@rule("EVAL", before=(7, 2))
+def coordinates_through_a_script(words, answer):
+    """They are printed again, as scores."""
+    return seventeen_digits(words, answer) if words[3].startswith(b"GEO") else answer
+
+
+@detour("ZRANK ZREVRANK", before=(7, 2))
+def no_withscore(words):
+    """7.0 has another arity."""
+    return [words[:3]]
+
+
+@rule("XREAD XREADGROUP", of=Error, before=(7, 2))
+def unbalanced_streams(words, answer):
+    """7.2 names the command and its special ID."""
+    return re.sub("Unbalanced .*", "Unbalanced", answer)
+
+
+@detour("XREADGROUP XCLAIM XAUTOCLAIM", before=(7, 2))
+def consumers_without_entries(words):
+    """7.0 creates a consumer only when it gets an entry."""
+    keys = words[words.index(b"STREAMS") + 1:][:2] if b"STREAMS" in words else words[1:2]
+    return [[b"XGROUP", b"CREATECONSUMER", key, *words[2:4]] for key in keys] + [words]
+
+
+@detour("XSETID", before=(7, 2))
+def behind_a_deleted_entry(words):
+    """7.0 lets the last ID go back there. The grammar has none above this one."""
+    return [words] if words[2:3] == [b"3-1"] else []
+
+
+@rule("BLPOP BRPOP BRPOPLPUSH BLMOVE BLMPOP BZPOPMIN BZPOPMAX BZMPOP", of=Error, before=(7, 2))
+def huge_timeout(words, answer):
+    """In 7.0 it overflows."""
+    return answer.replace("timeout is out of range", "timeout is negative")
+
+
+# --- between Redis 7 and Valkey ---
+
+@rule("EVAL", of=Error, before=(8,))
+def name_of_the_server(words, answer):
+    """Valkey's errors do without."""
+    return Error(answer.replace("Redis command", "command"))
+
+
+@detour("BITCOUNT BITPOS", before=(8,))
+def bad_ranges_of_bits(words):
+    """Redis 7 does not read the range if the key is absent, and its BITCOUNT wants an end."""
+    form = rb"BITCOUNT,\w*((,-?\d{1,9}){2}(,BYTE|,BIT)?)?|BITPOS,\w*,\w*(,-?\d{1,9}(,-?\d{1,9}(,BYTE|,BIT)?)?)?"
+    return [words] if re.fullmatch(form, b",".join(words)) else []
+
+
+@rule("GEOSEARCH GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", of=Error, since=(8,))
+def absent_member(words, answer):
+    """Valkey names it."""
+    return re.sub("member .* does not exist", "could not decode requested zset member", answer)
+
+
+@detour("ZRANGE ZRANGESTORE ZRANGEBYSCORE ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX", since=(8,))
+def negative_offset(words):
+    """Valkey counts it from the end, in a skiplist alone."""
+    return [] if b" LIMIT -" in b" ".join(words) else [words]
+
+
+@rule("PSUBSCRIBE", since=(8,))
+def deadline_in_the_past(words, answer):
+    """Valkey calls the event "expired"."""
+    return [[channel.replace(b":expired", b":del"), key] for channel, key in answer]
+
+
+@detour("SCAN", since=(8,))
+def unknown_type(words):
+    """Valkey refuses it."""
+    return [] if words[-2:] == [b"TYPE", b"x"] else [words]
+
+
+@detour("SORT SORT_RO", since=(9,))
+def empty_number(words):
+    """It is 0 for Redis, an error for Valkey."""
+    return [words] if b"ALPHA" in words or b"nosort" in words else []
+
+
+@rule("XINFO", since=(8,))
+def lag_of_a_group(words, answer):
+    """Valkey counts otherwise around deleted entries."""
+    return without(answer, [b"entries-read", b"lag"])
+
+
+@detour("GETEX", since=(8,))
+def bad_expiry_without_a_string(words):
+    """Valkey reads the expiry first."""
+    return [[b"SET", *words[1:2], b"a", b"KEEPTTL"], words]
+
+
+# --- where lockstep differs on purpose ---
+
+@detour("SELECT")
+def refused_select(words):
+    """After one, lockstep refuses all commands until another succeeds."""
+    return [words] if len(words) == 2 and words[1] in (b"0", b"1", b"2") else []
+
+
+@detour("PFCOUNT")
+def cached_count(words):
+    """Redis writes the count of a single key into its string; here PFCOUNT is a read."""
+    return [[b"COPY", words[1], b"copy"], [b"PFCOUNT", b"copy"], [b"DEL", b"copy"]] if len(words) == 2 else [words]
+
+
+@detour("BITFIELD")
+def growth_without_a_write(words):
+    """If all writes FAIL, Redis lengthens the string and tells nobody."""
+    return [[b"SETBIT", words[1], b"255", b"1"], words] if b"FAIL" in words else [words]
+
+
+@detour("WATCH")
+def watched_consumer_groups(words):
+    """Here a change of a stream's groups is one of its key."""
+    return [] if words[1].startswith(b"stream") else [words]
+
+
+@detour("INCRBYFLOAT HINCRBYFLOAT")
+def long_double(words):
+    """Redis' sums have more digits; those of the grammar's own fractions are exact in both."""
+    return [words] if b"FLOAT" in words and len(words[-1]) < 10 else []
+
+
+# --- between any two servers ---
+
+@rule("KEYS HKEYS HVALS HGETALL SMEMBERS SINTER SUNION SDIFF SPOP")
+def order_of_a_table(words, answer):
+    """It follows a keyed hash."""
+    return in_order(answer, 2 if words[0] == b"HGETALL" else 1)
+
+
+@rule("SCAN HSCAN SSCAN ZSCAN")
+def order_of_a_scan(words, answer):
+    """The same."""
+    paired = words[0] in (b"HSCAN", b"ZSCAN") and b"NOVALUES" not in words
+    return [answer[0], in_order(answer[1], 2 if paired else 1)]
+
+
+@rule("EVAL")
+def order_of_a_lua_table(words, answer):
+    """XINFO's maps lose theirs in a script that speaks RESP3."""
+    if words[3] != b"XINFO" or not isinstance(answer, list):
+        return answer
+    parts = [order_of_a_lua_table(words, part) for part in answer]
+    return type(answer)(sum(in_order(parts, 2), []) if b"name" in parts or b"length" in parts else parts)
+
+
+@rule("GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO")
+def order_of_places(words, answer):
+    """Unless one is asked for, it follows the cells that were searched."""
+    return answer if b"ASC" in words or b"DESC" in words else in_order(answer)
+
+
+@rule("HRANDFIELD SRANDMEMBER ZRANDMEMBER", of=(list, bytes))
+def chance(words, answer):
+    """Unless all members are drawn, only the shape is certain."""
+    return in_order(answer) if words[2:3] == [b"1000"] else each_leaf(answer, type)
+
+
+@rule("TTL PTTL EXPIRETIME PEXPIRETIME HTTL HPTTL HEXPIRETIME HPEXPIRETIME", of=(list, int))
+def clock(words, answer):
+    """What went through a server's clock is compared in units of about a day, of which the grammar's are multiples."""
+    left, now = words[0].endswith(b"TTL"), time.time()
+
+    def coarse(number):
+        at = number / (1000 if words[0].startswith((b"P", b"HP")) else 1) + (now if left else 0)
+        if number < 0 or (at >= FAR_S and not left):
+            return number
+        return ("at", round(at, -5)) if round(at, -5) >= FAR_S else ("in", round(at - now, -5))
+    return each_leaf(answer, coarse)
+
+
+@rule("XPENDING")
+def idle_time(words, answer):
+    """It is the third of an entry."""
+    return [entry[:2] + entry[3:] for entry in answer] if len(words) > 3 else answer
+
+
+@rule("XINFO")
+def times_and_layout_of_a_stream(words, answer):
+    """Times are the clock's (in a pending entry the last but one), and lockstep has no radix tree."""
+    def timeless(part):
+        if not isinstance(part, list):
+            return part
+        return type(part)([entry[:-2] + entry[-1:] for entry in inner]
+                          if part[at - 1] == b"pending" and isinstance(inner, list) else timeless(inner)
+                          for at, inner in enumerate(part))
+    names = [b"idle", b"inactive", b"seen-time", b"active-time", b"radix-tree-keys", b"radix-tree-nodes"]
+    return timeless(without(answer, names))
