@@ -236,7 +236,7 @@ static bool source_read(struct kv_call *call, struct rdb_reader *reader, struct 
 {
     if (rdb_read_unsigned(reader, 1) != RDB_FUNCTION)
         return !kv_call_failed(call, "ERR given type is not a function");
-    if (!kv_call_room(call, 2 * 88 * reader->rest.size))
+    if (!kv_call_room(call, 4 * rdb_unpacked_size(*reader)))
         return false;
     *out = rdb_read_string(reader, scratch);
     return !kv_call_failed(call, reader->failed ? "ERR can not read data" : NULL);

@@ -8,8 +8,6 @@
 /* Inside of Lua 5.1.5, for which no header is installed. */
 int lua51_luaO_str2d(const char *text, double *out);
 void *lua51_luaS_newlstr(lua_State *lua, const char *bytes, size_t size);
-void *lua51_luaH_set(lua_State *lua, void *table, const void *key);
-void lua51_luaG_runerror(lua_State *lua, const char *format, ...);
 
 void *const script_hook_stdin = NULL;
 void *const script_hook_stdout = NULL;
@@ -139,12 +137,6 @@ void script_hook_lua_rawgeti(lua_State *lua, int index, int place)
     lua_rawgeti(lua, index, place);
 }
 
-int script_hook_lua_next(lua_State *lua, int index)
-{
-    script_spend(4);
-    return lua_next(lua, index);
-}
-
 /* The price of a block pays for the collector at its usual pace, so that stays. */
 int script_hook_lua_gc(lua_State *lua, int what, int amount)
 {
@@ -182,22 +174,4 @@ int script_hook_luaZ_lookahead(void *stream)
 {
     (void)stream;
     return ' ';
-}
-
-static void refuse_sealed(lua_State *lua, const void *table)
-{
-    if (script_is_sealed(table))
-        lua51_luaG_runerror(lua, "Attempt to modify a readonly table");
-}
-
-void *script_hook_luaH_set(lua_State *lua, void *table, const void *key)
-{
-    refuse_sealed(lua, table);
-    return lua51_luaH_set(lua, table, key);
-}
-
-int script_hook_lua_setmetatable(lua_State *lua, int index)
-{
-    refuse_sealed(lua, lua_topointer(lua, index));
-    return lua_setmetatable(lua, index);
 }

@@ -41,13 +41,19 @@ void *script_hook_luaS_newlstr(lua_State *lua, const char *bytes, size_t size);
 void script_hook_luaL_addlstring(luaL_Buffer *buffer, const char *bytes, size_t size);
 void script_hook_luaL_checkstack(lua_State *lua, int count, const char *why);
 void script_hook_lua_rawgeti(lua_State *lua, int index, int place);
-int script_hook_lua_next(lua_State *lua, int index);
 int script_hook_lua_gc(lua_State *lua, int what, int amount);
 int script_hook_lua_load(lua_State *lua, lua_Reader reader, void *context, const char *name);
 
-/* What a script may not do. */
+/* No bytecode is loaded. */
 int script_hook_luaZ_lookahead(void *stream);
-void *script_hook_luaH_set(lua_State *lua, void *table, const void *key);
+
+/* More such work, and sealed tables (script_table.c). */
+struct lua_table;
+struct lua_value;
+const struct lua_value *script_hook_luaH_get(struct lua_table *table, const struct lua_value *key);
+struct lua_value *script_hook_luaH_set(lua_State *lua, struct lua_table *table, const struct lua_value *key);
+int script_hook_luaH_next(lua_State *lua, struct lua_table *table, struct lua_value *key);
+int script_hook_luaD_precall(lua_State *lua, struct lua_value *function, int result_count);
 int script_hook_lua_setmetatable(lua_State *lua, int index);
 
 #pragma GCC visibility pop

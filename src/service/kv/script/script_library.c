@@ -67,7 +67,7 @@ static const char *spread_named(lua_State *lua)
         return "ERR calling server.register_function with a single argument is only applicable to Lua table "
                "(representing named arguments).";
     lua_settop(lua, 1 + REGISTERED_FLAGS);
-    for (lua_pushnil(lua); script_hook_lua_next(lua, 1);) {
+    for (lua_pushnil(lua); lua_next(lua, 1);) {
         int place = REGISTERED_FLAGS;
         while (place > 0 && !kv_argument_is(script_span(lua, -2), named[place].name))
             place--;

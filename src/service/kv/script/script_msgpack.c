@@ -64,7 +64,7 @@ static void pack_value(lua_State *lua, int depth);
 static bool is_array(lua_State *lua, uint32_t *count)
 {
     int64_t highest = 0;
-    for (lua_pushnil(lua); script_hook_lua_next(lua, -2); lua_pop(lua, 1)) {
+    for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1)) {
         double key = lua_type(lua, -2) == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
         int64_t place = key >= 1 && (double)script_integer(key) == key ? script_integer(key) : INT64_MAX;
         highest = place > highest ? place : highest;
@@ -89,7 +89,7 @@ static void pack_table(lua_State *lua, int depth)
         }
         return;
     }
-    for (lua_pushnil(lua); script_hook_lua_next(lua, -2);) {
+    for (lua_pushnil(lua); lua_next(lua, -2);) {
         lua_pushvalue(lua, -2);
         pack_value(lua, depth + 1);
         pack_value(lua, depth + 1);

@@ -176,10 +176,10 @@ static bool put_verbatim(lua_State *lua)
 static void put_keyed(lua_State *lua, char type, int depth)
 {
     int64_t count = 0;
-    for (lua_pushnil(lua); script_hook_lua_next(lua, -2); lua_pop(lua, 1))
+    for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1))
         count++;
     put_number(type, count);
-    for (lua_pushnil(lua); script_hook_lua_next(lua, -2);) {
+    for (lua_pushnil(lua); lua_next(lua, -2);) {
         lua_pushvalue(lua, -2);
         put_value(lua, depth + 1);
         if (type == '%')
