@@ -55,7 +55,8 @@ struct service_out {
     const struct voice *voice;     /* for a service that hears; NULL in reads, and where the group cannot speak */
     uint8_t notices_wanted;        /* enum notices_wanted */
     struct notices notices;        /* may be set by a delivery; they live until the next */
-    bool reports;                  /* set by a read: there is something for `upkeep` to say */
+    bool reports;                  /* there is something for `upkeep` to say */
+    bool departed;                 /* this member's state is not that of the majority */
 };
 #define SERVICE_NO_TICK INT64_MAX
 

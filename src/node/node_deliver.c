@@ -98,6 +98,12 @@ void member_execute(struct member *member, const struct delivery *delivery)
         stop_starved(member);
     else if (out.notices.list.size > 0 || out.notices.missed)
         member_notices_tell(member, delivery, &out.notices);
+    member->upkeep.reports |= out.reports;
+    if (out.departed && !spec_proven(member->spec)) /* where lies are masked, so is this, and no word stops a member */
+        node_fail(member->node,
+                  "scripts have written other data here than at the majority of group %s (%s); give this node the "
+                  "build that the others run, and an empty data directory",
+                  member->spec->name, ERROR_CORRUPT);
     tamper_answer(member, delivery, &member->reply, 0);
     member->tick_at_ns = out.tick_at_ns;
     queue_calls(member, &out);

@@ -174,6 +174,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     struct kv *kv = self;
     kv->asked_here = delivery->asked_here;
     kv->log = out->log;
+    kv->audit.origin = delivery->origin;
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
     if (!delivery->read)
@@ -197,7 +198,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         finish_update(kv, delivery->command.whole.size);
     kv_notices_end(kv, out);
     out->tick_at_ns = tick_wanted_ns(kv);
-    out->reports = kv->read_count > 0;
+    out->reports = kv->read_count > 0 || script_audit_is_due(&kv->audit);
+    out->departed = kv->audit.departed;
 }
 
 static uint64_t digest_bytes(const struct kv *kv, uint64_t digest, struct span bytes)
@@ -295,5 +297,5 @@ const struct service kv_service = {
     .figures = kv_figures,
     .tidy = kv_tidy,
     .evicts = kv_evicts,
-    .upkeep = kv_upkeep_propose,
+    .upkeep = script_audit_upkeep,
 };

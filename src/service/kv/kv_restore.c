@@ -184,6 +184,7 @@ bool kv_restore_end(void *self)
     bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL;
     restore_close(kv);
     kv_settings_load(kv);
+    script_audit_load(kv);
     kv_wait_load(kv);
     return whole;
 }

@@ -15,6 +15,7 @@
 #include "service/kv/kv_entry.h"
 #include "service/kv/kv_setting.h"
 #include "service/kv/kv_table.h"
+#include "service/kv/script/script_audit.h"
 
 /* Behind the clients' databases is one that they cannot reach. What the service must remember beside their keys are
  * values there, and so in checkpoints and digests like any. */
@@ -128,6 +129,7 @@ struct kv {
     const struct voice *voice;     /* of the present delivery */
     struct buffer notices;         /* of the present delivery (kv_notice.h) */
     struct kv_telling telling;
+    struct script_audit audit;
 };
 
 /* Where a key is, or would be. Valid until that key changes by another spot, or its database as a whole. */

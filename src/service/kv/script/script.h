@@ -34,6 +34,7 @@ struct script {
     uint32_t db;
     bool resp3;
     bool began, wrote;
+    uint32_t writes;      /* a checksum of those commands */
     uint64_t grown_bytes; /* of the data, since the last flush */
     uint64_t held_bytes;  /* outside the arena until its end, beside kv.undo.bytes */
 };

@@ -1,5 +1,6 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
+#include "base/crc32c.h"
 #include "service/kv/script/script.h"
 
 enum { STEPS_PER_COMMAND = 64, STEPS_PER_ARGUMENT = 16 };
@@ -152,7 +153,10 @@ static void execute(struct script *script, const struct command_spec *spec, cons
     struct kv_call inner = *script->call;
     inner.nested = true;
     inner.random = kv_call_random(script->call, UINT64_MAX);
-    script->wrote |= (spec->flags & CMD_WRITE) != 0;
+    if ((spec->flags & CMD_WRITE) != 0) {
+        script->wrote = true;
+        script->writes = crc32c(script->writes, command->whole.data, command->whole.size);
+    }
     if (spec->kind != COMMAND_FRONT) {
         kv_execute(&inner, command);
         return;

@@ -66,7 +66,10 @@ void script_run(struct script *script)
     script->db = call->db;
     script->job.random = kv_call_random(call, UINT64_MAX);
     kv_undo_begin(call->kv);
-    kv_undo_end(call->kv, script_work(script));
+    bool within_budget = script_work(script);
+    kv_undo_end(call->kv, within_budget);
+    if (within_budget && script->wrote)
+        script_audit_add(call->kv, script->writes);
 }
 
 void script_need(const struct script *script, uint64_t bytes)
