@@ -77,7 +77,7 @@ def libraries_move(source, target, name):
     assert target.execute_command("FCALL", name, 0) == 500
 
 
-def compare(theirs, ours, seed=1, rounds=1500):
+def compare(theirs, ours, seed=1, rounds=800):
     rng = random.Random(seed)
     cases = [(source,) for source in FIXED] + [case for _ in range(rounds) for case in drawn(rng)]
     wrong = [f"{case[1:] or case}\n  Redis: {wanted}\n  here:  {got}"

@@ -33,6 +33,9 @@ def budgets_and_transactions(cluster):
     assert answers[2] == 6, answers
     all_hold(cluster, "half", None)
     all_hold(cluster, "n", "6")
+    refused(ask(port, "EVAL", "redis.pcall('llen', 'n') redis.call('llen', 'n')", "0"), "WRONGTYPE")
+    assert "cmdstat_llen:calls=2," in ask(port, "INFO", "commandstats")
+    assert "errorstat_WRONGTYPE:count=2" in ask(port, "INFO", "errorstats")
     ask(port, "EVAL", "redis.log(redis.LOG_WARNING, 'two\\nlines', 3)", "0")
     until("the line is logged", lambda: "a script says: two lines 3" in Path(cluster.nodes[1].log).read_text())
 

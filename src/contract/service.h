@@ -45,18 +45,26 @@ struct service_log {
     void (*write)(void *context, struct span line); /* may be NULL */
 };
 
+/* Counts what scripts of this node's clients call, for INFO. Both functions, or neither. */
+struct service_tally {
+    void *context;
+    void (*command)(void *context, uint16_t op, bool executed, bool failed);
+    void (*error)(void *context, struct span beginning); /* of one that no client is answered with */
+};
+
 struct service_out {
     struct buffer *reply; /* append exactly one RESP3 value, unless the request is held; NULL with news */
     int64_t tick_at_ns;   /* set to the agreed time at which a TICK is wanted, or SERVICE_NO_TICK; kept from delivery
                              to delivery, so write it only to change it */
     struct service_call *calls;
     uint32_t call_count, call_capacity;
-    const struct service_log *log; /* may be NULL */
-    const struct voice *voice;     /* for a service that hears; NULL in reads, and where the group cannot speak */
-    uint8_t notices_wanted;        /* enum notices_wanted */
-    struct notices notices;        /* may be set by a delivery; they live until the next */
-    bool reports;                  /* there is something for `upkeep` to say */
-    bool departed;                 /* this member's state is not that of the majority */
+    const struct service_log *log;     /* may be NULL */
+    const struct service_tally *tally; /* may be NULL */
+    const struct voice *voice;         /* for a service that hears; NULL in reads, and where the group cannot speak */
+    uint8_t notices_wanted;            /* enum notices_wanted */
+    struct notices notices;            /* may be set by a delivery; they live until the next */
+    bool reports;                      /* there is something for `upkeep` to say */
+    bool departed;                     /* this member's state is not that of the majority */
 };
 #define SERVICE_NO_TICK INT64_MAX
 
@@ -79,7 +87,7 @@ struct service_figures {
     uint64_t needed;       /* and those whose deletion would end that */
     uint64_t hits, misses; /* keys that this node's clients looked for, and found or not */
     uint64_t evicted;
-    uint64_t expired; /* keys removed because their time was over */
+    uint64_t expired;          /* keys removed because their time was over */
     uint64_t changes;          /* commands that changed keys since the last checkpoint */
     uint64_t discarded, freed; /* large values and flushed databases that are freed piece by piece, and that were */
     struct database_figures databases[SERVICE_DATABASES_MAX];

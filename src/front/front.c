@@ -84,6 +84,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
                                      .answer = front_answer,
                                      .ordered = front_ordered,
                                      .tied = front_tied,
+                                     .tally = front_script_tally(front),
                                      .noticed = listen_noticed};
     node_set_door(node, &front->door);
     return front;

@@ -115,6 +115,8 @@ static void count_answer(struct connection *connection, const struct slot *slot,
     enum front_fate fate = answer->kind == ANSWER_REFUSED         ? FATE_REJECTED
                            : answer->kind == ANSWER_INDETERMINATE ? FATE_FAILED
                                                                   : front_fate_of(answer->bytes);
+    if (fate == FATE_REJECTED && answer->kind != ANSWER_REFUSED && front_runs_script(command_by_op(slot->op)))
+        fate = FATE_FAILED; /* it is a command inside that lacked memory */
     int64_t end_ns = front_takes_long(front, slot->op) ? front_clock_ns(front, answer->now_ns) : answer->now_ns;
     int64_t took_ns = end_ns - answer->taken_ns;
     front_count_command(front, slot->op, fate, took_ns);

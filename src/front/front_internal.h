@@ -212,6 +212,8 @@ front_plain front_help;
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 /* The same for the service, with the connection's flags (front_script.c). */
 bool front_encode_call(struct buffer *out, const struct front_call *call);
+struct service_tally front_script_tally(struct front *front);
+bool front_runs_script(const struct command_spec *spec);
 
 /* Sets `full` and `memory_flags`. */
 void front_look_at_memory(struct front *front);
@@ -221,7 +223,8 @@ bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments
 /* Hands an encoded command to a group whose window has room. False when the heap is full. */
 bool front_hand_in(struct front *front, uint32_t group, bool read, struct span command, uint64_t cookie);
 /* A read of this node's copy, with one argument or none (NULL). False: there is no copy now. */
-bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument, struct buffer *reply);
+bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument,
+                     struct buffer *reply);
 /* Sends a command that the connection may give on its way. */
 front_control front_dispatch;
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);
@@ -240,8 +243,8 @@ static inline uint8_t front_database(const struct connection *connection)
 static inline uint16_t front_flags(const struct connection *connection)
 {
     return (uint16_t)(front_database(connection) | connection->front->memory_flags |
-                      (connection->resp3 ? KV_FLAG_RESP3 : 0) |
-                      (connection->no_touch ? KV_FLAG_NO_TOUCH : 0) | (listener_caches(connection) ? KV_FLAG_TRACKED : 0));
+                      (connection->resp3 ? KV_FLAG_RESP3 : 0) | (connection->no_touch ? KV_FLAG_NO_TOUCH : 0) |
+                      (listener_caches(connection) ? KV_FLAG_TRACKED : 0));
 }
 /* The number of words from `first` on, encoded. */
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
@@ -282,7 +285,8 @@ void front_stats_reset(struct front *front);
 /* front_slowlog.c */
 front_plain front_slowlog_get, front_slowlog_len, front_slowlog_reset, front_slowlog_help;
 enum slow_name { NAME_GIVEN /* among the arguments */, NAME_LOWER, NAME_UPPER };
-void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name, int64_t took_ns);
+void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name,
+                        int64_t took_ns);
 /* Forgets the oldest entries above that number. */
 void front_slowlog_trim(struct front *front, uint32_t count_max);
 

@@ -1,13 +1,33 @@
-/* A command as it goes to the service. One that runs a script takes the borders of the groups along. */
+/* Commands that run a script: they take the borders of the groups along, and what they call is counted. */
 #include "front/front_internal.h"
 #include "service/directory/directory_borders.h"
+
+bool front_runs_script(const struct command_spec *spec)
+{
+    return spec != NULL && spec->group == GROUP_SCRIPTING && command_has_keys(spec);
+}
+
+static void count_command(void *front, uint16_t op, bool executed, bool failed)
+{
+    front_count_command(front, op, !executed ? FATE_REJECTED : failed ? FATE_FAILED : FATE_DONE, 0);
+}
+
+static void count_error(void *front, struct span beginning)
+{
+    front_count_error(front, beginning);
+}
+
+struct service_tally front_script_tally(struct front *front)
+{
+    return (struct service_tally){front, count_command, count_error};
+}
 
 bool front_encode_call(struct buffer *out, const struct front_call *call)
 {
     const struct command_spec *spec = call->spec;
     uint8_t bytes[BORDERS_SIZE_MAX];
     struct span borders = {0};
-    if (spec->group == GROUP_SCRIPTING && command_has_keys(spec))
+    if (front_runs_script(spec))
         borders = directory_borders(node_directory(call->front->node), bytes);
     uint16_t flags = front_flags(call->connection);
     if (borders.size == 0)

@@ -79,6 +79,7 @@ struct node_door {
      * 0. Also called by node_read_local; never while none are wanted. A door is set again to want others. */
     void (*noticed)(void *context, const struct notices *notices, uint32_t origin, uint64_t cookie);
     uint8_t notices_wanted;
+    struct service_tally tally; /* that of door 0 counts for all */
 };
 
 /* A service's call to something outside. It comes again, also at other nodes, until node_connector_answer has reached

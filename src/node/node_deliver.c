@@ -80,6 +80,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
     struct service_out out = {.reply = &member->reply,
                               .tick_at_ns = member->tick_at_ns,
                               .log = &member->node->options->service_log,
+                              .tally = &member->node->doors[0].tally,
                               .calls = calls,
                               .call_capacity = DELIVER_CALLS_MAX,
                               .notices_wanted = member->node->notices_wanted,
@@ -271,6 +272,7 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
     if (!command_open(command_bytes, &delivery.command)) return false;
     struct service_out out = {.reply = reply,
                               .log = &member->node->options->service_log,
+                              .tally = &member->node->doors[0].tally,
                               .tick_at_ns = member->tick_at_ns,
                               .notices_wanted = member->node->notices_wanted};
     size_t from = reply->size;

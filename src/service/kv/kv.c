@@ -174,6 +174,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     struct kv *kv = self;
     kv->asked_here = delivery->asked_here;
     kv->log = out->log;
+    kv->tally = out->tally;
     kv->audit.origin = delivery->origin;
     kv_notices_begin(kv, out);
     kv->voice = out->voice;

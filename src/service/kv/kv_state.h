@@ -121,13 +121,14 @@ struct kv {
 
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
-    bool change_counted;       /* of the present command */
+    bool change_counted;     /* of the present command */
     struct buffer read_keys; /* since the last report, as arguments (kv_evict.h) */
     uint32_t read_count;
-    bool asked_here;               /* the present delivery counts for them */
-    const struct service_log *log; /* of the present delivery */
-    const struct voice *voice;     /* of the present delivery */
-    struct buffer notices;         /* of the present delivery (kv_notice.h) */
+    bool asked_here;                   /* the present delivery counts for them */
+    const struct service_log *log;     /* of the present delivery */
+    const struct service_tally *tally; /* of the present delivery */
+    const struct voice *voice;         /* of the present delivery */
+    struct buffer notices;             /* of the present delivery (kv_notice.h) */
     struct kv_telling telling;
     struct script_audit audit;
 };

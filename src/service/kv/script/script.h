@@ -35,6 +35,7 @@ struct script {
     bool resp3;
     bool began, wrote;
     uint32_t writes;      /* a checksum of those commands */
+    char error[48];       /* how the last error of a command begins, until it is counted */
     uint64_t grown_bytes; /* of the data, since the last flush */
     uint64_t held_bytes;  /* outside the arena until its end, beside kv.undo.bytes */
 };
@@ -119,6 +120,13 @@ bool script_field(lua_State *lua, const char *field, int type);
 const struct command_spec *script_command_named(lua_State *lua);
 /* Executes the command that the stack holds and pushes its answer. False: that is an error. */
 bool script_command(lua_State *lua);
+
+/* --- script_tally.c: for INFO at the node that was asked --- */
+
+/* `spec` may be NULL; `error` is empty after success. */
+void script_tally(struct script *script, const struct command_spec *spec, bool executed, struct span error);
+/* When it has answered. */
+void script_tally_end(struct script *script);
 
 /* --- script_price.c --- */
 

@@ -193,7 +193,9 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     count_memory(script, spec, bytes_before);
     script_need(script, answer.size);
     script_push_reply(lua, answer, script->resp3);
-    return answer.data[0] != '-';
+    bool failed = answer.data[0] == '-';
+    script_tally(script, spec, true, span_of(answer.data + 1, failed ? answer.size - strlen("-\r\n") : 0));
+    return !failed;
 }
 
 bool script_command(lua_State *lua)
@@ -212,6 +214,7 @@ bool script_command(lua_State *lua)
     lua_settop(lua, 0);
     if (error == NULL)
         return execute_and_push(lua, spec, &command);
+    script_tally(script, spec, false, span_string(error));
     lua_pushstring(lua, error);
     script_wrap(lua, "err");
     return false;

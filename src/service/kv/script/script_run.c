@@ -68,6 +68,7 @@ void script_run(struct script *script)
     kv_undo_begin(call->kv);
     bool within_budget = script_work(script);
     kv_undo_end(call->kv, within_budget);
+    script_tally_end(script);
     if (within_budget && script->wrote)
         script_audit_add(call->kv, script->writes);
 }

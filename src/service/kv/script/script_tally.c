@@ -1,0 +1,34 @@
+/* Counting the commands of a script. The error that becomes its answer is counted as that, and so not here. */
+#include "contract/text.h"
+#include "service/kv/script/script.h"
+
+static void count_error(const struct script *script)
+{
+    const struct service_tally *tally = script->call->kv->tally;
+    if (script->error[0] != '\0')
+        tally->error(tally->context, span_string(script->error));
+}
+
+void script_tally(struct script *script, const struct command_spec *spec, bool executed, struct span error)
+{
+    const struct kv *kv = script->call->kv;
+    if (!kv->asked_here || kv->tally == NULL || kv->tally->command == NULL)
+        return;
+    if (spec != NULL)
+        kv->tally->command(kv->tally->context, spec->op, executed, error.size > 0);
+    if (error.size == 0)
+        return;
+    count_error(script);
+    struct text text = text_begin(script->error, sizeof script->error);
+    text_add(&text, "-");
+    text_add_bytes(&text, (const char *)error.data, error.size);
+}
+
+void script_tally_end(struct script *script)
+{
+    const struct kv_call *call = script->call;
+    size_t size = strlen(script->error);
+    if (size > 0 && (call->reply->size - call->reply_begin < size ||
+                     memcmp(call->reply->data + call->reply_begin, script->error, size) != 0))
+        count_error(script);
+}
