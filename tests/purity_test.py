@@ -39,11 +39,11 @@ ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi"}, "rdb.c.o": {"crc64_jones_refl", "l
 ALLOWED_FOR["script_machine.c.o"] = set("""
     mmap munmap madvise newlocale uselocale freelocale _setjmp _longjmp __longjmp_chk
     pthread_once pthread_key_create pthread_setspecific __tls_get_addr""".split())
-ALLOWED_FOR["script_hooks.c.o"] = {"__extenddftf2", "__trunctfdf2"} | {
+ALLOWED_FOR["script_hooks.c.o"] = {"vsnprintf", "__extenddftf2", "__trunctfdf2"} | {
     name + "f128" for name in "acos asin atan atan2 cos cosh exp log log10 pow sin sinh tan tanh".split()}
 LUA_COMPUTES = """
     _setjmp __longjmp_chk floor fmod frexp ldexp modf sqrt localeconv __ctype_b_loc __ctype_tolower_loc
-    __ctype_toupper_loc __snprintf_chk __sprintf_chk __vsnprintf_chk __strncpy_chk strcat strchr strcpy strcspn
+    __ctype_toupper_loc __vsnprintf_chk __strncpy_chk strcat strchr strcpy strcspn
     strncasecmp strncat strncmp strncpy strpbrk strstr strtod strtoul"""
 LUA_WITHHELD = """
     __assert_fail abort exit __errno_location strerror __fprintf_chk __vfprintf_chk

@@ -79,10 +79,12 @@ static void all_work_counts_for_the_steps(void **state)
         "table.insert({}, -1e7, 1)",
         "local t = {} for i = 1, 20 do t = {t, t} end return t",
         "local t = {} for i = 1, 20 do t = {t, t} end cjson.encode(t)",
+        "for i = 1, 1000 do string.format('%.99f', 1e308) end",
+        "for i = 1, 450 do redis.call('set', i, i) redis.call('scan', 0, 'count', 1e9, 'match', 'x') end",
         "for i = 1, 1000 do collectgarbage() end",
         "local t = {} for i = 1, 4096 do t[i] = 1 end for i = 1, 4096 do t[next(t)] = nil end",
-        "local t = {a = 1, b = 1, c = 1} for i = 1, 4096 do t[i] = 1 end "
-        "for i = 1, 1000 do t[-i] = 1 t[-i] = nil end",
+        ("local t = {a = 1, b = 1, c = 1} for i = 1, 4096 do t[i] = 1 end "
+         "for i = 1, 1000 do t[-i] = 1 t[-i] = nil end"),
         "local t = {} for i = 1, 1500 do t[1.5 + i / 1048576 - i / 4503599627370496] = 1 end",
         "local function f(...) for i = 1, 1000 do type(...) end end f(unpack({}, 1, 7000))",
         "redis.call('setbit', 'bits', 8e6, 1) for i = 1, 100 do redis.call('bitcount', 'bits') end",

@@ -2,6 +2,8 @@
 #include "service/kv/script/script_hooks.h"
 
 #include <float.h>
+#include <stdarg.h>
+#include <stdio.h>
 
 #include "service/kv/script/script_machine.h"
 
@@ -105,6 +107,35 @@ int script_hook_strcoll(const char *one, const char *other)
 {
     script_spend(2 + strlen(one) / (4 * SCRIPT_BYTES_PER_STEP));
     return strcmp(one, other);
+}
+
+static int pay_for_printing(int length, size_t room)
+{
+    if (length < 0 || (size_t)length >= room)
+        script_stop(SCRIPT_OUT_OF_MEMORY);
+    script_spend(64 + 2 * (uint64_t)length);
+    return length;
+}
+
+/* sprintf and snprintf, as the archives call them. */
+int script_hook___sprintf_chk(char *out, int level, size_t room, const char *format, ...)
+{
+    (void)level;
+    va_list values;
+    va_start(values, format);
+    int length = vsnprintf(out, room, format, values);
+    va_end(values);
+    return pay_for_printing(length, room);
+}
+
+int script_hook___snprintf_chk(char *out, size_t size, int level, size_t room, const char *format, ...)
+{
+    (void)level;
+    va_list values;
+    va_start(values, format);
+    int length = vsnprintf(out, size, format, values);
+    va_end(values);
+    return pay_for_printing(length, room);
 }
 
 int script_hook_luaO_str2d(const char *text, double *out)

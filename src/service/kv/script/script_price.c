@@ -18,6 +18,10 @@ static const struct price {
     bool stores; /* under its first key, which then does not count */
     uint64_t steps_per_16_units;
 } prices[] = {
+    {"scan", DATABASE, false, 64},
+    {"hscan", FIRST_KEY, false, 64},
+    {"sscan", FIRST_KEY, false, 64},
+    {"zscan", FIRST_KEY, false, 64},
     {"keys", DATABASE, false, 64},
     {"sort", FIRST_KEY, false, 1024},
     {"sort_ro", FIRST_KEY, false, 1024},
@@ -83,13 +87,28 @@ static uint64_t units_reached(const struct script *script, const struct price *p
     return units;
 }
 
+/* A scan stops after its COUNT. */
+static uint64_t units_max(const struct command *command)
+{
+    if (command->op != OP_SCAN && command->op != OP_HSCAN && command->op != OP_SSCAN && command->op != OP_ZSCAN)
+        return UINT64_MAX;
+    int64_t count = 10;
+    for (struct span rest = command->arguments, before = {0}, word; argument_next(&rest, &word); before = word)
+        if (kv_argument_is(before, "count"))
+            (void)number_parse_i64(word, &count);
+    return (uint64_t)count;
+}
+
 uint64_t script_command_steps(const struct script *script, const struct command_spec *spec,
                               const struct command *command)
 {
     if ((spec->flags & CMD_FAST) != 0)
         return 0;
-    for (const struct price *price = prices; price < prices + sizeof prices / sizeof prices[0]; price++)
-        if (memcmp(price->name, spec->name, 3) == 0 && strcmp(price->name, spec->name) == 0)
-            return units_reached(script, price, command_keys_of(spec, command)) * price->steps_per_16_units / 16;
+    for (const struct price *price = prices; price < prices + sizeof prices / sizeof prices[0]; price++) {
+        if (memcmp(price->name, spec->name, 3) != 0 || strcmp(price->name, spec->name) != 0)
+            continue;
+        uint64_t units = units_reached(script, price, command_keys_of(spec, command)), most = units_max(command);
+        return (units < most ? units : most) * price->steps_per_16_units / 16;
+    }
     return 0;
 }
