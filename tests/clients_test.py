@@ -51,7 +51,7 @@ def another_database(cluster):
     with connect(cluster.port) as client:
         client.set("mine", "1")
         pipeline = client.pipeline(transaction=False)
-        pipeline.execute_command("SELECT", "1")
+        pipeline.execute_command("SELECT", "16")
         pipeline.set("mine", "2").flushdb().get("mine")
         answers = pipeline.execute(raise_on_error=False)
         assert all(isinstance(answer, redis.ResponseError) for answer in answers), answers

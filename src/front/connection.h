@@ -174,6 +174,12 @@ static inline uint32_t connection_unanswered(const struct connection *connection
     return connection->tail - connection->head;
 }
 
+/* By CLIENT PAUSE. */
+static inline bool connection_paused(const struct connection *connection)
+{
+    return connection->stall == STALL_TIME && connection->until_ns == 0;
+}
+
 /* Lists: a connection is in each at most once. */
 void connection_list_add(struct connection *connection, enum connection_list list);
 void connection_list_remove(struct connection *connection, enum connection_list list);

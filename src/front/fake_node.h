@@ -52,7 +52,8 @@ struct node {
     struct fake_count counts[1024];
     uint32_t count_requests;
     uint64_t index;
-    uint32_t level;
+    uint32_t level, agreed_level; /* as this node has it, and as the group does */
+    uint16_t last_flags;          /* of the last SET or INCR */
     uint32_t stored_by; /* what counts are answered with */
     uint64_t executed_updates, executed_reads, executed_local, counts_asked;
     uint32_t room[2];   /* requests that may be unanswered */
@@ -83,7 +84,7 @@ static inline struct node *fake_node_create(struct heap *heap)
     spec_defaults(&node->spec.tuning);
     directory_init(&node->directory);
     node->stored_by = 3;
-    node->level = LEVEL_NEWEST;
+    node->level = node->agreed_level = LEVEL_NEWEST;
     node->figures.databases[0].keys = 5;
     node->room[0] = node->room[1] = FAKE_REQUESTS_MAX;
     for (int lane = 0; lane < 2; lane++) {
@@ -182,6 +183,7 @@ static inline void fake_execute(struct node *node, const struct command *command
     const struct fake_entry *entry = fake_find(node, key, false);
     switch ((enum command_op)command->op) {
     case OP_SET:
+        node->last_flags = command->flags;
         (void)argument_next(&rest, &value);
         fake_set(node, key, value);
         (void)reply_simple(reply, "OK");
@@ -193,6 +195,7 @@ static inline void fake_execute(struct node *node, const struct command *command
             (void)reply_bulk(reply, span_of(entry->value, entry->value_size));
         return;
     case OP_INCR:
+        node->last_flags = command->flags;
         fake_increment(node, key, reply);
         return;
     case OP_GROUP_DIRECTORY: {
@@ -200,6 +203,9 @@ static inline void fake_execute(struct node *node, const struct command *command
         (void)reply_bulk(reply, span_of(bytes, directory_encode(&node->directory, bytes)));
         return;
     }
+    case OP_SETTINGS:
+        (void)(node->agreed_level >= LEVEL_TYPES ? reply_map(reply, 0) : reply_error(reply, "ERR unknown command"));
+        return;
     case OP_KEYS: /* a set, to see it translated */
         (void)reply_set(reply, 1);
         (void)reply_double(reply, 1.5);

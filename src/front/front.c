@@ -263,7 +263,7 @@ void connection_input_over(struct connection *connection)
 {
     connection->over = true;
     /* Commands of it that wait are still executed; but nobody can tell whether who waits at a service is gone. */
-    if (connection->stall == STALL_NONE || connection->held)
+    if (connection->stall == STALL_NONE || connection_paused(connection) || connection->held)
         connection_end(connection);
 }
 

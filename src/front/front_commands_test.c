@@ -259,7 +259,7 @@ static void test_client(void **state)
     ASK("CLIENT SETINFO LIB-NAME \"a b\"", "-ERR lib-name cannot contain spaces, newlines or special characters.\r\n");
     ASK("CLIENT SETINFO foo bar", "-ERR Unrecognized option 'foo'\r\n");
     HAS("CLIENT INFO", "id=1 addr=127.0.0.1:50000 laddr=127.0.0.1:7001 fd=0 name=worker age=0 idle=0 flags=N db=0");
-    HAS("CLIENT INFO", "cmd=client|info user=default redir=-1 resp=2 lib-name=redis-py lib-ver=8.0\n");
+    HAS("CLIENT INFO", "cmd=client|info user=default redir=-1 resp=2 lib-name=redis-py lib-ver=8.0 tot-net-in=");
     ASK("CLIENT NO-EVICT on", "+OK\r\n");
     ASK("CLIENT NO-EVICT maybe", "-ERR syntax error\r\n");
     ASK("CLIENT MAINT_NOTIFICATIONS on", "-ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.\r\n");
@@ -381,7 +381,7 @@ static void test_info(void **state)
     ASK("INFO nonsense", "$0\r\n\r\n");
     ASK("CONFIG RESETSTAT", "+OK\r\n");
     f.w.node->figures.hits = 21;
-    HAS("INFO stats", "expired_keys:0\r\nkeyspace_hits:1\r\nkeyspace_misses:0\r\n");
+    HAS("INFO stats", "expired_keys:0\r\nevicted_keys:0\r\nkeyspace_hits:1\r\nkeyspace_misses:0\r\n");
     f.w.node->no_figures = true; /* a gateway has no keys */
     assert_null(strstr(client_answer(&f.w, f.c, "INFO stats\r\n"), "keyspace_hits"));
     end(&f);

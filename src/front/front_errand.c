@@ -15,6 +15,7 @@ bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_
     }
     buffer_init(&errand->command, heap);
     errand->count = count;
+    errand->next_group = node_directory(connection->front->node)->next_number;
     for (uint32_t i = 0; i < count; i++) {
         errand->parts[i].group = groups[i];
         buffer_init(&errand->parts[i].answer, heap);

@@ -18,6 +18,7 @@ struct errand {
     struct buffer command;
     bool read, sent;
     front_control *then;
+    uint32_t next_group; /* the first number that the node did not know when it began */
     uint32_t count;
     struct errand_part parts[FRONT_GROUPS_MAX];
 };

@@ -36,9 +36,10 @@ bool front_keys_are_spread(const struct front *front)
 
 bool front_goes_everywhere(const struct front_call *call)
 {
-    return (call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0
-               ? front_keys_are_spread(call->front)
-               : front_config_is_shared(call);
+    if ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0)
+        return front_config_is_shared(call);
+    /* A gateway hears of new groups late, so it asks before a change. */
+    return front_keys_are_spread(call->front) || (call->spec->kind == COMMAND_UPDATE && front_is_gateway(call->front));
 }
 
 static enum front_outcome answer(struct front_call *call, const struct buffer *value)
@@ -82,10 +83,18 @@ static enum front_outcome changed(struct front_call *call)
     return answer(call, value);
 }
 
+/* All were asked for the directory. `default` has it; of the others any answer shows that they work. */
 static enum front_outcome change(struct front_call *call)
 {
-    const struct errand_part *failed = errand_failure(call->connection->errand);
-    return failed != NULL ? front_refuse_with(call, buffer_span(&failed->answer)) : ask_all(call, changed);
+    const struct errand *errand = call->connection->errand;
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (!errand->parts[i].reached)
+            return front_refuse_with(call, buffer_span(&errand->parts[i].answer));
+    struct directory directory;
+    if (directory_decode(resp_content(buffer_span(&errand->parts[0].answer)), &directory) &&
+        directory.next_number > errand->next_group)
+        return front_refuse(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
+    return ask_all(call, changed);
 }
 
 /* ---- SCAN ----
@@ -240,7 +249,7 @@ static const struct directory_group *group_elsewhere(const struct front *front)
 enum front_outcome front_everywhere(struct front_call *call)
 {
     struct front *front = call->front;
-    if (call->spec->op == OP_SWAPDB || front_multi_open(call->connection))
+    if ((call->spec->op == OP_SWAPDB && front_keys_are_spread(front)) || front_multi_open(call->connection))
         return front_refuse(call, "CROSSGROUP this concerns several groups, which cannot act at one instant as SWAPDB "
                                   "and transactions must; nothing was executed");
     const struct directory_group *missing = group_elsewhere(front);
@@ -257,5 +266,5 @@ enum front_outcome front_everywhere(struct front_call *call)
         return FRONT_STALL;
     if (call->spec->kind == COMMAND_READ)
         return ask_all(call, join);
-    return count == 1 ? ask_all(call, changed) : errand_look(call, OP_DBSIZE, change);
+    return errand_look(call, OP_GROUP_DIRECTORY, change);
 }

@@ -621,7 +621,8 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
 static bool goes_straight(const struct front_call *call)
 {
     return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->db == 0) ||
-           (call->front->groups[0].typed && node_directory(call->front->node)->count == 0);
+           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 &&
+            call->front->groups[0].typed && node_directory(call->front->node)->count == 0);
 }
 
 enum front_outcome front_execute(struct front *front, struct connection *connection,

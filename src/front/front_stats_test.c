@@ -201,7 +201,7 @@ static void test_long_entries_are_cut(void **state)
         strcat(text, " k");
     strcat(text, "\r\n");
     (void)client_answer(&f.w, f.c, text);
-    HAS("SLOWLOG GET 1", "*32\r\n$4\r\nmget\r\n$1\r\nk\r\n");
+    HAS("SLOWLOG GET 1", "*32\r\n$4\r\nMGET\r\n$1\r\nk\r\n");
     HAS("SLOWLOG GET 1", "$1\r\nk\r\n$23\r\n... (10 more arguments)\r\n$15\r\n");
     end(&f);
 }

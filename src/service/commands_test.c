@@ -94,6 +94,37 @@ static void test_arity(void **state)
     assert_false(command_arity_suits(find("set"), 2));
 }
 
+/* Its keys are the words that begin with a k. */
+static void check_keys(const char *text, bool malformed)
+{
+    struct span words[16] = {0};
+    uint32_t count = 0;
+    for (; *text != '\0'; text += *text == ' ') {
+        words[count] = span_of(text, strcspn(text, " "));
+        text += words[count++].size;
+    }
+    struct command_keys keys = command_keys_begin(command_find(words[0]), count - 1);
+    for (uint32_t place = 1; place < count; place++)
+        assert_int_equal(command_keys_take(&keys, words[place]), words[place].data[0] == 'k');
+    assert_int_equal(keys.malformed, malformed);
+}
+
+static void test_keys(void **state)
+{
+    (void)state;
+    check_keys("mset k v k v", false);
+    check_keys("blpop k k 0", false);
+    check_keys("lmpop 2 k k left", false);
+    check_keys("zunionstore k 2 k k weights 1 2", false);
+    check_keys("eval 1 0 a", false);
+    check_keys("eval s 2 a", true);
+    check_keys("eval s -1 a", true);
+    check_keys("xreadgroup group streams streams STREAMS k k 0 0", false);
+    check_keys("xread streams a b 0", true);
+    check_keys("sort k by store get store STORE k", false);
+    check_keys("georadiusbymember k store 1 m storedist k", false);
+}
+
 /* Op numbers stand in logs: these may never change. */
 static void test_stable_ops(void **state)
 {
@@ -122,6 +153,7 @@ static void test_texts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_keys),
         cmocka_unit_test(test_find),        cmocka_unit_test(test_every_name_is_found),
         cmocka_unit_test(test_subcommands), cmocka_unit_test(test_rules),
         cmocka_unit_test(test_arity),       cmocka_unit_test(test_stable_ops),

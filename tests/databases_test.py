@@ -1,0 +1,125 @@
+#!/usr/bin/python3
+"""Databases and replicated settings on three nodes and a gateway: across groups, a failover and a restart."""
+import json
+import signal
+import socket
+import tempfile
+
+import redis
+
+from gateway_cluster import Servers, until, works
+from groups_test import ask, encoded, refused, talk, value
+
+LIBRARY = "#!lua name=one\nredis.register_function('peek', function(keys) return redis.call('get', keys[1]) end)"
+
+
+def say(port, text):
+    """The answers to commands with semicolons between them."""
+    return talk(port, *(command.split() for command in text.split(";")))
+
+
+def settings(cluster):
+    node, gateway = cluster.port + 2, cluster.port
+    until("node 1's option holds for all", lambda: say(gateway, "CONFIG GET *-policy")[0][1] == "volatile-ttl")
+    assert say(node, "CONFIG SET hash-max-ziplist-value 1kb timeout 900 notify-keyspace-events EA hz 50") == ["OK"]
+    assert say(gateway, "CONFIG GET hash-max-listpack-value timeout notify*") == [
+        ["timeout", "0", "hash-max-listpack-value", "1024", "notify-keyspace-events", "AE"]]
+    until("the note", lambda: cluster.nodes[2].said("parameter hz"))
+    refused(say(node, "CONFIG SET maxmemory-samples 9 timeout x")[0], "'timeout'")
+    assert say(node, "CONFIG GET maxmemory-samples")[0][1] == "5"
+    assert say(node, "MULTI; CONFIG SET set-max-intset-entries 1 timeout 0; SADD s 1 2; OBJECT ENCODING s;"
+                     "CONFIG GET timeout; EXEC")[-1] == ["OK", 2, "listpack", ["timeout", "0"]]
+
+
+def cluster_client(cluster):
+    def select(connection):
+        connection.on_connect()
+        connection.send_command("SELECT", 3)
+        connection.read_response()
+
+    with redis.RedisCluster("127.0.0.1", cluster.port + 1, redis_connect_func=select) as client:
+        assert client.zadd("{z}1", {"a": 1}) == client.zunionstore("{z}2", ["{z}1"]) == 1
+    assert say(cluster.port, "EXISTS {z}2; SELECT 3; EXISTS {z}2; FLUSHALL") == [0, "OK", 1, "OK"]
+
+
+def digests(cluster):
+    def digest(text):
+        return say(cluster.port + 1, f"FLUSHALL; {text}; DEBUG DIGEST")[-1]
+
+    assert digest("PING") == "0" * 40
+    assert digest("SADD k a b; HSET h a 1 b 2") == digest("HSET h b 2 a 1; SADD k b a")
+    different = ["SET k a", "SET k a EX 900", "SET l a", "SELECT 1; SET k a", "RPUSH k a b", "RPUSH k b a", "SADD k a",
+                 "SADD k b", "HSET k a 1", "HSET k a 2", "ZADD k 1 a", "ZADD k 2 a", "XADD k 1 a 1", "XADD k 2 a 1"]
+    assert len({digest(text) for text in different}) == len(different)
+
+
+def failover(cluster):
+    """The leader is frozen while the requests are on their way to it, so they are handed in again."""
+    leader = json.loads(ask(cluster.port + 1, "LOCKSTEP", "STATUS"))["groups"][0]["leader"]
+    other = cluster.port + leader % 3 + 1
+    commands = "SELECT 4; INCR n; SELECT 5; INCRBY n 2; MULTI; INCR n; SELECT 6; INCRBY n 7; EXEC; INCR n".split(";")
+    with socket.create_connection(("127.0.0.1", other), timeout=60) as connection:
+        file = connection.makefile("rb")
+        cluster.nodes[leader].signal(signal.SIGSTOP)
+        connection.sendall(b"".join(encoded(command.split()) for command in commands))
+        assert [value(file) for _ in commands] == ["OK", 1, "OK", 2, "OK", *["QUEUED"] * 3, [3, "OK", 7], 8]
+    cluster.nodes[leader].kill()
+    cluster.start(leader)
+    expected = [None, "OK", "1", "OK", "3", "OK", "8"]
+    until("the former leader has them", lambda: say(
+        cluster.port + leader, "GET n; SELECT 4; GET n; SELECT 5; GET n; SELECT 6; GET n") == expected)
+
+
+def groups(cluster):
+    node, gateway = cluster.port + 1, cluster.port
+    assert ask(node, "FUNCTION", "LOAD", LIBRARY) == "one"
+    assert say(node, "GROUP.CREATE g PROTOCOL paxos PREFIX g:") == ["OK"]
+    until("the group works", lambda: works(node, "g:x") and works(gateway, "g:x"))
+    assert say(node, "SADD g:s 1 2; OBJECT ENCODING g:s; SET g:x 1; FCALL peek 1 g:x") == [2, "listpack", "OK", "1"]
+    assert ask(node, "EVALSHA", ask(gateway, "SCRIPT", "LOAD", "return 7"), "1", "g:x") == 7
+    keys = sorted([f"k{i}" for i in range(60)] + [f"g:{i}" for i in range(9)])
+    for port in node, gateway:
+        with redis.Redis("127.0.0.1", port, db=3, decode_responses=True) as client:
+            assert client.mset(dict.fromkeys(keys[:9], 1)) and client.randomkey() in keys[:9]
+            assert client.mset(dict.fromkeys(keys[9:], 1)) and client.dbsize() == len(keys)
+            assert sorted(client.keys()) == sorted(client.scan_iter(count=4)) == keys
+            assert sorted(client.scan_iter("g:*")) == keys[:9]
+            assert port == gateway or client.info("keyspace")["db3"]["keys"] == len(keys)
+            assert client.flushdb() and not client.exists("g:1") and not client.exists("k1")
+    for text in "SWAPDB 0 1", "MULTI; FLUSHALL", "ZUNIONSTORE g:z 1 z", "SORT g:s STORE l":
+        refused(say(node, text)[-1], "CROSSGROUP")
+    assert say(node, "SAVE; EXISTS g:x") == ["OK", 1]
+    assert "rdb_changes_since_last_save:0\r\n" in ask(node, "INFO", "persistence")
+
+
+def never_half(cluster):
+    node = cluster.port + 1
+    assert say(node, "GROUP.CREATE two PROTOCOL raft MEMBERS 1,2 PREFIX two:") == ["OK"]
+    until("node 3 knows it", lambda: "CROSSGROUP" in str(ask(cluster.port + 3, "DBSIZE")))
+    refused(ask(cluster.port + 3, "FLUSHALL"), "CROSSGROUP", "'two'")
+    cluster.nodes[2].kill()
+    cluster.nodes[1].kill()
+    cluster.start(1, "--request-timeout", "1s")
+    until("the other groups work", lambda: works(node, "kept") and works(node, "g:kept"))
+    refused(ask(node, "FLUSHALL"))
+    until("nothing is gone", lambda: say(node, "EXISTS kept; EXISTS g:kept") == [1, 1])
+    assert say(node, "CONFIG GET set-max-intset-entries")[0][1] == "1"
+
+
+def main():
+    with tempfile.TemporaryDirectory() as root:
+        cluster = Servers(root, 3, "raft", "--request-timeout", "30s")
+        try:
+            cluster.start(1, "--maxmemory-policy", "volatile-ttl")
+            cluster.start(2)
+            cluster.start(3)
+            cluster.start_gateway()
+            until("all work", lambda: all(works(cluster.port + place) for place in range(4)))
+            for step in settings, cluster_client, digests, failover, groups, never_half:
+                step(cluster)
+        finally:
+            cluster.end()
+
+
+if __name__ == "__main__":
+    main()
