@@ -28,7 +28,7 @@ def settings(cluster):
     refused(say(node, "CONFIG SET maxmemory-samples 9 timeout x")[0], "'timeout'")
     assert say(node, "CONFIG GET maxmemory-samples")[0][1] == "5"
     assert say(node, "MULTI; CONFIG SET set-max-intset-entries 1 timeout 0; SADD s 1 2; OBJECT ENCODING s;"
-                     "CONFIG GET timeout; EXEC")[-1] == ["OK", 2, "listpack", ["timeout", "0"]]
+                     "CONFIG GET timeout; EXEC")[-1] == ["OK", 2, "hashtable", ["timeout", "0"]]
 
 
 def cluster_client(cluster):
@@ -75,7 +75,7 @@ def groups(cluster):
     assert ask(node, "FUNCTION", "LOAD", LIBRARY) == "one"
     assert say(node, "GROUP.CREATE g PROTOCOL paxos PREFIX g:") == ["OK"]
     until("the group works", lambda: works(node, "g:x") and works(gateway, "g:x"))
-    assert say(node, "SADD g:s 1 2; OBJECT ENCODING g:s; SET g:x 1; FCALL peek 1 g:x") == [2, "listpack", "OK", "1"]
+    assert say(node, "SADD g:s 1 2; OBJECT ENCODING g:s; SET g:x 1; FCALL peek 1 g:x") == [2, "hashtable", "OK", "1"]
     assert ask(node, "EVALSHA", ask(gateway, "SCRIPT", "LOAD", "return 7"), "1", "g:x") == 7
     keys = sorted([f"k{i}" for i in range(60)] + [f"g:{i}" for i in range(9)])
     for port in node, gateway:
@@ -113,7 +113,7 @@ def main():
             cluster.start(1, "--maxmemory-policy", "volatile-ttl")
             cluster.start(2)
             cluster.start(3)
-            cluster.start_gateway()
+            cluster.start_gateway("--vote", "3")
             until("all work", lambda: all(works(cluster.port + place) for place in range(4)))
             for step in settings, cluster_client, digests, failover, groups, never_half:
                 step(cluster)

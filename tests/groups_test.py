@@ -135,7 +135,7 @@ def routing(cluster):
               lambda n=node: cluster.ask(n, "SET", f"t:{n}", str(n)) == "OK")
     until("a write to the group of two", lambda: cluster.ask(2, "SET", "w:a", "1") == "OK")
     assert [cluster.ask(1, "GET", f"t:{node}") for node in NODES] == ["1", "2", "3"]
-    assert cluster.ask(1, "DBSIZE") == 1, "the keys of groups are not default's"
+    assert cluster.ask(1, "DBSIZE") == 5, "the keys of all groups count"
     # Node 3 has no member of the group of two, and says who has.
     answer = cluster.ask(3, "GET", "w:a")
     assert answer.startswith("-MOVED 2881 127.0.0.1:") and int(answer.rsplit(":", 1)[1]) in (

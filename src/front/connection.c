@@ -200,6 +200,8 @@ void connection_push(struct connection *connection, struct span value)
 /* Everything that was asked is answered: what waited for that may go on. */
 static void all_answered(struct connection *connection)
 {
+    if (connection->blocks)
+        buffer_free(&connection->blocking);
     if (connection->held)
         connection->active_ns = connection->front->now_ns;
     connection->barrier = connection->held = connection->blocks = false;
@@ -354,6 +356,7 @@ void connection_free(struct connection *connection)
     front_multi_free(connection);
     listener_free(connection);
     errand_free(connection);
+    buffer_free(&connection->blocking);
     front_wait_free(connection);
     resp_parser_free(&connection->parser);
     buffer_free(&connection->output);

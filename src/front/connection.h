@@ -154,6 +154,7 @@ struct connection {
     struct wait *wait;
     struct listener *listener; /* listen/listening.h */
     struct errand *errand;
+    struct buffer blocking; /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     uint64_t last_write_index;
     uint32_t last_write_group;
     char asked_group[32]; /* by GROUP.INFO */

@@ -17,6 +17,7 @@
 enum {
     SWEEP_PLACES = 16,          /* connections looked at in a turn */
     SCRATCH_KEPT_MAX = 1 << 20, /* bytes of a shared buffer that are kept for the next use */
+    PIECES_KEPT_MAX = 4096,     /* the same for the places of arguments */
     SLOWLOG_LEN = 128,
     CLIENT_ID_BITS = 48, /* above them stands the number of the front */
 };
@@ -160,6 +161,7 @@ static struct connection *connection_create(struct front *front)
     connection->generation = entry->generation;
     resp_parser_init(&connection->parser, front->heap);
     buffer_init(&connection->output, front->heap);
+    buffer_init(&connection->blocking, front->heap);
     front_login_begin(connection);
     return connection;
 }
@@ -371,6 +373,8 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     resume_all(front);
     listening_turn(front);
     sweep(front);
+    if (front->parse.capacity > PIECES_KEPT_MAX)
+        resp_scratch_free(&front->parse);
     return front->handed_in;
 }
 

@@ -31,6 +31,11 @@ static void settle(struct connection *connection, const struct slot *slot, const
     }
 }
 
+static bool is_last(struct connection *connection, const struct slot *slot)
+{
+    return slot == connection_slot(connection, connection->tail - 1);
+}
+
 /* The answer as a RESP3 value, in place or in front->value. */
 static struct span value_of(struct connection *connection, const struct slot *slot, const struct answer *answer)
 {
@@ -46,7 +51,7 @@ static struct span value_of(struct connection *connection, const struct slot *sl
         return value;
     case MEANING_EXEC:
         /* What is collected by now may be a later transaction. Nothing follows one that needs its answer. */
-        return slot == connection_slot(connection, connection->tail - 1) ? front_exec_answer(connection, value) : value;
+        return is_last(connection, slot) ? front_exec_answer(connection, value) : value;
     case MEANING_WATCH:
         return front_watch_answer(connection, value);
     case MEANING_GROUP_LIST:
@@ -109,6 +114,13 @@ static void count_transaction(struct front *front, const struct answer *answer)
     }
 }
 
+static bool command_of(struct connection *connection, const struct slot *slot, struct command *out)
+{
+    if (connection->blocks && is_last(connection, slot))
+        return command_open(buffer_span(&connection->blocking), out);
+    return node_answered_command(connection->front->node, out) && out->op != OP_UNBLOCK;
+}
+
 static void count_answer(struct connection *connection, const struct slot *slot, const struct answer *answer)
 {
     struct front *front = connection->front;
@@ -123,8 +135,7 @@ static void count_answer(struct connection *connection, const struct slot *slot,
     if (slot->meaning == MEANING_EXEC)
         count_transaction(front, answer);
     struct command command;
-    if (took_ns >= front->slowlog.slower_ns && fate != FATE_REJECTED && node_answered_command(front->node, &command) &&
-        command.op != OP_UNBLOCK)
+    if (took_ns >= front->slowlog.slower_ns && fate != FATE_REJECTED && command_of(connection, slot, &command))
         front_slowlog_note(connection, &command, slot->upper ? NAME_UPPER : NAME_LOWER, took_ns);
 }
 

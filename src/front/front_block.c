@@ -29,6 +29,7 @@ enum front_outcome front_block(struct front_call *call, uint32_t group)
     if (!front_encode(&front->other, call->spec->op, front_flags(call->connection), &call->words, 1))
         return front_group_error(call, "OOM no memory left to hold the request");
     call->connection->blocks = true;
+    (void)buffer_append(&call->connection->blocking, front->other.data, front->other.size);
     return front_submit_tied(call, group);
 }
 

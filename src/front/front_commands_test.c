@@ -651,8 +651,11 @@ static void test_every_front_command_is_answered(void **state)
         for (int i = 0; i < words; i++)
             size += (size_t)snprintf(line + size, sizeof line - size, " 1");
         snprintf(line + size, sizeof line - size, "\r\n");
-        const char *answer = client_answer(&f.w, f.c, line);
-        if (answer[0] == '\0' || strstr(answer, "not supported") != NULL)
+        client_send(&f.w, f.c, line);
+        f.w.now_ns += 10 * NS_PER_S;
+        const char *answer = client_answer(&f.w, f.c, "");
+        bool lacks_function = answer[0] == '-' && strstr(answer, spec->summary) != NULL;
+        if (answer[0] == '\0' || lacks_function != (strstr(spec->summary, "Not supported") != NULL))
             fail_msg("%s is answered by nobody", line);
         assert_false(connection_closing(f.c));
         end(&f);

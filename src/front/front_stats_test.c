@@ -142,7 +142,7 @@ static void test_slowlog(void **state)
     took(&f, 10000);
     ASK("CLIENT SETNAME me", "+OK\r\n");
     ASK("SET a 1", "+OK\r\n");
-    ASK("SLOWLOG GET", "*1\r\n*6\r\n:0\r\n:1700000000\r\n:10000\r\n*3\r\n$3\r\nset\r\n$1\r\na\r\n$1\r\n1\r\n"
+    ASK("SLOWLOG GET", "*1\r\n*6\r\n:0\r\n:1700000000\r\n:10000\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
                        "$15\r\n127.0.0.1:50000\r\n$2\r\nme\r\n");
     ASK("CONFIG SET slowlog-max-len 2", "+OK\r\n");
     ASK("INCR a\r\nINCR b\r\nINCR c", ":2\r\n:1\r\n:1\r\n");
@@ -175,11 +175,11 @@ static void test_slow_by_itself(void **state)
     ASK("GET a", "$-1\r\n");
     ASK("SLOWLOG LEN", ":0\r\n");
     HAS("KEYS *", "*1\r\n");
-    HAS("SLOWLOG GET", "*1\r\n$4\r\nkeys\r\n" + 4);
+    HAS("SLOWLOG GET", "*1\r\n$4\r\nKEYS\r\n" + 4);
     HAS("COMMAND", "setnx");
     HAS("SLOWLOG GET 1", "*1\r\n*6\r\n:");
     ASK("MULTI\r\nSET a 1\r\nGET a\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n$1\r\n1\r\n");
-    HAS("SLOWLOG GET 1", "*3\r\n$4\r\nexec\r\n$3\r\nset\r\n$3\r\nget\r\n");
+    HAS("SLOWLOG GET 1", "*3\r\n$4\r\nEXEC\r\n$3\r\nset\r\n$3\r\nget\r\n");
     end(&f);
 }
 
