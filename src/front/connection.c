@@ -406,7 +406,8 @@ void connection_share(struct connection *connection)
 bool connection_wants_read(const struct connection *connection)
 {
     /* Who waits at a service, or in a pause, is read on, so that its leaving is noticed. */
-    if ((connection->held || connection_paused(connection)) && connection->parser.rest.size < connection->limits->query_bytes_max)
+    if ((connection->held || connection_paused(connection)) &&
+        connection->parser.rest.size < connection->limits->query_bytes_max)
         return !connection->ending;
     /* Who sends all its commands before it reads must be able to: else both sides wait. */
     return !connection->ending && (connection->stall == STALL_NONE || connection->stall == STALL_OUTPUT);

@@ -44,11 +44,11 @@ struct slot {
 };
 
 enum connection_list {
-    LIST_READY,    /* output to send, or to be closed */
-    LIST_RESUMED,  /* may be read again, which the host does not know yet */
-    LIST_RUNNABLE, /* was stopped by its own unanswered requests and can go on */
-    LIST_ROOM,     /* stopped because the node's window is full */
-    LIST_WAITING,  /* in WAIT */
+    LIST_READY,     /* output to send, or to be closed */
+    LIST_RESUMED,   /* may be read again, which the host does not know yet */
+    LIST_RUNNABLE,  /* was stopped by its own unanswered requests and can go on */
+    LIST_ROOM,      /* stopped because the node's window is full */
+    LIST_WAITING,   /* in WAIT */
     LIST_POSTPONED, /* stopped until some time (front_pause.c) */
     LIST_COUNT,
 };
@@ -76,7 +76,7 @@ enum stall {
 /* MULTI and WATCH; made at the first of them. */
 struct transaction {
     bool open; /* MULTI has been said */
-    bool grows;  /* one of its commands may need memory */
+    bool grows;      /* one of its commands may need memory */
     bool subscribes; /* one of its commands is SUBSCRIBE or its like */
     bool failed; /* a command was refused while collecting: EXEC aborts */
     uint8_t db;  /* of the next command that is collected */
@@ -144,11 +144,11 @@ struct connection {
     bool gone;      /* the host has let go of it */
     bool told_full; /* the host was told not to read */
 
-    uint64_t tie; /* its number for services (front_tie.c); 0: none knows it */
-    bool held;    /* its request waits at a service */
-    bool blocks;  /* its last request is unanswered, and may wait for a key */
+    uint64_t tie;        /* its number for services (front_tie.c); 0: none knows it */
+    bool held;           /* its request waits at a service */
+    bool blocks;         /* its last request is unanswered, and may wait for a key */
     bool may_get_pushes; /* it has said GROUP.ASK */
-    bool shared;  /* connection_share */
+    bool shared;         /* connection_share */
 
     struct transaction *transaction;
     struct wait *wait;

@@ -93,20 +93,23 @@ static void describe(const struct connection *connection, struct buffer *out)
     const struct command_spec *last = command_by_op(connection->last_op);
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
-    front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=",
-                (unsigned long long)connection->id, connection->peer, connection->local, connection->place,
-                text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
+    front_print(out,
+                "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=", (unsigned long long)connection->id,
+                connection->peer, connection->local, connection->place, text_or_empty(connection->name),
+                (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
                 (long long)((front->now_ns - connection->active_ns) / NS_PER_S));
     print_flags(connection, out);
-    front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->db, listener_count(connection, TOPIC_CHANNEL), listener_count(connection, TOPIC_PATTERN),
-                listener_count(connection, TOPIC_SHARD));
-    front_print(out, "multi=%lld watch=%u qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
-                collecting ? (long long)transaction->count : -1LL, front_watch_count(connection), resp_parser_kept(&connection->parser),
-                connection->parser.rest.capacity - connection->parser.rest.size,
-                transaction == NULL ? (size_t)0 : transaction->queued.size, connection->output.capacity,
-                connection->output.size - connection->output_sent);
+    front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->db, listener_count(connection, TOPIC_CHANNEL),
+                listener_count(connection, TOPIC_PATTERN), listener_count(connection, TOPIC_SHARD));
+    front_print(
+        out, "multi=%lld watch=%u qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
+        collecting ? (long long)transaction->count : -1LL, front_watch_count(connection),
+        resp_parser_kept(&connection->parser), connection->parser.rest.capacity - connection->parser.rest.size,
+        transaction == NULL ? (size_t)0 : transaction->queued.size, connection->output.capacity,
+        connection->output.size - connection->output_sent);
     front_print(out, "tot-mem=%zu events=r cmd=%s user=default redir=%lld resp=%d lib-name=%s lib-ver=%s",
-                connection_memory(connection), last == NULL ? "NULL" : last->name, (long long)listener_redirect(connection), connection->resp3 ? 3 : 2,
+                connection_memory(connection), last == NULL ? "NULL" : last->name,
+                (long long)listener_redirect(connection), connection->resp3 ? 3 : 2,
                 text_or_empty(connection->library_name), text_or_empty(connection->library_version));
     front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu", (unsigned long long)connection->bytes_in,
                 (unsigned long long)connection->bytes_out, (unsigned long long)connection->commands);

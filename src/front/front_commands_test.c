@@ -148,7 +148,7 @@ static void test_maxmemory(void **state)
 }
 
 #define NO_DATABASE                                                                                                    \
-    "no database is selected, since the last SELECT of this connection was refused. "        \
+    "no database is selected, since the last SELECT of this connection was refused. "                                  \
     "SELECT 0 to 15 or RESET lets it go on\r\n"
 
 /* Clients that do not look at the answer to SELECT must not go on in somebody else's database. */

@@ -113,8 +113,10 @@ bool config_bytes_read(struct span text, uint64_t *out)
         const char *name;
         uint64_t factor;
     } units[] = {
-        {"", 1},           {"b", 1},          {"k", 1000},          {"kb", 1024},
-        {"m", 1000000},    {"mb", 1024 * 1024}, {"g", 1000000000}, {"gb", 1024 * 1024 * 1024},
+        {"", 1},           {"b", 1},
+        {"k", 1000},       {"kb", 1024},
+        {"m", 1000000},    {"mb", 1024 * 1024},
+        {"g", 1000000000}, {"gb", 1024 * 1024 * 1024},
     };
     uint64_t number;
     if (!front_number(span_of(text.data, digits), &number))

@@ -21,7 +21,7 @@ static int end(void **state)
 
 #define ASK(text, answer) client_ask(&world, client, text "\r\n", answer)
 #define HAS(text, part) assert_has(client_answer(&world, client, text "\r\n"), part)
-#define DATABASE(db) assert_int_equal(world.node->last_flags & KV_FLAG_DATABASE, db)
+#define DATABASE(db) assert_int_equal(world.node->last_flags &KV_FLAG_DATABASE, db)
 
 static void test_select_counts_from_exec_on(void **state)
 {

@@ -50,8 +50,8 @@ static void digest_values(struct front_call *call, struct buffer *reply)
 {
     (void)reply_array(reply, call->words.count - 2);
     for (uint32_t place = 2; place < call->words.count; place++) {
-        const struct directory_group *owner =
-            directory_owner(node_directory(call->front->node), call_argument(call, place));
+        const struct directory_group *owner = directory_owner(node_directory(call->front->node),
+                                                              call_argument(call, place));
         uint8_t digest[KV_DIGEST_SIZE] = {0};
         if (digest_add(call, owner != NULL ? owner->number : 0, place, digest))
             reply_digest(reply, digest);

@@ -9,242 +9,6 @@
 #include "front/front_errand.h"
 #include "front/front_text.h"
 
-static const struct {
-    uint16_t op;
-    front_plain *plain;
-} plain_commands[] = {
-    {OP_PING, front_ping},
-    {OP_ECHO, front_echo},
-    {OP_HELLO, front_hello},
-    {OP_AUTH, front_auth},
-    {OP_SELECT, front_select},
-    {OP_RESET, front_reset},
-    {OP_QUIT, front_quit},
-    {OP_READONLY, front_readonly},
-    {OP_READWRITE, front_readwrite},
-    {OP_CLIENT_ID, front_client_id},
-    {OP_CLIENT_SETNAME, front_client_setname},
-    {OP_CLIENT_GETNAME, front_client_getname},
-    {OP_CLIENT_SETINFO, front_client_setinfo},
-    {OP_CLIENT_LIST, front_client_list},
-    {OP_CLIENT_KILL, front_client_kill},
-    {OP_CLIENT_NO_EVICT, front_client_no_evict},
-    {OP_CLIENT_REPLY, front_client_reply},
-    {OP_CLIENT_INFO, front_client_info},
-    {OP_CLIENT_HELP, front_client_help},
-    {OP_INFO, front_info},
-    {OP_COMMAND, front_command},
-    {OP_COMMAND_COUNT, front_command_count},
-    {OP_COMMAND_INFO, front_command_info},
-    {OP_COMMAND_DOCS, front_command_docs},
-    {OP_COMMAND_LIST, front_command_list},
-    {OP_COMMAND_GETKEYS, front_command_getkeys},
-    {OP_COMMAND_GETKEYSANDFLAGS, front_command_getkeys},
-    {OP_COMMAND_HELP, front_command_help},
-    {OP_LASTSAVE, front_lastsave},
-    {OP_CONFIG_GET, front_config_get},
-    {OP_CONFIG_SET, front_config_set},
-    {OP_CONFIG_RESETSTAT, front_config_resetstat},
-    {OP_CONFIG_REWRITE, front_config_rewrite},
-    {OP_CONFIG_HELP, front_config_help},
-    {OP_CLIENT_PAUSE, front_client_pause},
-    {OP_CLIENT_UNPAUSE, front_client_unpause},
-    {OP_CLIENT_NO_TOUCH, front_client_no_touch},
-    {OP_WAITAOF, front_wait_in_transaction},
-    {OP_BGSAVE, front_bgsave},
-    {OP_BGREWRITEAOF, front_bgsave},
-    {OP_LOLWUT, front_lolwut},
-    {OP_LATENCY_LATEST, front_latency_latest},
-    {OP_LATENCY_HISTORY, front_latency_history},
-    {OP_LATENCY_GRAPH, front_latency_graph},
-    {OP_LATENCY_DOCTOR, front_latency_doctor},
-    {OP_LATENCY_RESET, front_latency_reset},
-    {OP_LATENCY_HISTOGRAM, front_latency_histogram},
-    {OP_ACL_WHOAMI, front_acl_whoami},
-    {OP_ACL_USERS, front_acl_users},
-    {OP_ACL_LIST, front_acl_list},
-    {OP_ACL_CAT, front_acl_cat},
-    {OP_MODULE_LIST, front_module_list},
-    {OP_WAIT, front_wait_in_transaction},
-    {OP_TIME, front_time},
-    {OP_ROLE, front_role},
-    {OP_SLOWLOG_GET, front_slowlog_get},
-    {OP_SLOWLOG_LEN, front_slowlog_len},
-    {OP_SLOWLOG_RESET, front_slowlog_reset},
-    {OP_SLOWLOG_HELP, front_slowlog_help},
-    {OP_CLUSTER_SLOTS, front_cluster_slots},
-    {OP_CLUSTER_SHARDS, front_cluster_shards},
-    {OP_CLUSTER_INFO, front_cluster_info},
-    {OP_CLUSTER_KEYSLOT, front_cluster_keyslot},
-    {OP_CLUSTER_MYID, front_cluster_myid},
-    {OP_CLUSTER_NODES, front_cluster_nodes},
-    {OP_CLUSTER_HELP, front_cluster_help},
-    {OP_LOCKSTEP_STATUS, front_lockstep_status},
-    {OP_LOCKSTEP_HELP, front_lockstep_help},
-    {OP_UNWATCH, front_unwatch},
-    {OP_CLIENT_CACHING, front_client_caching},
-    {OP_CLIENT_GETREDIR, front_client_getredir},
-    {OP_CLIENT_TRACKINGINFO, front_client_trackinginfo},
-};
-
-front_plain *front_plain_of(uint16_t op)
-{
-    for (size_t i = 0; i < sizeof plain_commands / sizeof plain_commands[0]; i++)
-        if (plain_commands[i].op == op)
-            return plain_commands[i].plain;
-    return strstr(command_by_op(op)->name, "|help") != NULL ? front_help : NULL;
-}
-
-static front_control *control_of(uint16_t op)
-{
-    switch (op) {
-    case OP_MULTI:
-        return front_multi;
-    case OP_EXEC:
-        return front_exec;
-    case OP_DISCARD:
-        return front_discard;
-    case OP_MONITOR:
-        return front_monitor;
-    case OP_CLIENT_TRACKING:
-        return front_client_tracking;
-    case OP_WATCH:
-        return front_watch;
-    case OP_CLIENT_UNBLOCK:
-        return front_client_unblock;
-    case OP_SAVE:
-        return front_save;
-    case OP_DEBUG_DIGEST:
-    case OP_DEBUG_DIGEST_VALUE:
-        return front_debug_digest;
-    case OP_DEBUG_SLEEP:
-        return front_debug_sleep;
-    case OP_WAIT:
-    case OP_WAITAOF:
-        return front_wait;
-    case OP_GROUP_CREATE:
-        return front_group_create;
-    case OP_GROUP_DROP:
-        return front_group_drop;
-    case OP_GROUP_LIST:
-        return front_group_list;
-    case OP_GROUP_INFO:
-        return front_group_info;
-    case OP_GROUP_ENROL:
-        return front_group_enrol;
-    case OP_GROUP_EXPEL:
-        return front_group_expel;
-    case OP_GROUP_CLIENTS:
-        return front_group_clients;
-    case OP_GROUP_ASK:
-        return front_group_ask;
-    case OP_GROUP_DIRECTORY:
-        return front_group_directory;
-    default: /* all other ops: uint16_t, no enum */
-        return NULL;
-    }
-}
-
-/* ---- what a command is ---- */
-
-static struct span cut(struct span text, size_t size_max)
-{
-    return span_of(text.data, text.size < size_max ? text.size : size_max);
-}
-
-static void unknown_command(struct front *front, const struct resp_command *words, struct buffer *reply)
-{
-    struct buffer *text = &front->text;
-    buffer_clear(text);
-    struct span name = cut(resp_argument(words, 0), 128);
-    front_print(text, "ERR unknown command '%.*s', with args beginning with: ", (int)name.size,
-                (const char *)name.data);
-    size_t begun = text->size;
-    for (uint32_t i = 1; i < words->count && text->size - begun < 128; i++) {
-        struct span word = cut(resp_argument(words, i), 128 - (text->size - begun));
-        front_print(text, "'%.*s' ", (int)word.size, (const char *)word.data);
-    }
-    (void)resp_error_write(reply, buffer_span(text));
-}
-
-static void print_upper(struct buffer *text, struct span word)
-{
-    for (size_t i = 0; i < word.size; i++) {
-        uint8_t c = word.data[i];
-        front_print(text, "%c", c >= 'a' && c <= 'z' ? c - ('a' - 'A') : c);
-    }
-}
-
-static void unknown_subcommand(struct front *front, const struct command_spec *parent, struct span name,
-                               struct buffer *reply)
-{
-    struct buffer *text = &front->text;
-    buffer_clear(text);
-    name = cut(name, 128);
-    front_print(text, "ERR unknown subcommand '%.*s'. Try ", (int)name.size, (const char *)name.data);
-    print_upper(text, span_string(parent->name));
-    front_print(text, " HELP.");
-    (void)resp_error_write(reply, buffer_span(text));
-}
-
-void front_wrong_subcommand(struct front_call *call, struct buffer *reply)
-{
-    struct buffer *text = &call->front->text;
-    struct span name = cut(call_argument(call, 1), 128);
-    buffer_clear(text);
-    front_print(text, "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try ", (int)name.size,
-                (const char *)name.data);
-    print_upper(text, call_argument(call, 0));
-    front_print(text, " HELP.");
-    (void)resp_error_write(reply, buffer_span(text));
-}
-
-void front_help(struct front_call *call, struct buffer *reply)
-{
-    const struct command_spec *parent = command_by_op(call->spec->parent);
-    struct buffer *text = &call->front->text;
-    uint64_t lines = 1;
-    buffer_clear(text);
-    front_print(text, "+");
-    print_upper(text, span_string(parent->name));
-    front_print(text, " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:\r\n");
-    for (const struct command_spec *sub = NULL; (sub = command_following(sub)) != NULL;) {
-        if (sub->parent != parent->op)
-            continue;
-        front_print(text, "+");
-        print_upper(text, span_string(sub->name + strlen(parent->name) + 1));
-        front_print(text, "\r\n+    %s.\r\n", sub->summary);
-        lines += 2;
-    }
-    (void)reply_array(reply, lines);
-    (void)reply_append(reply, buffer_span(text));
-}
-
-const struct command_spec *front_resolve(struct front *front, const struct resp_command *words, struct buffer *reply)
-{
-    const struct command_spec *spec = command_find(resp_argument(words, 0));
-    if (spec == NULL) {
-        unknown_command(front, words, reply);
-        return NULL;
-    }
-    if (words->count >= 2 && spec->kind == COMMAND_FRONT && command_is_container(spec)) {
-        const struct command_spec *sub = command_find_sub(spec, resp_argument(words, 1));
-        if (sub == NULL) {
-            unknown_subcommand(front, spec, resp_argument(words, 1), reply);
-            return NULL;
-        }
-        spec = sub;
-    }
-    if (!command_arity_suits(spec, words->count)) {
-        buffer_clear(&front->text);
-        front_print(&front->text, "ERR wrong number of arguments for '%s' command", spec->name);
-        (void)resp_error_write(reply, buffer_span(&front->text));
-        front_count_command(front, spec->op, FATE_REJECTED, 0);
-        return NULL;
-    }
-    return spec;
-}
-
 /* ---- encoding ---- */
 
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first)
@@ -303,7 +67,8 @@ bool front_hand_in(struct front *front, uint32_t group, bool read, struct span c
     return true;
 }
 
-bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument, struct buffer *reply)
+bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument,
+                     struct buffer *reply)
 {
     struct buffer command;
     buffer_init(&command, front->heap);
@@ -589,7 +354,7 @@ enum front_outcome front_dispatch(struct front_call *call)
         return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
         return submit(call);
-    front_control *control = control_of(call->spec->op);
+    front_control *control = front_control_of(call->spec->op);
     if (control != NULL)
         return control(call);
     front_plain *plain = front_plain_of(call->spec->op);
@@ -621,8 +386,8 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
 static bool goes_straight(const struct front_call *call)
 {
     return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->db == 0) ||
-           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 &&
-            call->front->groups[0].typed && node_directory(call->front->node)->count == 0);
+           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 && call->front->groups[0].typed &&
+            node_directory(call->front->node)->count == 0);
 }
 
 enum front_outcome front_execute(struct front *front, struct connection *connection,

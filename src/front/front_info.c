@@ -146,8 +146,8 @@ static void section_persistence(struct front *front, struct buffer *out)
     front_print(out,
                 "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
                 "rdb_bgsave_in_progress:%d\r\nrdb_last_save_time:%lld\r\nrdb_last_bgsave_status:%s\r\n",
-                (unsigned long long)figures.changes, any.asked || any.writing,
-                (long long)last_save_s(front), any.failed ? "err" : "ok");
+                (unsigned long long)figures.changes, any.asked || any.writing, (long long)last_save_s(front),
+                any.failed ? "err" : "ok");
     bool ended = saving->saved_wall_ns != 0 || saving->failed;
     front_print(out, "rdb_last_bgsave_time_sec:%lld\r\nrdb_current_bgsave_time_sec:%lld\r\nrdb_saves:%llu\r\n",
                 ended ? (long long)(saving->took_ns / NS_PER_S) : -1LL,

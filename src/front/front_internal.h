@@ -2,7 +2,8 @@
  *
  *     front.c              making one, accepting, receiving, turns, lists
  *     connection.c         slots, answers in order, output
- *     front_execute.c      a parsed command: table, arity, order, encoding for the node
+ *     front_resolve.c      a parsed command: table, arity, function
+ *     front_execute.c      its way: order, encoding for the node
  *     front_answer.c       an answer of the node: to its slot
  *     front_connection.c   PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE
  *     front_login.c        AUTH; the password
@@ -200,14 +201,18 @@ enum front_outcome {
 typedef void front_plain(struct front_call *call, struct buffer *reply);
 typedef enum front_outcome front_control(struct front_call *call);
 
-/* front_execute.c */
-enum front_outcome front_execute(struct front *front, struct connection *connection,
-                                 const struct resp_command *command);
+/* front_resolve.c */
 /* The spec of the words, its subcommand resolved, and its arity checked; NULL: `reply` has the error. */
 const struct command_spec *front_resolve(struct front *front, const struct resp_command *words, struct buffer *reply);
 front_plain *front_plain_of(uint16_t op);
+/* A command that has both is plain inside a transaction. */
+front_control *front_control_of(uint16_t op);
 /* HELP of any container, from the table. */
 front_plain front_help;
+
+/* front_execute.c */
+enum front_outcome front_execute(struct front *front, struct connection *connection,
+                                 const struct resp_command *command);
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 /* The same for the service, with the connection's flags (front_script.c). */

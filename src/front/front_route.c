@@ -1,7 +1,7 @@
 /* From keys to groups: which group owns a command's keys, and is it here?
  *
- * Keys under the prefix of a group belong to it, all others to `default`, and so do most commands without keys. The table is
- * the node's own copy of the directory, which may lack what the node has not heard yet: `default` itself
+ * Keys under the prefix of a group belong to it, all others to `default`, and so do most commands without keys. The
+ * table is the node's own copy of the directory, which may lack what the node has not heard yet: `default` itself
  * refuses keys that are no longer its own (service/directory/kv_groups.h).
  *
  * A node without a member of the group answers as Redis Cluster does, "MOVED slot host:port", with the address of a
@@ -29,7 +29,8 @@ const char *front_crossing(struct front *front, uint32_t one, uint32_t other)
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CROSSGROUP keys of group '%s' and of group '%s' in one command or transaction; nothing was executed: "
-                "only keys of one group can change together", front_name_of_group(front, one), front_name_of_group(front, other));
+                "only keys of one group can change together",
+                front_name_of_group(front, one), front_name_of_group(front, other));
     return finish(front);
 }
 

@@ -92,7 +92,8 @@ void front_slowlog_trim(struct front *front, uint32_t count_max)
     forget_from(front, place);
 }
 
-void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name, int64_t took_ns)
+void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name,
+                        int64_t took_ns)
 {
     struct front *front = connection->front;
     struct slowlog *slowlog = &front->slowlog;

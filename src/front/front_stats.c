@@ -143,7 +143,8 @@ static void database_add(struct database_figures *sum, const struct database_fig
     sum->keys += part->keys;
     sum->expiring += part->expiring;
     if (part->expiring > 0)
-        sum->left_ms += (int64_t)((double)(part->left_ms - sum->left_ms) * ((double)part->expiring / (double)sum->expiring));
+        sum->left_ms +=
+            (int64_t)((double)(part->left_ms - sum->left_ms) * ((double)part->expiring / (double)sum->expiring));
 }
 
 static bool figures_sum(const struct front *front, struct service_figures *out)

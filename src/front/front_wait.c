@@ -117,7 +117,9 @@ enum front_outcome front_wait(struct front_call *call)
     }
     bool for_ever = timeout_ms == 0 || timeout_ms > (INT64_MAX - front->now_ns) / NS_PER_MS - 1;
     *wait = (struct wait){
-        .target = target <= 0 ? 0 : target > UINT32_MAX ? UINT32_MAX : (uint32_t)target,
+        .target = target <= 0           ? 0
+                  : target > UINT32_MAX ? UINT32_MAX
+                                        : (uint32_t)target,
         .with_local = call->spec->op == OP_WAITAOF,
         .sequence = sequence,
         .group = connection->last_write_group,
