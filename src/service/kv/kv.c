@@ -17,6 +17,10 @@ enum { COLLECT_BYTES = 32 << 10 }; /* of discarded memory freed with each update
 
 static const uint64_t FIRST_HEAP_BYTES = UINT64_C(16) << 30;
 
+/* A short command can name a large value any number of times, and every member makes the answer of an ordered one. */
+enum { ANSWER_BYTES_MAX = 1 << 30 };
+#define ERROR_ANSWER "ERR the command was executed, but its answer is over the limit of 1 GiB, and was dropped"
+
 typedef void (*kv_function)(struct kv_call *call);
 
 #define KV_FUNCTION_UPDATE(name) kv_##name
@@ -113,6 +117,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     uint64_t heap_bytes = spec->tuning.service_heap_bytes != 0 ? spec->tuning.service_heap_bytes : heap_size(heap);
     uint64_t limit = spec->tuning.service_bytes_max;
     kv->admitted_max = heap_bytes / 8 * 3;
+    kv->answer_max = heap_bytes < ANSWER_BYTES_MAX ? heap_bytes : ANSWER_BYTES_MAX;
     /* The first release gives every member that much, and its members must be agreed with. */
     kv->bytes_max = (heap_bytes < FIRST_HEAP_BYTES ? heap_bytes : FIRST_HEAP_BYTES) / 8 * 3;
     if (limit != 0 && limit < kv->bytes_max)
@@ -188,6 +193,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         .typed = is_typed(delivery),
         .time_ms = delivery->time_ns > kv->now_ns ? delivery->time_ns / NS_PER_MS : kv->now_ms,
         .random = delivery->read ? delivery->random : delivery->index,
+        .reply_max = is_typed(delivery) ? out->reply->size + kv->answer_max : SIZE_MAX,
     };
     if (delivery->command.op == OP_TICK)
         kv_call_null(&call);
@@ -195,6 +201,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         kv_execute_evicting(&call, &delivery->command);
     else
         kv_execute(&call, &delivery->command);
+    if (out->reply->size > call.reply_max)
+        (void)kv_call_failed(&call, ERROR_ANSWER);
     if (!delivery->read)
         finish_update(kv, delivery->command.whole.size);
     kv_notices_end(kv, out);

@@ -12,6 +12,7 @@ struct kv_call kv_call_own(struct kv *kv, uint32_t db)
                             .typed = kv->typed,
                             .time_ms = kv->now_ms,
                             .random = kv->index,
+                            .reply_max = SIZE_MAX,
                             .db = db,
                             .bytes_max = UINT64_MAX};
 }
@@ -108,7 +109,7 @@ void kv_call_value(struct kv_call *call, const struct entry *entry)
     if (entry == NULL)
         (void)reply_null(call->reply);
     else
-        (void)reply_bulk(call->reply, entry_value(entry));
+        kv_call_bulk(call, entry_value(entry));
 }
 
 void kv_call_count(struct kv_call *call, int64_t value)
@@ -118,7 +119,8 @@ void kv_call_count(struct kv_call *call, int64_t value)
 
 void kv_call_bulk(struct kv_call *call, struct span bytes)
 {
-    (void)reply_bulk(call->reply, bytes);
+    if (call->reply->size <= call->reply_max)
+        (void)reply_bulk(call->reply, bytes);
 }
 
 void kv_call_array(struct kv_call *call, uint64_t count)

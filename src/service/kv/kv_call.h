@@ -17,6 +17,7 @@ struct kv_call {
     bool typed;      /* the group has agreed on LEVEL_TYPES; else every answer must be that of the first release */
     int64_t time_ms; /* for printing a time to live; at least now_ms */
     uint64_t random;
+    size_t reply_max; /* a longer `reply` takes no more bulk strings, and who set this drops the answer */
 
     /* kv_execute makes these of the command: */
     const struct command *command;

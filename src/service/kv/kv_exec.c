@@ -81,6 +81,8 @@ void kv_exec(struct kv_call *call)
         inner.nested = true;
         inner.random = hash_mix(call->random, i);
         kv_execute(&inner, &command);
+        if (call->reply->size > call->reply_max) /* it will be dropped, and need not grow */
+            call->reply->size = call->reply_max + 1;
     }
 }
 

@@ -112,6 +112,7 @@ struct kv {
     int64_t now_ms;                     /* the same in whole milliseconds */
     uint64_t bytes;                     /* charged for the entries */
     uint64_t bytes_max, admitted_max;   /* for what was admitted; functions of the specification */
+    uint64_t answer_max;                /* bytes, of one delivery; the same */
     int64_t settings[KV_SETTING_COUNT]; /* as they stand in the own database */
     struct database *garbage;           /* without users, freed piece by piece */
     struct kv_checkpoint checkpoint;

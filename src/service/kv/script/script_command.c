@@ -152,6 +152,7 @@ static void execute(struct script *script, const struct command_spec *spec, cons
 {
     struct kv_call inner = *script->call;
     inner.nested = true;
+    inner.reply_max = inner.reply->size + script->job.bytes_max; /* script_need ends the script beyond it */
     inner.random = kv_call_random(script->call, UINT64_MAX);
     if ((spec->flags & CMD_WRITE) != 0) {
         script->wrote = true;
