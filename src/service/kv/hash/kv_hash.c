@@ -158,7 +158,9 @@ void kv_hash_expire(struct kv_value *hash, struct span name, int64_t deadline_ms
 {
     make_indexed(hash);
     struct place place = place_of(hash, name);
-    put_indexed(hash, &place, place.field.value, deadline_ms);
+    (void)kv_value_edit(hash);
+    if (place.field.deadline_ms != deadline_ms) /* that copies the value, and a command may name its field often */
+        put_indexed(hash, &place, place.field.value, deadline_ms);
 }
 
 bool kv_hash_remove(struct kv_value *hash, struct span name)
