@@ -61,6 +61,11 @@ void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset,
     struct span value = entry_value(spot->entry);
     offset = offset < value.size ? offset : value.size;
     size = size < value.size - offset ? size : value.size - offset;
+    if (size == value.size) { /* costs the same, and spares all later steps */
+        kv_undo_note(kv, spot);
+        spot->entry->noted = true;
+        return;
+    }
     struct undo_step *step = step_add(kv, WAS_PATCHED, spot, span_of(value.data + offset, size));
     step->value_size = value.size;
     step->offset = offset;
