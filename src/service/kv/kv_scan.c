@@ -208,7 +208,7 @@ void kv_randomkey(struct kv_call *call)
     const struct entry *choice[RANDOM_CHOICE];
     uint32_t count = 0;
     struct table_cursor cursor;
-    kv_table_seek(table, call->random, &cursor);
+    kv_table_seek(table, call->typed ? kv_call_random(call, UINT64_MAX) : call->random, &cursor);
     /* Once around the table at most, beginning at a place drawn at random; expired keys are passed over. */
     for (uint64_t seen = 0; seen < table->count && count < RANDOM_CHOICE; seen++) {
         struct entry *entry = kv_table_next(table, &cursor);

@@ -155,11 +155,29 @@ static void test_randomkey(void **state)
     kv_test_free(t);
 }
 
+static void test_randomkey_in_the_order_reaches_all_keys(void **state)
+{
+    (void)state;
+    enum { NAMES = 64 };
+    struct kv_test *t = kv_test_start();
+    uint64_t drawn = 0;
+    for (char line[] = "SET 0 v"; line[4] < '0' + NAMES; line[4]++)
+        expect(t, line, "+OK|");
+    kv_test_run(t, "RANDOMKEY");
+    for (int i = 0; i < 30 * NAMES; i++) {
+        kv_test_deliver(t, false);
+        drawn |= UINT64_C(1) << (t->reply.data[4] - '0');
+    }
+    assert_int_equal(drawn, UINT64_MAX);
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_errors),  cmocka_unit_test(test_growth), cmocka_unit_test(test_shrinking),
         cmocka_unit_test(test_bounded), cmocka_unit_test(test_keys),   cmocka_unit_test(test_randomkey),
+        cmocka_unit_test(test_randomkey_in_the_order_reaches_all_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
