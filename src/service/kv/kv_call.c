@@ -85,6 +85,34 @@ bool kv_argument_is(struct span argument, const char *word)
     return i == argument.size && word[i] == '\0';
 }
 
+unsigned kv_argument_place(struct span argument, const char *const *words, unsigned count)
+{
+    unsigned place = 0;
+    while (place < count && !kv_argument_is(argument, words[place]))
+        place++;
+    return place;
+}
+
+bool kv_argument_digits(struct span text, uint64_t *out)
+{
+    *out = 0;
+    for (size_t at = 0; at < text.size; at++) {
+        unsigned digit = text.data[at] - (unsigned)'0';
+        if (digit > 9 || *out > (UINT64_MAX - digit) / 10)
+            return false;
+        *out = *out * 10 + digit;
+    }
+    return text.size > 0;
+}
+
+uint32_t kv_call_left(const struct kv_call *call)
+{
+    uint32_t count = 0;
+    for (struct span rest = call->rest, argument; argument_next(&rest, &argument);)
+        count++;
+    return count;
+}
+
 void kv_call_ok(struct kv_call *call)
 {
     (void)reply_simple(call->reply, "OK");

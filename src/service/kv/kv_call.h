@@ -57,9 +57,15 @@ static inline bool kv_call_more(const struct kv_call *call)
     return call->rest.size > 0;
 }
 
+/* Counts those not yet taken. */
+uint32_t kv_call_left(const struct kv_call *call);
 /* True when an argument is this word, in any case. */
 bool kv_argument_is(struct span argument, const char *word);
 
+/* Which of the words it is; `count` for none. */
+unsigned kv_argument_place(struct span argument, const char *const *words, unsigned count);
+/* True when it is digits alone, of a number that fits; answers nothing. */
+bool kv_argument_digits(struct span text, uint64_t *out);
 bool kv_call_integer(struct kv_call *call, struct span text, int64_t *out);
 /* `error`, unless NULL, is the answer to whatever is wrong. */
 bool kv_call_between(struct kv_call *call, struct span text, int64_t min, int64_t max, const char *error, int64_t *out);

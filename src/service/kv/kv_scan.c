@@ -53,24 +53,10 @@ struct scan {
     struct span type;
 };
 
-/* A cursor is a plain decimal number. */
-static bool cursor_read(struct span text, uint64_t *out)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        uint64_t digit = (uint64_t)text.data[i] - '0';
-        if (digit > 9 || value > (UINT64_MAX - digit) / 10)
-            return false;
-        value = value * 10 + digit;
-    }
-    *out = value;
-    return text.size > 0;
-}
-
 static bool scan_begin(struct kv_call *call, struct scan *scan)
 {
     *scan = (struct scan){.count = SCAN_COUNT, .pattern = span_of("*", 1)};
-    return cursor_read(kv_call_next(call), &scan->cursor) || !kv_call_failed(call, KV_ERROR_CURSOR);
+    return kv_argument_digits(kv_call_next(call), &scan->cursor) || !kv_call_failed(call, KV_ERROR_CURSOR);
 }
 
 /* `scanner` is NULL for SCAN itself. */

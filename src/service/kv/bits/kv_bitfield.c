@@ -100,14 +100,6 @@ struct step {
     int64_t operand;
 };
 
-static unsigned word_place(struct span word, const char *const *words, unsigned count)
-{
-    unsigned place = 0;
-    while (place < count && !kv_argument_is(word, words[place]))
-        place++;
-    return place;
-}
-
 /* Takes that character off the beginning, if it is there. */
 static bool strip(struct span *text, uint8_t character)
 {
@@ -138,14 +130,14 @@ static bool step_read(struct kv_call *call, struct step *step)
     static const unsigned argument_counts[] = {2, 3, 3, 1};
     static const char *const overflows[] = {"WRAP", "SAT", "FAIL"};
     struct span arguments[3] = {{0}};
-    step->verb = word_place(kv_call_next(call), verbs, VERB_UNKNOWN);
+    step->verb = kv_argument_place(kv_call_next(call), verbs, VERB_UNKNOWN);
     if (step->verb == VERB_UNKNOWN)
         return !kv_call_failed(call, KV_ERROR_SYNTAX);
     for (unsigned i = 0; i < argument_counts[step->verb]; i++)
         if (!argument_next(&call->rest, &arguments[i]))
             return !kv_call_failed(call, KV_ERROR_SYNTAX);
     if (step->verb == VERB_OVERFLOW) {
-        step->overflow = word_place(arguments[0], overflows, OVERFLOW_UNKNOWN);
+        step->overflow = kv_argument_place(arguments[0], overflows, OVERFLOW_UNKNOWN);
         return step->overflow != OVERFLOW_UNKNOWN || !kv_call_failed(call, "ERR Invalid OVERFLOW type specified");
     }
     return field_read(call, arguments[0], arguments[1], &step->field) &&

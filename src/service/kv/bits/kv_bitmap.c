@@ -107,10 +107,7 @@ enum operation { BITS_AND, BITS_OR, BITS_XOR, BITS_NOT, BITS_UNKNOWN };
 static enum operation operation_of(struct span word)
 {
     static const char *const names[] = {"AND", "OR", "XOR", "NOT"};
-    enum operation operation = BITS_AND;
-    while (operation < BITS_UNKNOWN && !kv_argument_is(word, names[operation]))
-        operation++;
-    return operation;
+    return kv_argument_place(word, names, BITS_UNKNOWN);
 }
 
 /* NOT is XOR into ones. */

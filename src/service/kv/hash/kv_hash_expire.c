@@ -27,12 +27,11 @@ static bool fields_split(struct kv_call *call, struct span *out)
 /* Reads the count that `fields` begins with, each of so many words; the call goes on behind it. */
 static bool fields_open(struct kv_call *call, struct span fields, int64_t words_each, const char *error, uint64_t *out)
 {
-    int64_t count, words = -1;
+    int64_t count;
     call->rest = fields;
     if (!kv_call_integer(call, kv_call_next(call), &count))
         return false;
-    for (struct span word; argument_next(&fields, &word);)
-        words++;
+    int64_t words = kv_call_left(call);
     *out = (uint64_t)count;
     return (count > 0 && words % words_each == 0 && words / words_each == count) || !kv_call_failed(call, error);
 }

@@ -5,26 +5,15 @@
 
 /* ---- arguments ---- */
 
-static bool digits_parse(struct span text, uint64_t *out)
-{
-    *out = 0;
-    for (size_t at = 0; at < text.size; at++) {
-        unsigned digit = text.data[at] - (unsigned)'0';
-        if (digit > 9 || *out > (UINT64_MAX - digit) / 10)
-            return false;
-        *out = *out * 10 + digit;
-    }
-    return text.size > 0;
-}
-
 bool kv_stream_id_parse(struct span text, uint64_t sequence, struct stream_id *out)
 {
     size_t dash = 0;
     while (dash < text.size && text.data[dash] != '-')
         dash++;
     out->sequence = sequence;
-    return digits_parse(span_of(text.data, dash), &out->ms) &&
-           (dash == text.size || digits_parse(span_of(text.data + dash + 1, text.size - dash - 1), &out->sequence));
+    return kv_argument_digits(span_of(text.data, dash), &out->ms) &&
+           (dash == text.size ||
+            kv_argument_digits(span_of(text.data + dash + 1, text.size - dash - 1), &out->sequence));
 }
 
 bool kv_stream_id_read(struct kv_call *call, struct span text, struct stream_id *out)

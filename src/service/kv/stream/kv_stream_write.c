@@ -113,9 +113,7 @@ static uint64_t trim(struct kv_value *stream, const struct options *options)
 
 static bool new_entry_check(struct kv_call *call, const struct options *options)
 {
-    uint32_t count = 0;
-    for (struct span rest = call->rest, word; argument_next(&rest, &word);)
-        count++;
+    uint32_t count = kv_call_left(call);
     if (count == 0 || count % 2 != 0) {
         kv_call_error_arity(call);
         return false;
