@@ -12,7 +12,7 @@ from compare_client import Error
 from compare_grammar import FAR_S
 
 RULES = collections.defaultdict(list)
-DETOURS = {}
+DETOURS = collections.defaultdict(list)
 SCORED = """ZADD ZINCRBY ZSCORE ZMSCORE ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGEBYSCORE ZUNION ZINTER ZDIFF ZPOPMIN
     ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP ZRANDMEMBER ZSCAN"""
 
@@ -36,7 +36,8 @@ def normal(version, words, answer):
 
 def detour(names, since=(0,), before=(1000,)):
     def enter(function):
-        DETOURS.update({name: (function, since, before) for name in names.encode().split()})
+        for name in names.encode().split():
+            DETOURS[name].append((function, since, before))
         return function
     return enter
 
@@ -44,8 +45,10 @@ def detour(names, since=(0,), before=(1000,)):
 def sent_for(version, words):
     if words[0] == b"EVAL":
         return [words[:3] + called for called in sent_for(version, words[3:])]
-    function, since, before = DETOURS.get(words[0], (None, version, version))
-    return function(words) if since <= version < before else [words]
+    for function, since, before in DETOURS[words[0]]:
+        if since <= version < before and function(words) != [words]:
+            return function(words)
+    return [words]
 
 
 def each_leaf(answer, function):
@@ -189,6 +192,14 @@ def cached_count(words):
 def growth_without_a_write(words):
     """If all writes FAIL, Redis lengthens the string and tells nobody."""
     return [[b"SETBIT", words[1], b"255", b"1"], words] if b"FAIL" in words else [words]
+
+
+@detour("SORT SORT_RO")
+def alphabet_with_zero_bytes(words):
+    """Unless it stores, Redis compares only up to the first. The grammar has them in lists."""
+    if b"ALPHA" not in words or not words[1].startswith(b"list"):
+        return [words]
+    return [[b"SORT", words[1], b"STORE", b"copy", *words[2:]], [b"LRANGE", b"copy", b"0", b"-1"], [b"DEL", b"copy"]]
 
 
 @detour("WATCH")
