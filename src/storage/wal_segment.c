@@ -74,14 +74,19 @@ static bool segment_idle(const struct wal_segment *segment)
     return segment->inflight == 0 && segment->end == segment->begun;
 }
 
-void wal_images_trim(struct wal *wal)
+static void images_keep(struct wal *wal, uint32_t count)
 {
     uint32_t kept = 0;
-    for (size_t i = wal->segment_count; i-- > 0 && wal->image_count > WAL_IMAGES_MAX;) {
+    for (size_t i = wal->segment_count; i-- > 0 && wal->image_count > count;) {
         struct wal_segment *segment = wal->segments[i];
-        if (segment->image != NULL && ++kept > WAL_IMAGES_MAX && segment_idle(segment))
+        if (segment->image != NULL && ++kept > count && segment_idle(segment))
             wal_segment_image_drop(wal, segment);
     }
+}
+
+void wal_images_trim(struct wal *wal)
+{
+    images_keep(wal, WAL_IMAGES_MAX);
 }
 
 /* ---- released ranges ---- */
@@ -213,6 +218,7 @@ int wal_segment_begin(struct wal *wal, uint64_t record_span)
     bool unfiled = result == ERROR_NO_SPACE;
     if (result != OK && !unfiled)
         return result;
+    images_keep(wal, WAL_IMAGES_MAX - 1); /* the new one takes the memory of the oldest */
     struct wal_segment *segment = wal_segment_add(wal, number, handle, size);
     if (segment == NULL || wal_segment_image(wal, segment) != OK) {
         if (segment != NULL) {
@@ -239,6 +245,5 @@ int wal_segment_begin(struct wal *wal, uint64_t record_span)
     wal_head_encode(&head, segment->image);
     /* The head is unwritten, so that it goes with the first records; the mark follows it. */
     segment->end = WAL_BLOCK_SIZE + HEADER_SIZE;
-    wal_images_trim(wal);
     return wal_spares_ahead(wal);
 }
