@@ -102,7 +102,7 @@ void kv_memory_doctor(struct kv_call *call)
     text_add_u64(&text, call->kv->bytes);
     text_add(&text, kv_service.evicts(call->kv) ? " bytes. At maxmemory it evicts."
                                                 : " bytes. At maxmemory it has nothing to evict, and refuses more.");
-    text_add(&text, " INFO memory tells what this node takes; redis-cli --memkeys finds the largest keys.\n");
+    text_add(&text, " INFO memory tells what this node takes, MEMORY USAGE what a key does.\n");
     (void)reply_verbatim(call->reply, span_string(report));
 }
 
