@@ -28,7 +28,7 @@ import time
 
 import redis
 
-from gateway_cluster import PROGRAM, SOURCE, Process, Up, connect, status, until, works
+from gateway_cluster import PROGRAM, SOURCE, Process, Up, connect, refused, status, until, works
 
 ARCHIVES = {"format-1": False, "format-2": True}  # whether it holds TYPED too
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
@@ -203,8 +203,6 @@ def compare_all(protocol: str, more: dict[str, bytes], types: bool) -> None:
         assert client.get("gone") is None and client.get("removed") is None, "what had ended is back"
         assert client.execute_command("EXPIRETIME", "later") == FAR_AHEAD
         assert client.ttl("text") == -1
-        count = len({**STORED, **more, "works": b""})
-        assert client.dbsize() == count, f"{client.dbsize()} keys, not {count}"
         assert client.execute_command("GROUP.LIST") == [b"default", b"orders"]
         clients = str(client.execute_command("GROUP.CLIENTS"))
         assert (CLIENT_KEYS in clients) == (protocol != "paxos"), clients
@@ -235,6 +233,12 @@ def opens_whole(root: str, protocol: str, types: bool) -> None:
         cluster.stop()
         cluster = Up(root, PORT, *options)
         compare_all(protocol, more, True)
+        keys = {**STORED, **more, "works": b""}
+        with connect(PORT) as client:
+            assert client.dbsize() == sum(types or not key.startswith("order:") for key in keys)
+            assert types or "database-scope" in refused("export", "-p", str(PORT), os.path.join(root, "half.rdb"))
+            client.config_set("database-scope", "all-groups")
+            assert client.dbsize() == len(keys)
         cluster.stop()
     finally:
         cluster.kill()

@@ -482,6 +482,12 @@ uint64_t node_incarnation(const struct node *node)
 }
 
 /* Its service does not speak: ties are tested with whole nodes. */
+uint32_t node_birth_level(const struct node *node)
+{
+    (void)node;
+    return LEVEL_NEWEST;
+}
+
 bool node_speaks(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;

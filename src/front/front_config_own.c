@@ -21,6 +21,7 @@ enum parameter {
     PARAMETER_LATENCY,
     PARAMETER_PASSWORD,
     PARAMETER_MAXMEMORY,
+    PARAMETER_SCOPE,
 };
 
 static const struct own_parameter {
@@ -40,6 +41,7 @@ static const struct own_parameter {
     {"slowlog-max-len", PARAMETER_SLOWLOG_LEN},
     {"latency-monitor-threshold", PARAMETER_LATENCY},
     {"maxmemory", PARAMETER_MAXMEMORY},
+    {"database-scope", PARAMETER_SCOPE},
     {"requirepass", PARAMETER_PASSWORD},
 };
 enum { OWN_COUNT = sizeof own_parameters / sizeof own_parameters[0] };
@@ -56,6 +58,9 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     const struct front_options *options = &front->options;
     uint64_t number = 0;
     switch (own_parameters[place].kind) {
+    case PARAMETER_SCOPE:
+        front_print(out, "%s", front_covers_all_groups(front) ? "all-groups" : "default-group");
+        return;
     case PARAMETER_SAVE:
         front_print(out, "%s", front->save);
         return;
@@ -257,6 +262,12 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         ok = in_range(value, parsed, number, 0, INT32_MAX, why);
         if (ok && commit)
             front->latency.threshold_ms = (uint32_t)number;
+        return ok;
+    case PARAMETER_SCOPE:
+        snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: all-groups, default-group");
+        ok = front_same(value, "all-groups") || front_same(value, "default-group");
+        if (ok && commit)
+            front->scope = front_same(value, "all-groups") ? SCOPE_ALL_GROUPS : SCOPE_DEFAULT_GROUP;
         return ok;
     case PARAMETER_SAVE:
         if (value.size >= sizeof front->save || !are_save_points(value)) {

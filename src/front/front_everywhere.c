@@ -34,8 +34,18 @@ bool front_keys_are_spread(const struct front *front)
     return false;
 }
 
+/* The first release promises that FLUSHALL leaves the other groups alone, and no upgrade may take that back. */
+bool front_covers_all_groups(const struct front *front)
+{
+    return front->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
+                                          : front->scope == SCOPE_ALL_GROUPS;
+}
+
 bool front_goes_everywhere(const struct front_call *call)
 {
+    if ((call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 && call->spec->op < OP_TYPES_FIRST &&
+        !front_covers_all_groups(call->front))
+        return false;
     if ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0)
         return front_config_is_shared(call);
     /* A gateway hears of new groups late, so it asks before a change. */

@@ -167,6 +167,7 @@ struct front {
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
     int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct listening listening;
+    enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE];  /* values of config_idle; empty: not set */
@@ -323,6 +324,7 @@ const char *front_name_of_group(const struct front *front, uint32_t number);
 uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
 /* Does any group but `default` own keys? */
 bool front_keys_are_spread(const struct front *front);
+bool front_covers_all_groups(const struct front *front);
 bool front_goes_everywhere(const struct front_call *call);
 front_control front_everywhere;
 

@@ -87,7 +87,7 @@ static void test_abort(void **state)
     ASK("MULTI\r\nGET\r\nEXEC", "+OK\r\n-ERR wrong number of arguments for 'get' command\r\n"
                                 "-EXECABORT Transaction discarded because of previous errors.\r\n");
     ASK("MULTI\r\nSAVE\r\nEXEC", "+OK\r\n-ERR Command not allowed inside a transaction\r\n"
-                                     "-EXECABORT Transaction discarded because of previous errors.\r\n");
+                                 "-EXECABORT Transaction discarded because of previous errors.\r\n");
     ASK("MULTI\r\nINCR a\r\nEXEC x\r\nEXEC",
         "+OK\r\n+QUEUED\r\n-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command\r\n"
         "-ERR EXEC without MULTI\r\n");

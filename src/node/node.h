@@ -360,6 +360,8 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
 /* The groups that this node knows of, in the youngest version that it has noted durably; empty without a directory. At a
  * client's node: as it last heard. */
 const struct directory *node_directory(const struct node *node);
+/* The level at which the cluster began. A client's node takes the one that most of its members name. */
+uint32_t node_birth_level(const struct node *node);
 /* How the data of all groups here stands to `bytes_max` (0: no limit). Asked once a turn; it sets eviction going. */
 enum node_memory {
     MEMORY_ROOM,

@@ -217,10 +217,10 @@ struct clients {
 
 /* Of a service that speaks, or is called (node_speech.h). */
 struct speech {
-    struct ledger ledger; /* replicated, like the sessions */
-    struct ledger ties;   /* this node's own */
-    bool ties_due;        /* something is to be said of them */
-    bool warning_due;     /* before the next update (node_doubt.c) */
+    struct ledger ledger;  /* replicated, like the sessions */
+    struct ledger ties;    /* this node's own */
+    bool ties_due;         /* something is to be said of them */
+    bool warning_due;      /* before the next update (node_doubt.c) */
     struct buffer replies; /* to ties, within a delivery: u64 connection, u64 size, bytes */
     struct voice voice;
     const struct delivery *delivery; /* that is being executed, */

@@ -35,6 +35,23 @@ uint32_t node_level(const struct node *node)
     return level;
 }
 
+uint32_t node_birth_level(const struct node *node)
+{
+    const struct group_spec *spec = node->members[0]->spec;
+    if (spec->served_by == NULL)
+        return node->identity.birth_level;
+    uint32_t named[LEVEL_NEWEST + 1] = {0}, most = LEVEL_OLDEST;
+    for (uint32_t i = 0; i < spec->member_count; i++) {
+        const struct peer *peer = node_peer_of(node, spec->members[i]);
+        if (peer != NULL && peer->connected)
+            named[peer->card.birth_level < LEVEL_NEWEST ? peer->card.birth_level : LEVEL_NEWEST]++;
+    }
+    for (uint32_t level = LEVEL_OLDEST; level <= LEVEL_NEWEST; level++)
+        if (named[level] > named[most])
+            most = level;
+    return most;
+}
+
 /* The newest level that all members of the group speak, as they said when they were connected. A node asks its
  * highest level of every peer, so no group goes ahead of the first, to which all belong. */
 static uint32_t spoken_by_all(const struct member *member)

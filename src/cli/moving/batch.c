@@ -20,31 +20,9 @@ static int64_t watch_mark(struct remote *remote)
     return number;
 }
 
-static void refuse_prefix(struct remote *remote, struct span group)
-{
-    requests_add(&remote->requests, "GROUP.INFO %b", group);
-    struct resp_value answers = remote_ask(remote);
-    const struct resp_value *card = answer_at(&answers, 0);
-    for (size_t i = 0; i + 1 < card->count; i += 2)
-        if (span_equal(answer_text(&card->items[i]), span_string("prefix")) && card->items[i + 1].size > 0)
-            moving_fail("the group %s has keys of its own, and an import needs all in `default`", moving_quoted(group));
-    resp_value_free(&answers);
-}
-
-/* No transaction reaches over several groups. */
-static void refuse_prefixes(struct remote *remote)
-{
-    requests_add(&remote->requests, "GROUP.LIST");
-    struct resp_value answers = remote_ask(remote);
-    const struct resp_value *groups = answer_at(&answers, 0);
-    for (size_t i = 0; i < groups->count; i++)
-        refuse_prefix(remote, answer_text(&groups->items[i]));
-    resp_value_free(&answers);
-}
-
 void batch_open(struct batch *batch, struct remote *remote)
 {
-    refuse_prefixes(remote);
+    remote_refuse_prefixes(remote, "an import needs all in `default`"); /* no transaction reaches over several */
     *batch = (struct batch){.remote = remote, .number = watch_mark(remote), .word_size_max = INT64_MAX};
     requests_add(&remote->requests, "CONFIG GET proto-max-bulk-len");
     struct resp_value answers = remote_ask(remote);

@@ -123,9 +123,19 @@ static void write_key(struct exporting *exporting, struct span key, const struct
     exporting->keys++;
 }
 
+static void refuse_half(struct remote *remote)
+{
+    requests_add(&remote->requests, "CONFIG GET database-scope");
+    struct resp_value answers = remote_ask(remote);
+    if (!span_equal(answer_text(answer_at(answer_at(&answers, 0), 1)), span_string("all-groups")))
+        remote_refuse_prefixes(remote, "SCAN leaves them out: CONFIG SET database-scope all-groups at each node");
+    resp_value_free(&answers);
+}
+
 static void write_database(struct exporting *exporting, int64_t db)
 {
     struct remote *remote = &exporting->remote;
+    refuse_half(remote);
     struct remote_scan scan = {.db = db, .count = SCAN_COUNT};
     const struct resp_value *keys = remote_scan(remote, &scan);
     if (keys == NULL)

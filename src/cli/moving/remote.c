@@ -164,3 +164,24 @@ const struct resp_value *remote_scan(struct remote *remote, struct remote_scan *
             return found;
     }
 }
+
+static void refuse_prefix(struct remote *remote, struct span group, const char *why)
+{
+    requests_add(&remote->requests, "GROUP.INFO %b", group);
+    struct resp_value answers = remote_ask(remote);
+    const struct resp_value *card = answer_at(&answers, 0);
+    for (size_t i = 0; i + 1 < card->count; i += 2)
+        if (span_equal(answer_text(&card->items[i]), span_string("prefix")) && card->items[i + 1].size > 0)
+            moving_fail("the group %s has keys of its own, and %s", moving_quoted(group), why);
+    resp_value_free(&answers);
+}
+
+void remote_refuse_prefixes(struct remote *remote, const char *why)
+{
+    requests_add(&remote->requests, "GROUP.LIST");
+    struct resp_value answers = remote_ask(remote);
+    const struct resp_value *groups = answer_at(&answers, 0);
+    for (size_t i = 0; i < groups->count; i++)
+        refuse_prefix(remote, answer_text(&groups->items[i]), why);
+    resp_value_free(&answers);
+}

@@ -49,6 +49,9 @@ static inline struct span answer_text(const struct resp_value *answer)
     return span_of(answer->text, answer->size);
 }
 
+/* Fails if a group beside `default` has keys. */
+void remote_refuse_prefixes(struct remote *remote, const char *why);
+
 int64_t remote_count(struct remote *remote, int64_t db);
 
 /* A walk through the keys of a database, or the fields of a hash. Each that stays comes once. */
