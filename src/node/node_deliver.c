@@ -95,7 +95,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
         return;
     }
     member->service->deliver(member->service_self, delivery, &out);
-    if (heap_refused(member->service_heap) > 0 && starves(member))
+    if (heap_refused(member->service_heap) > member->refused_to_reads && starves(member))
         stop_starved(member);
     else if (out.notices.list.size > 0 || out.notices.missed)
         member_notices_tell(member, delivery, &out.notices);
@@ -275,8 +275,9 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
                               .tally = &member->node->doors[0].tally,
                               .tick_at_ns = member->tick_at_ns,
                               .notices_wanted = member->node->notices_wanted};
-    size_t from = reply->size;
+    size_t from = reply->size, refused = heap_refused(member->service_heap);
     member->service->deliver(member->service_self, &delivery, &out);
+    member->refused_to_reads += heap_refused(member->service_heap) - refused;
     if (out.notices.list.size > 0 || out.notices.missed)
         member_notices_tell(member, &delivery, &out.notices);
     tamper_answer(member, &delivery, reply, from);

@@ -236,7 +236,8 @@ struct member {
     const struct protocol *protocol;
     const struct service *service;
     struct heap *heap, *service_heap;
-    bool admits; /* the node that takes a command sees to its limit; where lies are masked all members do */
+    size_t refused_to_reads; /* of heap_refused(service_heap): they leave the state as it is */
+    bool admits;             /* the node that takes a command sees to its limit; where lies are masked all members do */
     void *self, *service_self;
     struct effects effects;
     uint8_t *decoded; /* MESSAGE_STRUCT_SIZE_MAX, aligned */
