@@ -310,10 +310,10 @@ static void resume(struct front *front, struct connection *connection)
 {
     connection->stall = STALL_NONE;
     process(front, connection, (struct span){0});
-    if (connection->over && connection->stall == STALL_NONE && !connection->ending)
-        connection_end(connection);
+    if (connection->over && !connection->ending)
+        connection_input_over(connection);
     if (connection->told_full && connection_wants_read(connection)) {
-        connection->told_full = false;
+        connection->told_full = connection_paused(connection); /* its input may yet reach the limit */
         connection_list_add(connection, LIST_RESUMED);
     }
 }

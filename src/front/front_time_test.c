@@ -58,6 +58,22 @@ static void test_unpause(void **state)
     assert_true(connection_closing(leaves));
 }
 
+static void test_paused_behind_another_wait(void **state)
+{
+    (void)state;
+    struct connection *stays = client_connect(&world), *leaves = client_connect(&world);
+    ASK("CLIENT PAUSE 100 WRITE", "+OK\r\n");
+    client_ask(&world, leaves, "DEBUG SLEEP 0.01\r\nINCR a\r\n", "");
+    client_ask(&world, stays, "DEBUG SLEEP 0.01\r\nINCR a\r\n", "");
+    connection_input_over(leaves);
+    pass_ms(10);
+    assert_true(connection_closing(leaves));
+    assert_ptr_equal(front_next_resumed(world.front), stays);
+    pass_ms(90);
+    assert_ptr_equal(front_next_resumed(world.front), stays); /* the host may have stopped reading in between */
+    client_expect(stays, "+OK\r\n:1\r\n");
+}
+
 static void test_save_and_sleep_wait(void **state)
 {
     (void)state;
@@ -99,6 +115,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_pauses_end_each_at_its_time),
         TEST(test_unpause),
+        TEST(test_paused_behind_another_wait),
         TEST(test_save_and_sleep_wait),
         TEST(test_latency),
     };
