@@ -354,6 +354,8 @@ enum front_outcome front_dispatch(struct front_call *call)
         return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
         return submit(call);
+    if (listen_would_overtake(call))
+        return front_stall(call->connection, STALL_BARRIER);
     front_control *control = front_control_of(call->spec->op);
     if (control != NULL)
         return control(call);

@@ -96,6 +96,12 @@ void listen_executed(const struct front_call *call, bool handed_in)
         listen_show_own(call);
 }
 
+bool listen_would_overtake(const struct front_call *call)
+{
+    return (call->spec->op == OP_RESET || call->spec->op == OP_HELLO) && call->connection->listener != NULL &&
+           connection_unanswered(call->connection) > 0;
+}
+
 const char *listen_refusal(const struct connection *connection)
 {
     if (front_is_gateway(connection->front))

@@ -136,6 +136,13 @@ static void transactions_subscribe_and_publish(void **state)
     ask(one, "CLIENT REPLY OFF;SUBSCRIBE b c;PING", "> subscribe b 2 > subscribe c 3");
 }
 
+static void reset_and_hello_wait_for_the_pushes_before_them(void **state)
+{
+    (void)state;
+    ask_for(one, "HELLO 3;SUBSCRIBE a;PUBLISH a 1;RESET", "1 > message a 1 RESET");
+    ask_for(one, "HELLO 3;CLIENT TRACKING ON;GET k;SET k v;HELLO 2", "nil OK > invalidate k server");
+}
+
 static void scripts_are_heard_unless_they_are_undone(void **state)
 {
     (void)state;
@@ -266,6 +273,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(messages_reach_those_that_are_counted),
         TEST(transactions_subscribe_and_publish),
+        TEST(reset_and_hello_wait_for_the_pushes_before_them),
         TEST(scripts_are_heard_unless_they_are_undone),
         TEST(events_are_of_clients_keys_alone),
         TEST(invalidations_stand_between_old_and_new_answers),

@@ -133,6 +133,8 @@ const char *listen_limits_set(struct front *front, struct span text, bool commit
 void listen_noticed(void *context, const struct notices *notices, uint32_t origin, uint64_t cookie);
 /* While anybody listens: the front is done with a command, or has handed it in. */
 void listen_executed(const struct front_call *call, bool handed_in);
+/* Would it end or reshape the pushes that the connection's unanswered commands are yet to cause? */
+bool listen_would_overtake(const struct front_call *call);
 /* NULL, or the error that says why it cannot listen. */
 const char *listen_refusal(const struct connection *connection);
 
