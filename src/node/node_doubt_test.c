@@ -1,6 +1,7 @@
 /* Waiters that are gone swallow nothing, though the push is handed in before anything else could be said of them. */
 #include "node/node_speech.h"
 #include "node/node_testing.h"
+#include "protocol/consensus/raft.h"
 #include "protocol/registry.h"
 #include "service/kv/kv_test.h"
 
@@ -124,6 +125,28 @@ static void a_node_that_is_doubted_wrongly_loses_nothing(void **state)
     assert_int_equal(node_of(leader)->counters.updates, updates);
 }
 
+static bool is_request_of_follower(struct bench *lossy, const struct header *header)
+{
+    (void)lossy;
+    return header->sender == follower && header->group == BENCH_GROUP && header->slot == 0 &&
+           header->type == RAFT_FORWARD;
+}
+
+/* As one does that takes long to catch up, or whose log is full. */
+static void a_node_that_is_back_and_says_nothing_holds_up_no_line(void **state)
+{
+    (void)state;
+    wait_at(follower);
+    wait_at(third);
+    machine_stop(bench_machine(bench, follower));
+    bench->lose = is_request_of_follower;
+    assert_int_equal(machine_start(bench_machine(bench, follower), false), 0);
+    bench_connect(bench, follower, leader);
+    bench_connect(bench, follower, third);
+    assert_false(pushed_stays(leader));
+    assert_served(third);
+}
+
 static unsigned notices_before_answer;
 
 static void noticed(void *context, const struct notices *notices, uint32_t origin, uint64_t cookie)
@@ -154,6 +177,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_leader_that_has_died_before_another_waiter, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_node_that_stays_down_when_the_others_start_again, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_node_that_is_doubted_wrongly_loses_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_node_that_is_back_and_says_nothing_holds_up_no_line, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_later_reply_comes_behind_the_notices, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

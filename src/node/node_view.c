@@ -82,6 +82,17 @@ static bool seems_gone(const struct member *member, const struct peer *peer)
     return peer != NULL && silence_ns(member, peer) > patience_ns + (is_trusted(peer) ? SILENCE_S * NS_PER_S : 0);
 }
 
+/* One that is connected may be unable to end a doubt: it is far behind, or its log is full. Others wait for that. */
+static bool stays_in_doubt(struct member *member, uint32_t node)
+{
+    struct row *doubt = ledger_find(&member->speech.ledger, ROW_DOUBT, node, 0);
+    if (doubt == NULL || node == member->spec->self)
+        return false;
+    if (doubt->again_ns == 0)
+        doubt->again_ns = member->node->now_ns + member->spec->tuning.election_timeout_ns + SILENCE_S * NS_PER_S;
+    return member->node->now_ns - node_late_ns(member->node) > doubt->again_ns;
+}
+
 /* Else it is this node that is cut off, and its word would be believed when it comes back. */
 static bool hears_quorum(const struct member *member)
 {
@@ -104,7 +115,8 @@ void member_view_turn(struct member *member)
     struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count; i++) {
         struct word word = {.op = OP_GONE, .who = rows[i].who, .number = rows[i].index};
-        if (rows[i].index != 0 && seems_gone(member, node_peer_of(member->node, word.who)) &&
+        if (rows[i].index != 0 &&
+            (stays_in_doubt(member, word.who) || seems_gone(member, node_peer_of(member->node, word.who))) &&
             member_repeats(member, &rows[i].again_ns) && !member_has_said(member, &word))
             (void)member_say(member, &word, NODE_COOKIE_OWN);
     }
