@@ -65,6 +65,26 @@ def waiting_ends(cluster):
         assert [pusher.hear() for _ in range(2)] == [1, "y"]
 
 
+def who_leaves_while_paused_takes_nothing(cluster):
+    assert cluster.ask(1, "RPUSH", "paused", "x", "y") == 2
+    assert cluster.ask(1, "CLIENT", "PAUSE", "1000000", "WRITE") == "OK"
+    waiter(cluster, 1, "BLPOP paused 0").close()
+    waiter(cluster, 1, "CLIENT REPLY OFF", "WATCH paused", "LPOP paused").close()
+    until("its node sees them go", lambda: blocked(cluster, 1) == 0)
+    stays = waiter(cluster, 1, "BLPOP paused 0")
+    stays.say("LLEN paused")
+    assert cluster.ask(1, "CLIENT", "UNPAUSE") == "OK"
+    assert (stays.hear(), stays.hear()) == (["paused", "x"], 1)
+
+
+def no_group_takes_the_keys_of_a_waiter(cluster):
+    lines = [waiter(cluster, 1, "BLMOVE from:a to:a LEFT LEFT 0"), waiter(cluster, 1, "XREAD BLOCK 0 STREAMS x:a $")]
+    for prefix in ("from:", "to:", "x:"):
+        refused(cluster.ask(2, "GROUP.CREATE", "g", "PROTOCOL", "raft", "PREFIX", prefix), "let nobody wait")
+    for line in lines:
+        line.close()
+
+
 def each_element_goes_to_one_client(cluster):
     """Half of the workers time out all the time, which races with the pushes."""
     def work(node, timeout):
@@ -119,6 +139,8 @@ def run(cluster):
     served_in_order_of_arrival(cluster)
     all_types_wait(cluster)
     waiting_ends(cluster)
+    who_leaves_while_paused_takes_nothing(cluster)
+    no_group_takes_the_keys_of_a_waiter(cluster)
     each_element_goes_to_one_client(cluster)
     dead_nodes_swallow_nothing(cluster)
     waiters_end_with_the_cluster(cluster)

@@ -180,13 +180,19 @@ void kv_wait_count_keys(const struct kv *kv, struct service_figures *out)
     }
 }
 
+/* All keys of their commands: BLMOVE does not wait for its destination, but will write it. */
 bool kv_wait_has_prefix(const struct kv *kv, struct span prefix)
 {
-    struct items_cursor cursor = items_from(&kv->waiting.lines, 0);
-    for (struct item place; items_next(&cursor, &place);) {
-        struct span key = kv_key_name(place.key, PLACE_HEAD_SIZE);
-        if (key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0)
-            return true;
+    const struct entry *row = kv_store_find(kv, KV_OWN, span_string(WAITERS)).entry;
+    const struct items waiters = {.root = row != NULL ? entry_root(row) : NULL};
+    struct items_cursor cursor = items_from(&waiters, 0);
+    for (struct item item; items_next(&cursor, &item);) {
+        struct command command = {0};
+        (void)command_open(waiter_in(item).command, &command);
+        struct command_keys keys = command_keys_of(command_by_op(command.op), &command);
+        for (struct span key; command_keys_next(&keys, &key);)
+            if (key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0)
+                return true;
     }
     return false;
 }
