@@ -53,6 +53,7 @@ static const struct {
     {"kv", CHECK_OBJECT, OBJECT_KV},
     {"kv", CHECK_CAUSAL, 0},
     {"kv", CHECK_KV_TRANSACTIONS, 0},
+    {"collections", CHECK_OBJECT, OBJECT_COLLECTIONS},
     {"list-append", CHECK_LIST_APPEND, 0},
     {"rw-register", CHECK_RW_REGISTER, 0},
     {"bank", CHECK_BANK, 0},

@@ -21,7 +21,13 @@
  *   fenced-mutex            the same; acquire answers a token, an integer that is larger than any before
  *   counter                 add n (an integer; 1 when left out), read
  *   kv                      the string functions of Redis: see history.h; an append's answer of null, or of its own
- *                           text, says only that it happened */
+ *                           text, says only that it happened
+ *   collections             each key is one of these, and every ok has Redis' answer; a range is the list of all:
+ *                           lpush v, rpush v, lpop, rpop, blpop, brpop, llen, lrange
+ *                           sadd v, srem v, sismember v, scard, smembers
+ *                           zadd [member, score], zrem member, zscore member, zcard; zpopmin, zpopmax, bzpopmin,
+ *                           bzpopmax and zrange answer such pairs
+ *                           xadd v (an id above all before), xreadgroup (the next v of the one group), xlen, xrange */
 #ifndef LOCKSTEP_CHECK_OBJECT_H
 #define LOCKSTEP_CHECK_OBJECT_H
 
@@ -41,6 +47,7 @@ enum object_type {
     OBJECT_FENCED_MUTEX,
     OBJECT_COUNTER,
     OBJECT_KV,
+    OBJECT_COLLECTIONS,
 };
 
 enum object_level { OBJECT_LINEARIZABLE, OBJECT_SEQUENTIAL };
@@ -54,9 +61,14 @@ enum object_level { OBJECT_LINEARIZABLE, OBJECT_SEQUENTIAL };
 void object_check(const struct record *record, enum object_type type, enum object_level level,
                   const struct verdict_bounds *bounds, struct heap *heap, struct verdict *verdict);
 
+/* The same verdict on linearizability, for who judges many: where a search finds no order, the reason names the first
+ * answer that none explains, and no time is spent on a counter-history. */
+void object_decide(const struct record *record, enum object_type type, const struct verdict_bounds *bounds,
+                   struct heap *heap, struct verdict *verdict);
+
 /* Does this witness explain the record? A second opinion that shares nothing with the search: it executes the order on
  * a plain object and compares times. On false, `why` says what is wrong, or that the heap is full. Takes time in
- * proportion to the record's size. */
+ * proportion to the record's size, of collections times their own. */
 bool object_verify(const struct record *record, enum object_type type, enum object_level level,
                    const struct verdict *witness, struct heap *heap, char *why, size_t why_size);
 

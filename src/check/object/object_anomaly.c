@@ -115,6 +115,8 @@ const char *object_anomaly(const struct object_part *part)
         return counted.reads > 1 ? "reads in no order" : "wrong count";
     case OBJECT_MULTI_REGISTER:
         return "registers that never were so together";
+    case OBJECT_COLLECTIONS:
+        return "element lost, doubled or out of order";
     case OBJECT_KV:
         break;
     }

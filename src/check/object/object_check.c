@@ -19,6 +19,7 @@ struct check {
     uint32_t *parts;
     enum search_end gave_up; /* FOUND while none has */
     bool only_legal;        /* nobody wants to know what is wrong */
+    bool brief;             /* only where: see object_decide */
 };
 
 __attribute__((format(printf, 2, 3))) static void say(struct verdict *verdict, const char *format, ...)
@@ -61,6 +62,7 @@ static enum special_end try_special(struct check *check, const struct object_par
     case OBJECT_FENCED_MUTEX:
     case OBJECT_COUNTER:
     case OBJECT_KV:
+    case OBJECT_COLLECTIONS:
         break;
     }
     return SPECIAL_NONE;
@@ -131,6 +133,14 @@ static void report_illegal(struct check *check, const struct object_part *part)
     keep_culprits(check, part);
 }
 
+static void report_stuck(struct check *check)
+{
+    char text[256];
+    record_print_operation(check->objects.record, check->search.stuck, text, sizeof text);
+    check->verdict->kind = VERDICT_ILLEGAL;
+    say(check->verdict, "the first answer that no order explains is that of %s", text);
+}
+
 /* A special case has named operations that cannot be explained by themselves. Of registers and queues what is not among
  * them has no part in it: an order that explains them explains them without other values' operations, too. Reads of
  * sets show those. */
@@ -199,7 +209,9 @@ static bool check_part(struct check *check, const struct object_part *part)
         end = search_part(check, part, &thin, order, &count);
     check->search.work += special_end == SPECIAL_NONE ? 0 : part->count;
     if (end == SEARCH_EXHAUSTED) {
-        if (!check->only_legal)
+        if (check->brief && special_end == SPECIAL_NONE)
+            report_stuck(check);
+        else if (!check->only_legal)
             report_illegal(check, thin.operations != NULL ? &thin : part);
         heap_free(check->heap, thin.operations);
         return false;
@@ -339,11 +351,11 @@ static void check_sequential(struct check *check)
     }
 }
 
-void object_check(const struct record *record, enum object_type type, enum object_level level,
-                  const struct verdict_bounds *bounds, struct heap *heap, struct verdict *verdict)
+static void check_record(const struct record *record, enum object_type type, enum object_level level, bool brief,
+                         const struct verdict_bounds *bounds, struct heap *heap, struct verdict *verdict)
 {
     char why[OBJECT_WHY_SIZE];
-    struct check check = {.heap = heap, .verdict = verdict};
+    struct check check = {.heap = heap, .verdict = verdict, .brief = brief};
     *verdict = (struct verdict){.kind = VERDICT_UNKNOWN};
     if (record->incomplete) {
         say(verdict, "the memory for the history ran out");
@@ -361,4 +373,16 @@ void object_check(const struct record *record, enum object_type type, enum objec
         check_sequential(&check);
     verdict->work = check.search.work;
     check_end(&check);
+}
+
+void object_check(const struct record *record, enum object_type type, enum object_level level,
+                  const struct verdict_bounds *bounds, struct heap *heap, struct verdict *verdict)
+{
+    check_record(record, type, level, false, bounds, heap, verdict);
+}
+
+void object_decide(const struct record *record, enum object_type type, const struct verdict_bounds *bounds,
+                   struct heap *heap, struct verdict *verdict)
+{
+    check_record(record, type, OBJECT_LINEARIZABLE, true, bounds, heap, verdict);
 }

@@ -88,6 +88,7 @@ struct object_search {
     const struct verdict_bounds *bounds;
     enum object_level level;
     uint64_t work;
+    uint32_t stuck; /* after EXHAUSTED: the operation of the record whose answer is the first that no order explains */
 };
 
 /* Searches an order of these operations; after FOUND it is in `order`, places in the part, `order_count` long. */
@@ -130,6 +131,17 @@ bool stack_thin(const struct object_part *part, struct object_part *thin, uint32
 /* Makes an order of the whole part of one of the thin one; returns its length. */
 uint32_t stack_put_back(const struct object_part *part, const struct object_part *thin, const uint32_t *pair_of,
                         const uint32_t *thin_order, uint32_t thin_count, uint32_t *order);
+
+/* Collections (object_collection.c). Reads an operation that follows `before` (or NULL) on its key; returns NULL, or
+ * what is wrong with its function. The other two are its struct linearizable_model. */
+const char *collection_read(const struct record *record, const struct record_operation *from,
+                            const struct object_operation *before, struct object_operation *to);
+bool collection_apply(struct history *history, const struct history_operation *operation, uint32_t state,
+                      uint32_t *next);
+bool collection_passive(const struct history_operation *operation);
+/* In a loaded history, makes one of all elements of a list or stream that no answer shows: else the search would try
+ * open pushes in every order, which nobody can tell apart. */
+void collection_merge_unseen(const struct object_part *part, struct history *history);
 
 /* Names what is wrong with the operations that are not relaxed. */
 const char *object_anomaly(const struct object_part *part);

@@ -241,6 +241,7 @@ bool object_load(const struct object_part *part, struct history *history)
 {
     struct loader loader = {.part = part, .record = part->objects->record, .history = history};
     history_clear(history);
+    history->record = loader.record;
     for (uint32_t at = 0; at < part->count; at++) {
         struct history_operation *added = add(&loader, &part->operations[at]);
         if (added == NULL)

@@ -299,6 +299,7 @@ const struct linearizable_model *object_model(enum object_type type)
         [OBJECT_QUEUE] = {queue_apply, line_passive},           [OBJECT_STACK] = {stack_apply, line_passive},
         [OBJECT_MUTEX] = {mutex_apply, never_passive},          [OBJECT_FENCED_MUTEX] = {fenced_apply, never_passive},
         [OBJECT_COUNTER] = {counter_apply, counter_passive},
+        [OBJECT_COLLECTIONS] = {collection_apply, collection_passive},
     };
     return type == OBJECT_REGISTER || type == OBJECT_KV ? NULL : &models[type];
 }

@@ -61,6 +61,7 @@ static const char *choose(const struct simulated *object, enum object_type type,
         return coin ? "set" : "get";
     case OBJECT_REGISTER:
     case OBJECT_MULTI_REGISTER:
+    case OBJECT_COLLECTIONS:
         break;
     }
     return coin ? "write" : "read";
@@ -101,6 +102,7 @@ static bool execute(struct simulated *object, enum object_type type, const char 
     case OBJECT_REGISTER:
     case OBJECT_MULTI_REGISTER:
     case OBJECT_KV:
+    case OBJECT_COLLECTIONS:
         break;
     }
     if (called != VALUE_NONE)

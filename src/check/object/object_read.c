@@ -358,10 +358,19 @@ static bool make_room(struct objects *objects, const uint32_t *object_of)
     return true;
 }
 
+static bool read_any(struct reader *reader, const struct record_operation *from, const struct object_operation *before,
+                     struct object_operation *to)
+{
+    if (reader->objects->type != OBJECT_COLLECTIONS)
+        return reader->objects->type == OBJECT_KV ? read_kv(reader, from, to) : read_operation(reader, from, to);
+    const char *wrong = collection_read(reader->record, from, before, to);
+    return wrong == NULL || refuse(reader, from, wrong);
+}
+
 static bool read_all(struct reader *reader, const uint32_t *object_of)
 {
     struct objects *objects = reader->objects;
-    for (uint32_t at = 0; at < reader->record->operation_count; at++) {
+    for (uint32_t at = 0, seen = 0; at < reader->record->operation_count; at++) {
         const struct record_operation *from = &reader->record->operations[at];
         struct object_operation *to = &objects->operations[objects->starts[object_of[at] + 1]++];
         *to = (struct object_operation){
@@ -374,7 +383,9 @@ static bool read_all(struct reader *reader, const uint32_t *object_of)
             .completed = from->outcome == RECORD_OK ? from->completed : RECORD_NEVER,
         };
         certain(from, to);
-        if (!(objects->type == OBJECT_KV ? read_kv(reader, from, to) : read_operation(reader, from, to)))
+        bool first = object_of[at] == seen; /* objects are numbered as they appear */
+        seen += first;
+        if (!read_any(reader, from, first ? NULL : to - 1, to))
             return false;
     }
     return true;

@@ -82,6 +82,8 @@ enum search_end object_search(struct object_search *search, const struct object_
         return SEARCH_MEMORY;
     if (part->objects->type == OBJECT_STACK)
         stack_annotate(part, search->history);
+    if (part->objects->type == OBJECT_COLLECTIONS)
+        collection_merge_unseen(part, search->history);
     uint32_t *events = checker->events.data;
     /* Ends lie behind the events; both are of four-byte words. */
     mark_elements(part, 1);
@@ -94,6 +96,11 @@ enum search_end object_search(struct object_search *search, const struct object_
     if (!linearizable_prepare(checker, search->history, events, count))
         return SEARCH_MEMORY;
     enum search_end end = linearizable_search(checker, search->history, work_max, &search->work, &deadline);
+    if (end == SEARCH_EXHAUSTED) {
+        const struct deadline *deadlines = checker->key.deadlines.data;
+        const struct task *tasks = checker->key.tasks.data;
+        search->stuck = part->operations[tasks[deadlines[deadline].task].operation - search->history->operations].id;
+    }
     if (end == SEARCH_FOUND && order != NULL)
         *order_count = linearizable_order(checker, search->history, order);
     return end;

@@ -66,6 +66,7 @@ static inline const char *tool_call(struct record *record, enum object_type type
     case OBJECT_COUNTER:
         return dice < 4 ? "add" : "read";
     case OBJECT_KV:
+    case OBJECT_COLLECTIONS: /* object_collection_test.c draws its own */
         break;
     }
     static const char *const functions[] = {"get", "set", "append", "incr", "setnx", "del", "cas", "getset"};

@@ -84,6 +84,7 @@ struct history_operation {
 
 struct history {
     struct heap *heap; /* borrowed */
+    const struct record *record; /* borrowed: the one that it was loaded from, if any */
     struct intern keys, values;
     struct history_operation *operations;
     uint32_t operation_count, operation_capacity;

@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 #include "base/number.h"
 #include "check/object/object.h"
+#include "check/object/verify_collection.h"
 
 /* One object, whatever its type. What it holds is indexed by value: a table has an entry for each. */
 struct plain {
@@ -18,6 +19,7 @@ struct plain {
     bool held;
     struct buffer bytes; /* kv */
     bool full;
+    struct plain_collection collection;
 };
 
 struct verifier {
@@ -320,6 +322,9 @@ static bool execute(struct verifier *verifier, uint32_t id)
     case OBJECT_COUNTER:
         fits = do_counter(verifier, operation, ok);
         break;
+    case OBJECT_COLLECTIONS:
+        fits = verify_collection_step(&verifier->plain.collection, operation);
+        break;
     case OBJECT_KV:
         fits = do_kv(verifier, operation, ok);
         break;
@@ -334,6 +339,7 @@ static void object_begin(struct verifier *verifier)
     plain->value = VALUE_NONE;
     plain->front = plain->back = plain->element_count = 0;
     plain->number = 0;
+    plain->collection = (struct plain_collection){.record = verifier->record, .elements = plain->line};
     plain->token = INT64_MIN;
     plain->held = plain->full = false;
     buffer_clear(&plain->bytes);
