@@ -18,6 +18,7 @@ hashes() {
     "$@" raft --seeds 1..20 --time 10s --hash | grep '^seed' >"$out"
     "$@" two-phase-commit --seeds 1..5 --time 10s --hash | grep '^seed' >>"$out"
     "$@" raft --service desk --seeds 1..3 --time 10s --hash | grep '^seed' >>"$out"
+    "$@" raft --workload all --seeds 1..3 --time 10s --hash | grep '^seed' >>"$out"
     "$@" pbft --nodes 4 --seeds 1..5 --time 10s --hash | grep '^seed' >>"$out"
     [ "$(wc -l <"$out")" -ge 30 ] || fail "no hashes from $1"
 }

@@ -36,11 +36,15 @@ void sim_history_take(struct sim_history *history, const struct campaign_options
     struct heap *heap = heap_create_system(HEAP_BYTES);
     struct record *record = heap == NULL ? NULL : record_create(heap);
     errno = ENOMEM;
-    history->written = record != NULL && run_history(world, options->world.client_count, record) &&
+    history->written = record != NULL && run_history(world, options->world.client_count, 0, record) &&
                        write_history(record, history->file);
     if (!history->written)
         complain(history, strerror(errno));
     heap_destroy_system(heap);
+    if (!world_history_whole(world))
+        fprintf(stderr,
+                "lockstep sim: %s: any key could be evicted in this run, so `lockstep check` may call it illegal\n",
+                history->path);
     if ((result->world.classes_drawn & (WORLD_VALUE | WORLD_TRANSITION | WORLD_BYZANTINE)) != 0)
         fprintf(
             stderr,

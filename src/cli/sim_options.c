@@ -80,6 +80,12 @@ static const char *take_service(void *field, const struct option *option, const 
     return strcmp(value, world->service->name) == 0 ? NULL : "the protocol's own, or desk in the place of kv";
 }
 
+static const char *take_workload(void *field, const struct option *option, const char *value)
+{
+    (void)option;
+    return world_workload_find(value, field) ? NULL : "strings or all";
+}
+
 static void print_rules(FILE *out, const struct protocol *protocol, const char *separator)
 {
     struct mutant mutant;
@@ -114,7 +120,7 @@ static const char *take_breaks(void *field, const struct option *option, const c
 #define AT(field) OPTION_AT(struct sim_options, field)
 
 enum {
-    REPLAYED = 10
+    REPLAYED = 11
 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
@@ -127,6 +133,8 @@ static const struct option sim_table[] = {
              "wrong answers are the faults that `value` draws"},
     {"service", 0, OPTION_OWN, "NAME", AT(campaign.world), .take = take_service,
      .help = "desk, in the place of kv: clients wait and listen, and the service calls another group and a connector"},
+    {"workload", 0, OPTION_OWN, "NAME", AT(campaign.world.workload), .take = take_workload,
+     .help = "what clients of kv ask: strings (the default), or all, which draws commands of all families"},
     {"clients", 0, OPTION_NUMBER, "N", AT(campaign.world.client_count), 1, CLIENTS_MAX, .help = "simulated clients"},
     {"time", 0, OPTION_SECONDS, "TIME", AT(campaign.world.time_ns), 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
      .help = "virtual time of a run: 500ms, 60s, 5m"},
@@ -181,6 +189,8 @@ static void check_together(const struct sim_options *options)
         {told && (resumed || shrunk), "--history goes with neither --resume nor --shrink"},
         {told && strcmp(world->service->name, "kv") != 0,
          "--history is of clients that read and write keys, as those of raft, paxos and pbft do"},
+        {world->workload == WORKLOAD_ALL && strcmp(world->service->name, "kv") != 0,
+         "--workload all is for the service kv, as under raft, paxos and pbft"},
         {world->k > world->node_count, "--k is more than there are nodes"},
         {world->dead > world->node_count, "--dead is more than there are nodes"},
         {!world_gateways_fit(world, gateways, sizeof gateways), gateways},

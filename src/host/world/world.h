@@ -148,6 +148,11 @@ struct world_ear {
     void (*answered)(void *context, struct world *world, const struct world_answer *answer);
 };
 
+/* What clients of kv ask by themselves: a few commands on strings, or those of all families (world_families.h). */
+enum world_workload { WORKLOAD_STRINGS, WORKLOAD_ALL };
+/* By its name, "strings" or "all"; false for another. */
+bool world_workload_find(const char *name, enum world_workload *out);
+
 struct world_options {
     uint64_t seed;
     const struct protocol *protocol;
@@ -160,6 +165,7 @@ struct world_options {
     uint32_t vote; /* answers that gateways of a group that masks crashes compare; 0: they believe the first one */
     uint32_t gateway_ablations; /* of the voter, where `ablations` are the members' */
     uint32_t client_count;
+    enum world_workload workload;
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
     uint32_t faults;    /* enum world_fault, those that may be drawn */
     uint32_t claims;    /* enum world_fault, those that are inside the contract; 0: those that the card claims */

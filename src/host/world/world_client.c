@@ -9,6 +9,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_families.h"
 #include "host/world/world_state.h"
 
 enum { RECONNECT_MS_MAX = 100, LEAVE_ONE_IN = 40, BACK_OFF_DOUBLINGS_MAX = 5, BACK_OFF_S_MAX = 2 };
@@ -82,6 +83,7 @@ static void disconnect(struct world *world, struct client *client, bool tell)
         wire_send(world, wire, true, LETTER_CLOSE, (struct span){0});
     wire->client_gone = true;
     client->wire = NULL;
+    client->database = 0;
     reply_abandon(world, client);
     buffer_clear(&client->in);
     buffer_clear(&client->out);
@@ -200,7 +202,7 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
     if (client->wire != NULL)
         place = client->wire->place;
     if (world->desk == NULL) {
-        workload_ask(world, client, place + 1);
+        (world->options.workload == WORKLOAD_ALL ? families_ask : workload_ask)(world, client, place + 1);
     } else if (!desk_ask(world, client, place + 1)) {
         act_later(world, client, world->think_ns);
         return;

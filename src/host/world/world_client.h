@@ -16,6 +16,16 @@ enum world_op {
     WORLD_OP_DEL,
     WORLD_OP_INCR,
     WORLD_OP_COUNT,
+    WORLD_OP_FORM = WORLD_OP_COUNT, /* none of those */
+};
+
+/* A way to ask a function of the model `collections` (check/object/object.h). */
+struct world_form {
+    const char *pattern;
+    const char *function; /* NULL: the model does not notice it */
+    /* A letter for each word of an answer: t text, n number, - of no account. After *, a list of any number of such. */
+    const char *answer;
+    bool reads;
 };
 
 enum world_outcome {
@@ -39,8 +49,16 @@ struct world_operation {
     struct span argument; /* SET, GETSET, SETNX, APPEND */
     enum world_result_kind result;
     int64_t integer;
-    struct span string;
+    struct span string;            /* of a form: all strings and numbers of the answer, each with a blank behind it */
+    const struct world_form *form; /* WORLD_OP_FORM, as the two below; else NULL */
+    uint32_t database;
+    struct span score;
 };
+
+static inline bool world_operation_reads(const struct world_operation *operation)
+{
+    return operation->form != NULL ? operation->form->reads : operation->op == WORLD_OP_GET;
+}
 
 const char *world_op_name(enum world_op op);
 /* Does it take a value, beside its key? */

@@ -154,6 +154,8 @@ static void check_digest(struct process *process, uint64_t index)
     struct world *world = process->world;
     struct digest_entry *entry = &world->digests[index / DIGEST_EVERY % DIGESTS_KEPT];
     uint64_t digest = node_digest(process->node, WORLD_GROUP);
+    if (world->options.workload == WORKLOAD_ALL) /* so that builds whose services compute differently differ */
+        world->hash = hash_mix(world->hash, digest);
     if (entry->index != index || world->processes[entry->place].turned) {
         *entry = (struct digest_entry){.index = index, .digest = digest, .place = process->place};
         return;

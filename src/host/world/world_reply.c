@@ -4,6 +4,7 @@
 #include "base/number.h"
 #include "base/panic.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_families.h"
 #include "host/world/world_state.h"
 
 /* ---- RESP ---- */
@@ -12,6 +13,7 @@ struct answer_value {
     char kind; /* the RESP mark; '_' for every null */
     int64_t integer;
     struct span text;
+    struct span whole; /* with what it contains; set for answered() */
 };
 
 /* Reads one value's mark and line, and for strings the bytes. 0: not whole; -1: no RESP. For aggregates only the
@@ -100,8 +102,8 @@ static bool fits(enum world_op op, char kind)
     case WORLD_OP_DEL:
     case WORLD_OP_INCR:
         return kind == ':';
-    case WORLD_OP_COUNT:
-        break;
+    case WORLD_OP_FORM:
+        return true; /* its model judges */
     }
     return false;
 }
@@ -113,7 +115,7 @@ static bool misled(struct world *world, struct client *client, struct world_oper
     if (!world->processes[client->wire->place].turned)
         return false;
     operation->complete_ns = INT64_MAX;
-    if (!refused && operation->after_heal && operation->op != WORLD_OP_GET)
+    if (!refused && operation->after_heal && !world_operation_reads(operation))
         client->wrote_after_heal = true;
     return true;
 }
@@ -129,9 +131,25 @@ static struct span keep(struct world *world, struct span bytes)
     return span_of(copy, bytes.size);
 }
 
+static struct span keep_words(struct world *world, struct span whole)
+{
+    struct buffer words;
+    buffer_init(&words, world->heap);
+    for (size_t at = 0; at < whole.size;) {
+        struct answer_value value = {0};
+        at += (size_t)read_value(span_of(whole.data + at, whole.size - at), &value);
+        if (strchr("*%~_", value.kind) == NULL)
+            invariant(buffer_append(&words, value.text.data, value.text.size) && buffer_append(&words, " ", 1),
+                      "the world's region has room for its history");
+    }
+    return buffer_span(&words);
+}
+
 static void take_result(struct world *world, struct world_operation *operation, const struct answer_value *value)
 {
-    if (value->kind == '$') {
+    if (operation->form != NULL) {
+        operation->string = keep_words(world, value->whole);
+    } else if (value->kind == '$') {
         operation->result = WORLD_RESULT_STRING;
         operation->string = keep(world, value->text);
     } else if (value->kind == ':') {
@@ -142,11 +160,30 @@ static void take_result(struct world *world, struct world_operation *operation, 
     }
 }
 
+/* Under WORKLOAD_ALL: errors by which a checked form says that it did nothing, */
+static bool is_in_vain(struct span text)
+{
+    return begins(text, "NOGROUP") || begins(text, "ERR there is nothing to take") ||
+           begins(text, "ERR the connection ended while");
+}
+
+/* and those that none of its commands deserves. */
+static bool is_misunderstood(const struct world *world, const struct answer_value *value)
+{
+    return world->options.workload == WORKLOAD_ALL && world->options.ear.answered == NULL && value->kind == '-' &&
+           (begins(value->text, "ERR unknown") || begins(value->text, "ERR syntax") ||
+            begins(value->text, "ERR wrong number") || begins(value->text, "ERR Error compiling"));
+}
+
 /* False: an answer that no server may give. */
 static bool answered(struct world *world, struct client *client, const struct expected *expected,
                      const struct answer_value *value)
 {
-    client->failures = value->kind == '-' ? client->failures + 1 : 0;
+    bool errors_are_usual = world->options.workload == WORKLOAD_ALL;
+    bool failed = value->kind == '-' && (!errors_are_usual || is_refusal(value->text) || is_open(value->text));
+    client->failures = failed ? client->failures + 1 : 0;
+    if (value->kind != '-')
+        families_answered(client, expected);
     if (world->desk != NULL && value->kind != '-')
         desk_answered(world, client, expected->note, (uint64_t)value->integer);
     if (expected->operation == SIZE_MAX)
@@ -162,13 +199,14 @@ static bool answered(struct world *world, struct client *client, const struct ex
         }
         operation->outcome = WORLD_FAIL;
         /* Who asks what it likes gets errors as it deserves, and judges them itself. */
-        return is_refusal(value->text) || world->options.ear.answered != NULL;
+        return is_refusal(value->text) || (errors_are_usual && is_in_vain(value->text)) ||
+               world->options.ear.answered != NULL;
     }
     operation->outcome = WORLD_OK;
     if (!fits(operation->op, value->kind))
         return false;
     take_result(world, operation, value);
-    if (operation->after_heal && operation->op != WORLD_OP_GET)
+    if (operation->after_heal && !world_operation_reads(operation))
         client->wrote_after_heal = true;
     return true;
 }
@@ -218,7 +256,9 @@ static bool answered_transaction(struct world *world, struct client *client, str
     if (value.kind != '*' || value.integer != (int64_t)(client->queued.count - client->queued.first))
         return false;
     for (size_t at = (size_t)size; next_queued(client, &expected); at += (size_t)size) {
-        size = read_value(span_of(whole.data + at, whole.size - at), &value);
+        size = value_size(span_of(whole.data + at, whole.size - at));
+        value.whole = span_of(whole.data + at, (size_t)size);
+        (void)read_value(value.whole, &value);
         fine = answered(world, client, &expected, &value) && fine;
     }
     return fine;
@@ -253,11 +293,15 @@ static bool take_value(struct world *world, struct client *client, struct span w
     struct expectations *waiting = &client->waiting;
     if (world->desk != NULL && whole.data[0] == '>')
         return take_push(world, client, whole);
+    if (world->options.workload == WORKLOAD_ALL && begins(whole, ">3\r\n$7\r\nmessage\r\n"))
+        return true;
     if (waiting->first == waiting->count)
         return false;
     struct expected expected = waiting->list[waiting->first++];
-    struct answer_value value;
+    struct answer_value value = {.whole = whole};
     (void)read_value(whole, &value);
+    if (is_misunderstood(world, &value))
+        return false;
     reply_tell(world, client, &expected, value.kind == '-' ? WORLD_ANSWER_ERROR : WORLD_ANSWER_VALUE, whole);
     switch (expected.kind) {
     case EXPECTED_ANSWER:

@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "base/panic.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_families.h"
 #include "host/world/world_state.h"
 
 /* ---- words ---- */
@@ -133,6 +134,26 @@ static size_t record(struct world *world, const struct client *client, const str
     return place;
 }
 
+/* The same under WORKLOAD_ALL. */
+static size_t record_form(struct world *world, struct client *client, const struct words *words)
+{
+    struct world_operation operation;
+    struct span key;
+    if (!families_note(world, client, words, &operation, &key))
+        return SIZE_MAX;
+    operation.client = client->number;
+    operation.key = key_number(world, key);
+    operation.after_heal = world->healed;
+    operation.stale_allowed = client->readonly && operation.form->reads;
+    operation.invoke_ns = world->now_ns;
+    operation.complete_ns = INT64_MAX;
+    operation.argument = keep(world, operation.argument);
+    operation.score = keep(world, operation.score);
+    size_t place = history_add(world);
+    world->history.list[place] = operation;
+    return place;
+}
+
 /* ---- what is waited for ---- */
 
 void expectations_add(struct world *world, struct expectations *expectations, const struct expected *expected)
@@ -164,6 +185,8 @@ void request_write(struct world *world, struct client *client, struct span text,
     } else if (client->transaction && word_is(words->list[0], "EXEC")) {
         kind = EXPECTED_EXEC;
         client->transaction = false;
+    } else if (world->options.workload == WORKLOAD_ALL) {
+        operation = record_form(world, client, words);
     } else {
         operation = record(world, client, words);
     }

@@ -218,6 +218,8 @@ struct client {
     uint64_t requests; /* so far */
     uint32_t failures; /* requests in a row that were left open or refused */
     bool wrote_after_heal;
+    uint32_t database, selected; /* WORKLOAD_ALL: of its connection; what that is once the SELECT is answered, */
+    uint64_t select_number;      /* which is this request */
 };
 
 struct history {
@@ -367,6 +369,7 @@ void client_flush(struct world *world, struct client *client);
 void client_heal(struct world *world, struct client *client);
 
 /* ---- world_workload.c: what clients ask when they ask by themselves ---- */
+void workload_say(struct world *world, struct client *client, uint32_t node, const char *text);
 void workload_ask(struct world *world, struct client *client, uint32_t node);
 void workload_ask_raw(struct world *world, struct client *client);
 

@@ -11,7 +11,13 @@
 enum { COUNTER_ONE_IN = 4, TEXT_SIZE = 96, ACCOUNTS = 6, OPENING_BALANCE = 100, AMOUNT_MAX = 30, PROPOSALS = 5,
        TILL_ACCOUNTS = 3 };
 
-static void ask(struct world *world, struct client *client, uint32_t node, const char *text)
+bool world_workload_find(const char *name, enum world_workload *out)
+{
+    *out = strcmp(name, "all") == 0 ? WORKLOAD_ALL : WORKLOAD_STRINGS;
+    return *out == WORKLOAD_ALL || strcmp(name, "strings") == 0;
+}
+
+void workload_say(struct world *world, struct client *client, uint32_t node, const char *text)
 {
     world_do(world, &(struct plan_item){.kind = PLAN_REQUEST,
                                         .at_ns = world->now_ns,
@@ -59,7 +65,7 @@ static void ask_one(struct world *world, struct client *client, uint32_t node, b
     if (world_op_writes_value(op))
         snprintf(text + length, sizeof text - (size_t)length, " %u.%s%llu;", client->number, world->healed ? "h" : "",
                  (unsigned long long)++client->value_number);
-    ask(world, client, node, text);
+    workload_say(world, client, node, text);
 }
 
 void workload_ask(struct world *world, struct client *client, uint32_t node)
@@ -71,11 +77,11 @@ void workload_ask(struct world *world, struct client *client, uint32_t node)
         count = 2 + random_below(&client->random, drawn < 90 ? 4 : 2);
     bool transaction = drawn >= 90 && client->failures == 0;
     if (transaction)
-        ask(world, client, node, "MULTI");
+        workload_say(world, client, node, "MULTI");
     for (uint64_t i = 0; i < count; i++)
         ask_one(world, client, node, write);
     if (transaction)
-        ask(world, client, node, "EXEC");
+        workload_say(world, client, node, "EXEC");
 }
 
 /* ---- services that RESP does not reach ---- */
@@ -92,7 +98,7 @@ static void ask_account(struct world *world, struct client *client, uint32_t nod
         snprintf(text, sizeof text, "TRANSFER account-%c account-%c %llu", from, to,
                  (unsigned long long)(1 + random_below(random, AMOUNT_MAX)));
     }
-    ask(world, client, node, text);
+    workload_say(world, client, node, text);
 }
 
 /* As much is paid out as in, so that accounts are often about to be overdrawn. */
@@ -106,7 +112,7 @@ static void ask_till(struct world *world, struct client *client, uint32_t node, 
     else
         snprintf(text, sizeof text, "%s account-%c %llu", random_chance(random, 1, 2) ? "DEPOSIT" : "WITHDRAW", name,
                  amount);
-    ask(world, client, node, text);
+    workload_say(world, client, node, text);
 }
 
 /* Few values, so that members often propose the same. */
@@ -114,7 +120,7 @@ static void ask_proposal(struct world *world, struct client *client, uint32_t no
 {
     char text[TEXT_SIZE];
     snprintf(text, sizeof text, "PROPOSE %llu", (unsigned long long)random_below(&client->random, PROPOSALS));
-    ask(world, client, node, text);
+    workload_say(world, client, node, text);
 }
 
 void workload_ask_raw(struct world *world, struct client *client)
@@ -128,5 +134,5 @@ void workload_ask_raw(struct world *world, struct client *client)
     else if (strcmp(world->options.service->name, "proposal") == 0)
         ask_proposal(world, client, node);
     else
-        ask(world, client, node, read ? "COUNT" : "SNAPSHOT");
+        workload_say(world, client, node, read ? "COUNT" : "SNAPSHOT");
 }

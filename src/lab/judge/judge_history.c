@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "check/object/linearizable.h"
+#include "check/object/object.h"
 #include "check/object/search_history.h"
+#include "lab/search/run_history.h"
 
 /* Configurations a key: a run in a thousand needs more, and would take longer than all others together. */
-enum { WORK_MAX = 1000000, SPOILT_BYTES_MAX = 64 << 10 };
+enum { WORK_MAX = 1000000, COLLECTION_WORK_MAX = 100000, SPOILT_BYTES_MAX = 64 << 10 };
 
 /* Commands of nodes whose word did not count, one after the other; of so many that nobody can tell, all keys are
  * spoilt. */
@@ -138,18 +140,51 @@ static void add(struct history *history, const struct world *world, const struct
                 operation->complete_ns);
 }
 
+static bool is_spoilt(const struct judge_history *judge, const struct world *world, uint32_t key)
+{
+    return judge->all_spoilt || holds(span_of(judge->spoilt, judge->spoilt_size), world_key_name(world, key));
+}
+
+static bool check_collections(struct judge_history *judge, struct world *world, const char *property)
+{
+    size_t count;
+    const struct world_operation *operations = world_history(world, &count);
+    uint32_t client_count = 0, key_count = 0;
+    uint64_t spoilt = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (operations[i].client >= client_count)
+            client_count = operations[i].client + 1;
+        for (; key_count <= operations[i].key; key_count++)
+            spoilt |= (uint64_t)is_spoilt(judge, world, key_count) << key_count;
+    }
+    struct heap *heap = judge->history->heap;
+    struct record *record = record_create(heap);
+    struct verdict verdict = {.kind = VERDICT_UNKNOWN};
+    if (record != NULL && run_history(world, client_count, spoilt, record))
+        object_decide(record, OBJECT_COLLECTIONS, &(struct verdict_bounds){.work_max = COLLECTION_WORK_MAX}, heap,
+                      &verdict);
+    bool decided = verdict.kind != VERDICT_UNKNOWN;
+    if (verdict.kind == VERDICT_ILLEGAL)
+        world_violate(world, property, verdict.reason);
+    else if (strstr(verdict.reason, "it is no history") == verdict.reason)
+        world_violate(world, "REPLY", verdict.reason);
+    verdict_clear(&verdict, heap);
+    record_free(record);
+    return decided;
+}
+
 bool judge_history_check(struct judge_history *judge, struct world *world, const char *property)
 {
     size_t count;
     const struct world_operation *operations = world_history(world, &count);
     if (!world_history_whole(world))
         return true; /* a script asked what the history cannot tell, and judges by itself */
+    if (count > 0 && operations[0].form != NULL)
+        return check_collections(judge, world, property);
     history_clear(judge->history);
     for (size_t i = 0; i < count; i++) {
         bool says_nothing = operations[i].op == WORLD_OP_GET && operations[i].outcome != WORLD_OK;
-        bool spoilt = judge->all_spoilt || holds(span_of(judge->spoilt, judge->spoilt_size),
-                                                 world_key_name(world, operations[i].key));
-        if (!operations[i].stale_allowed && !says_nothing && !spoilt)
+        if (!operations[i].stale_allowed && !says_nothing && !is_spoilt(judge, world, operations[i].key))
             add(judge->history, world, &operations[i]);
     }
     history_order(judge->history);

@@ -10,8 +10,11 @@
 #include <sys/mman.h>
 
 #include "lab/judge/judge_history.h"
+#include "base/time.h"
 #include "lab/search/mutants.h"
 #include "protocol/registry.h"
+#include "service/commands.h"
+#include "service/kv/kv.h"
 
 enum { SEEDS_MAX = 30, HEAP_BYTES = 512 << 20 };
 
@@ -71,8 +74,57 @@ static void what_a_liar_wrote_is_left_out(void **state)
     munmap(region, region_size);
 }
 
+/* A mutant of kv that executes one op twice. All members would do so alike, so that only a model can tell. */
+static uint16_t doubled_op;
+
+static void deliver_doubled(void *self, const struct delivery *delivery, struct service_out *out)
+{
+    kv_service.deliver(self, delivery, out);
+    if (delivery->command.op != doubled_op || out->reply->size == 0)
+        return;
+    buffer_clear(out->reply);
+    kv_service.deliver(self, delivery, out);
+}
+
+static void mutants_of_each_collection_are_found(void **state)
+{
+    (void)state;
+    static const struct {
+        uint16_t op;
+        const char *key; /* NULL: it does no harm */
+    } mutants[] = {{OP_LLEN, NULL},
+                   {OP_BLPOP, "checked-list"},
+                   {OP_SADD, "checked-set"},
+                   {OP_BZPOPMIN, "checked-zset"},
+                   {OP_XADD, "checked-stream"}};
+    struct service service = kv_service;
+    service.deliver = deliver_doubled;
+    struct world_options options = {.seed = 2,
+                                    .protocol = protocol_find("raft"),
+                                    .service = &service,
+                                    .node_count = 1,
+                                    .client_count = 8,
+                                    .workload = WORKLOAD_ALL,
+                                    .time_ns = 30 * NS_PER_S};
+    size_t region_size = world_region_size(&options);
+    void *region = reserve(region_size), *bytes = reserve(HEAP_BYTES);
+    struct judge_history *judge = judge_history_create(heap_init(bytes, HEAP_BYTES));
+    for (size_t i = 0; i < sizeof mutants / sizeof mutants[0]; i++) {
+        struct world_result result;
+        struct world *world = NULL;
+        doubled_op = mutants[i].op;
+        world_run(region, region_size, &options, &result, &world);
+        assert_false(result.violated);
+        assert_int_equal(refused(judge, world, &result, false, ""), mutants[i].key != NULL);
+        assert_true(mutants[i].key == NULL || strstr(result.sentence, mutants[i].key) != NULL);
+    }
+    munmap(bytes, HEAP_BYTES);
+    munmap(region, region_size);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(what_a_liar_wrote_is_left_out)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(what_a_liar_wrote_is_left_out),
+                                       cmocka_unit_test(mutants_of_each_collection_are_found)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

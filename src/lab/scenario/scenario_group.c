@@ -105,6 +105,12 @@ static void take_heal(lua_State *state, struct world_options *options)
     options->heal_at_ns = strcmp(text, "never") == 0 ? PLAN_FOREVER : take_positive_time(state, "heal");
 }
 
+static void take_workload(lua_State *state, struct world_options *options)
+{
+    if (!world_workload_find(luaL_checkstring(state, -1), &options->workload))
+        luaL_error(state, "a workload is \"strings\" or \"all\"");
+}
+
 /* One entry of group{}, whose value is at the top. */
 static void take_setting(lua_State *state, struct stage *stage, const char *name)
 {
@@ -115,6 +121,8 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         take_service(state, options);
     else if (strcmp(name, "clients") == 0)
         options->client_count = take_count(state, name, 0, 64);
+    else if (strcmp(name, "workload") == 0)
+        take_workload(state, options);
     else if (strcmp(name, "gateways") == 0)
         options->gateways = take_count(state, name, 0, WORLD_NODES_MAX - 1);
     else if (strcmp(name, "vote") == 0)
@@ -138,8 +146,11 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
     else if (strcmp(name, "drawn") == 0)
         options->calm = !lua_toboolean(state, -1);
     else
-        luaL_error(state, "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
-                   "latency, elections, append_bytes, checkpoint_bytes, drawn", name);
+        luaL_error(
+            state,
+            "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
+            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload",
+            name);
 }
 
 static void take_first_settings(lua_State *state, struct world_options *options)

@@ -93,6 +93,8 @@ static void write_group(FILE *out, const struct world_options *options)
         write_u64(out, "gateways", options->gateways);
     if (options->vote > 0)
         write_u64(out, "vote", options->vote);
+    if (options->workload == WORKLOAD_ALL)
+        fputs(", workload = \"all\"", out);
     write_u64(out, "seed", options->seed);
     write_breaks(out, options);
     fputs(",\n    drawn = ", out);

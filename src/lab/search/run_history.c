@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
+#include "base/number.h"
+
 struct happening {
     int64_t at_ns;
     uint32_t operation;
@@ -49,16 +52,75 @@ static uint32_t text(struct record *record, const char *name)
     return record_text(record, span_string(name));
 }
 
-static uint32_t function_of(struct record *record, enum world_op op)
+static uint32_t function_of(struct record *record, const struct world_operation *operation)
 {
     static const char *const names[WORLD_OP_COUNT] = {
         [WORLD_OP_GET] = "get",       [WORLD_OP_SET] = "set", [WORLD_OP_GETSET] = "getset", [WORLD_OP_SETNX] = "setnx",
         [WORLD_OP_APPEND] = "append", [WORLD_OP_DEL] = "del", [WORLD_OP_INCR] = "incr"};
-    return text(record, names[op]);
+    return text(record, operation->form != NULL ? operation->form->function : names[operation->op]);
+}
+
+static uint32_t number_of(struct record *record, struct span word)
+{
+    double number;
+    return number_parse_double(word, &number) ? record_real(record, number) : record_text(record, word);
+}
+
+static uint32_t pair_of(struct record *record, uint32_t first, uint32_t second)
+{
+    return record_list(record, VALUE_LIST, (uint32_t[]){first, second}, 2);
+}
+
+static uint32_t key_of(struct record *record, const struct world *world, const struct world_operation *operation)
+{
+    uint32_t name = record_text(record, world_key_name(world, operation->key));
+    return operation->form != NULL ? pair_of(record, record_integer(record, operation->database), name) : name;
+}
+
+static uint32_t argument_of(struct record *record, const struct world_operation *operation)
+{
+    if (!world_op_writes_value(operation->op) && operation->argument.size == 0)
+        return VALUE_NONE;
+    uint32_t value = record_text(record, operation->argument);
+    return operation->score.size > 0 ? pair_of(record, value, number_of(record, operation->score)) : value;
+}
+
+/* Takes a word for each letter (world_form.answer); two that count are a pair. */
+static uint32_t take_element(struct record *record, const char *letters, struct span *words)
+{
+    uint32_t element = VALUE_NONE;
+    for (; *letters != '\0' && words->size > 0; letters++) {
+        struct span word = {.data = words->data};
+        while (word.data[word.size] != ' ')
+            word.size++;
+        *words = span_of(word.data + word.size + 1, words->size - word.size - 1);
+        if (*letters == '-')
+            continue;
+        uint32_t value = *letters == 'n' ? number_of(record, word) : record_text(record, word);
+        element = element == VALUE_NONE ? value : pair_of(record, element, value);
+    }
+    return element == VALUE_NONE ? record_null(record) : element;
+}
+
+static uint32_t answer_of_form(struct record *record, const char *letters, struct span words)
+{
+    bool list = letters[0] == '*';
+    uint32_t *elements = NULL, count = 0, capacity = 0;
+    while (words.size > 0) {
+        uint32_t element = take_element(record, letters + list, &words);
+        record->incomplete |= !array_append(record->heap, &elements, &count, &capacity, element);
+    }
+    uint32_t answer = list || count > 1 ? record_list(record, VALUE_LIST, elements, count)
+                      : count == 1      ? elements[0]
+                                        : record_null(record);
+    heap_free(record->heap, elements);
+    return answer;
 }
 
 static uint32_t answer_of(struct record *record, const struct world_operation *operation)
 {
+    if (operation->form != NULL)
+        return answer_of_form(record, operation->form->answer, operation->string);
     switch (operation->result) {
     case WORLD_RESULT_NONE:
         break;
@@ -82,10 +144,9 @@ static void begin(struct lanes *lanes, const struct world *world, const struct w
     }
     lanes->busy[process] = true;
     lanes->process_of[at] = process;
-    uint32_t value = world_op_writes_value(operation->op) ? record_text(record, operation->argument) : VALUE_NONE;
-    lanes->id_of[at] = record_invoke(record, record_process(record, process), function_of(record, operation->op),
-                                     record_text(record, world_key_name(world, operation->key)), value,
-                                     operation->invoke_ns);
+    uint32_t value = argument_of(record, operation), key = key_of(record, world, operation);
+    lanes->id_of[at] = record_invoke(record, record_process(record, process), function_of(record, operation), key,
+                                     value, operation->invoke_ns);
 }
 
 static void end(struct lanes *lanes, const struct world_operation *operation, uint32_t at)
@@ -96,7 +157,7 @@ static void end(struct lanes *lanes, const struct world_operation *operation, ui
     lanes->busy[lanes->process_of[at]] = false;
 }
 
-bool run_history(const struct world *world, uint32_t client_count, struct record *record)
+bool run_history(const struct world *world, uint32_t client_count, uint64_t keys_left_out, struct record *record)
 {
     size_t count, happening_count = 0;
     const struct world_operation *operations = world_history(world, &count);
@@ -106,7 +167,7 @@ bool run_history(const struct world *world, uint32_t client_count, struct record
     lanes.id_of = heap_alloc(record->heap, (count + 1) * sizeof(uint32_t));
     bool room = happenings != NULL && lanes.process_of != NULL && lanes.id_of != NULL && count < UINT32_MAX;
     for (size_t at = 0; room && at < count; at++) {
-        if (operations[at].stale_allowed)
+        if (operations[at].stale_allowed || (operations[at].key < 64 && (keys_left_out >> operations[at].key & 1) != 0))
             continue;
         happenings[happening_count++] = (struct happening){operations[at].invoke_ns, (uint32_t)at, false};
         if (operations[at].outcome != WORLD_OPEN)

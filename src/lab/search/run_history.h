@@ -12,7 +12,8 @@
 #include "check/history/record.h"
 #include "host/world/world.h"
 
-/* Appends it to an empty record. False when the heap is full. */
-bool run_history(const struct world *world, uint32_t client_count, struct record *record);
+/* Appends it to an empty record, of the model `kv`, or under WORKLOAD_ALL of `collections`. `keys_left_out` has bits
+ * for the first 64 keys, by their numbers. False when the heap is full. */
+bool run_history(const struct world *world, uint32_t client_count, uint64_t keys_left_out, struct record *record);
 
 #endif
