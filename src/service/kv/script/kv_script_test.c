@@ -111,6 +111,14 @@ static void all_that_is_held_counts_for_the_memory(void **state)
     expect_part(*state, EVAL, "local s = ('x'):rep(1e4) for i = 1, 500 do local garbage = s .. i end", "_\r");
 }
 
+static void strings_that_differ_little_are_cheap(void **state)
+{
+    expect(*state, "CONFIGURE script-max-steps 1000000", "+OK|");
+    expect_part(*state, EVAL,
+                "local t, short, long = {}, ('x'):rep(200), ('x'):rep(400) "
+                "for i = 1000, 1999 do t[#t + 1] = i .. short t[#t + 1] = i .. long end return #t", ":2000\r");
+}
+
 static void an_error_keeps_earlier_writes(void **state)
 {
     expect_part(*state, EVAL, WRITES "error('no')", "-ERR user_script:1: no script: ");
@@ -198,6 +206,7 @@ int main(void)
         cmocka_unit_test(twins_with_different_histories_agree),
         cmocka_unit_test_setup_teardown(all_work_counts_for_the_steps, start, end),
         cmocka_unit_test_setup_teardown(all_that_is_held_counts_for_the_memory, start, end),
+        cmocka_unit_test_setup_teardown(strings_that_differ_little_are_cheap, start, end),
         cmocka_unit_test_setup_teardown(an_error_keeps_earlier_writes, start, end),
         cmocka_unit_test_setup_teardown(what_would_break_lua_is_an_error, start, end),
         cmocka_unit_test_setup_teardown(a_full_node_refuses_the_first_write_that_grows, start, end),

@@ -9,7 +9,6 @@
 
 /* Inside of Lua 5.1.5, for which no header is installed. */
 int lua51_luaO_str2d(const char *text, double *out);
-void *lua51_luaS_newlstr(lua_State *lua, const char *bytes, size_t size);
 
 void *const script_hook_stdin = NULL;
 void *const script_hook_stdout = NULL;
@@ -96,7 +95,6 @@ double script_hook_pow(double x, double y)
     return (double)quad_pow(x, y);
 }
 
-/* A new string is compared with all of its hash. */
 int script_hook_memcmp(const void *one, const void *other, size_t size)
 {
     script_spend(1 + size / (8 * SCRIPT_BYTES_PER_STEP));
@@ -142,12 +140,6 @@ int script_hook_luaO_str2d(const char *text, double *out)
 {
     script_spend(8 + strlen(text) / 4);
     return lua51_luaO_str2d(text, out);
-}
-
-void *script_hook_luaS_newlstr(lua_State *lua, const char *bytes, size_t size)
-{
-    script_spend(8 + size / SCRIPT_BYTES_PER_STEP);
-    return lua51_luaS_newlstr(lua, bytes, size);
 }
 
 void script_hook_luaL_addlstring(luaL_Buffer *buffer, const char *bytes, size_t size)

@@ -1,46 +1,8 @@
 /* Hooks for single instructions that can take long: on a table that was emptied, whose keys collide, or that is hashed
- * anew, and calls with very many arguments. They read Lua's own structures, which no installed header declares; 5.1.5
- * is the last release of 5.1. */
+ * anew, and calls with very many arguments. */
 #include "service/kv/script/script_hooks.h"
+#include "service/kv/script/script_inside.h"
 #include "service/kv/script/script_machine.h"
-
-struct lua_string {
-    void *next;
-    uint8_t type, marks, reserved;
-    uint32_t hash;
-};
-
-struct lua_value {
-    union {
-        const struct lua_string *string;
-        uint32_t words[2];
-    };
-    int type;
-};
-
-struct lua_node {
-    struct lua_value value;
-    uint64_t key;
-    int key_type;
-    const struct lua_node *next; /* that collides with it */
-};
-
-struct lua_table {
-    void *next;
-    uint8_t type, marks, flags, node_count_log;
-    void *metatable;
-    const struct lua_value *array;
-    const struct lua_node *nodes;
-    void *free_node, *gray;
-    int array_count;
-};
-
-/* The beginning of a lua_State. */
-struct lua_thread {
-    void *next;
-    uint8_t type, marks, status;
-    const struct lua_value *top;
-};
 
 const struct lua_value *lua51_luaH_get(struct lua_table *table, const struct lua_value *key);
 struct lua_value *lua51_luaH_set(lua_State *lua, struct lua_table *table, const struct lua_value *key);
