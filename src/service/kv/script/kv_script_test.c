@@ -119,6 +119,15 @@ static void strings_that_differ_little_are_cheap(void **state)
                 "for i = 1000, 1999 do t[#t + 1] = i .. short t[#t + 1] = i .. long end return #t", ":2000\r");
 }
 
+static void deleting_needs_no_memory_but_overwriting_does(void **state)
+{
+    expect(*state, "CONFIGURE script-max-memory 1048576", "+OK|");
+    expect_part(*state, EVAL, "for i = 1, 120 do redis.call('setrange', i, 1e4, 'x') end", "_\r");
+    expect_part(*state, EVAL, "local s = ('y'):rep(1e4) for i = 1, 120 do redis.call('set', i, s) end", "max-memory");
+    expect_part(*state, EVAL, "for _, key in ipairs(redis.call('keys', '*')) do redis.call('del', key) end", "_\r");
+    expect(*state, "DBSIZE", ":0|");
+}
+
 static void an_error_keeps_earlier_writes(void **state)
 {
     expect_part(*state, EVAL, WRITES "error('no')", "-ERR user_script:1: no script: ");
@@ -207,6 +216,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(all_work_counts_for_the_steps, start, end),
         cmocka_unit_test_setup_teardown(all_that_is_held_counts_for_the_memory, start, end),
         cmocka_unit_test_setup_teardown(strings_that_differ_little_are_cheap, start, end),
+        cmocka_unit_test_setup_teardown(deleting_needs_no_memory_but_overwriting_does, start, end),
         cmocka_unit_test_setup_teardown(an_error_keeps_earlier_writes, start, end),
         cmocka_unit_test_setup_teardown(what_would_break_lua_is_an_error, start, end),
         cmocka_unit_test_setup_teardown(a_full_node_refuses_the_first_write_that_grows, start, end),

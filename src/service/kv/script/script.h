@@ -38,6 +38,7 @@ struct script {
     char error[48];       /* how the last error of a command begins, until it is counted */
     uint64_t grown_bytes; /* of the data, since the last flush */
     uint64_t held_bytes;  /* outside the arena until its end, beside kv.undo.bytes */
+    uint64_t moved_bytes; /* the part of kv.undo.bytes by which the data shrank */
 };
 
 static inline struct script *script_now(void)

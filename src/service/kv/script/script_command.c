@@ -182,16 +182,26 @@ static void count_memory(struct script *script, const struct command_spec *spec,
     }
 }
 
+/* A deleted string that is kept for taking back needs the room that it had, and the time of copying it. */
+static void count_moved(struct script *script, uint64_t bytes_before, uint64_t kept_before)
+{
+    const struct kv *kv = script->call->kv;
+    uint64_t kept = kv->undo.bytes - kept_before, freed = bytes_before > kv->bytes ? bytes_before - kv->bytes : 0;
+    script->moved_bytes += kept < freed ? kept : freed;
+    script_spend(kept / (4 * SCRIPT_BYTES_PER_STEP));
+}
+
 static bool execute_and_push(lua_State *lua, const struct command_spec *spec, const struct command *command)
 {
     struct script *script = script_now();
     struct kv_call *call = script->call;
-    uint64_t bytes_before = call->kv->bytes;
+    uint64_t bytes_before = call->kv->bytes, kept_before = call->kv->undo.bytes;
     script_spend(script_command_steps(script, spec, command));
     execute(script, spec, command);
     struct span answer = span_of(call->reply->data + call->reply_begin, call->reply->size - call->reply_begin);
     call->reply->size = call->reply_begin;
     count_memory(script, spec, bytes_before);
+    count_moved(script, bytes_before, kept_before);
     script_need(script, answer.size);
     script_push_reply(lua, answer, script->resp3);
     bool failed = answer.data[0] == '-';

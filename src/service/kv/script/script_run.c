@@ -78,7 +78,7 @@ void script_need(const struct script *script, uint64_t bytes)
     const struct kv *kv = script->call->kv;
     uint64_t outside = kv->undo.bytes + script->held_bytes + bytes;
     /* The second bound is for a small heap, which has little room beside the data. */
-    if (outside + script_bytes_used() > script->job.bytes_max || outside > kv->admitted_max / 4)
+    if (outside - script->moved_bytes + script_bytes_used() > script->job.bytes_max || outside > kv->admitted_max / 4)
         script_stop(SCRIPT_OUT_OF_MEMORY);
 }
 
