@@ -88,6 +88,9 @@ static void all_work_counts_for_the_steps(void **state)
         "local t = {} for i = 1, 1500 do t[1.5 + i / 1048576 - i / 4503599627370496] = 1 end",
         "local function f(...) for i = 1, 1000 do type(...) end end f(unpack({}, 1, 7000))",
         "redis.call('setbit', 'bits', 8e6, 1) for i = 1, 100 do redis.call('bitcount', 'bits') end",
+        "redis.call('setbit', 'bits', 8e6, 1) for i = 1, 100 do redis.call('bitpos', 'bits', 1, 1) end",
+        "redis.call('setbit', 1, 8e6, 1) for i = 1, 100 do redis.call('renamenx', i, i + 1) end",
+        "for i = 1, 200 do redis.call('zadd', 'z', i, i) redis.call('zrangestore', 'top', 'z', 0, -1) end",
     };
     expect(*state, "CONFIGURE script-max-steps 300000", "+OK|");
     for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++)
@@ -126,6 +129,20 @@ static void deleting_needs_no_memory_but_overwriting_does(void **state)
     expect_part(*state, EVAL, "local s = ('y'):rep(1e4) for i = 1, 120 do redis.call('set', i, s) end", "max-memory");
     expect_part(*state, EVAL, "for _, key in ipairs(redis.call('keys', '*')) do redis.call('del', key) end", "_\r");
     expect(*state, "DBSIZE", ":0|");
+}
+
+static void a_part_of_a_value_has_the_price_of_the_part(void **state)
+{
+    static const char *const sources[] = {
+        "local at = -1 repeat at = redis.call('bitpos', 'b', 1, at + 1, -1, 'bit') until at < 0",
+        "for i = 1, 100 do redis.call('bitcount', 'b', i, i + 9) redis.call('bitcount', 'b', -i, -1) end",
+        "for i = 1, 100 do redis.call('zrangestore', 'top', 'z', 0, 2) end",
+    };
+    expect_part(*state, EVAL, "for i = 100, 1, -1 do redis.call('setbit', 'b', i * 4e4, 1) end", "_\r");
+    expect_part(*state, EVAL, "for i = 1, 1500 do redis.call('zadd', 'z', i, i) end", "_\r");
+    expect(*state, "CONFIGURE script-max-steps 100000", "+OK|");
+    for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++)
+        expect_part(*state, EVAL, sources[i], "_\r");
 }
 
 static void an_error_keeps_earlier_writes(void **state)
@@ -217,6 +234,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(all_that_is_held_counts_for_the_memory, start, end),
         cmocka_unit_test_setup_teardown(strings_that_differ_little_are_cheap, start, end),
         cmocka_unit_test_setup_teardown(deleting_needs_no_memory_but_overwriting_does, start, end),
+        cmocka_unit_test_setup_teardown(a_part_of_a_value_has_the_price_of_the_part, start, end),
         cmocka_unit_test_setup_teardown(an_error_keeps_earlier_writes, start, end),
         cmocka_unit_test_setup_teardown(what_would_break_lua_is_an_error, start, end),
         cmocka_unit_test_setup_teardown(a_full_node_refuses_the_first_write_that_grows, start, end),

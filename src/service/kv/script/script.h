@@ -134,6 +134,8 @@ void script_tally_end(struct script *script);
 /* Steps for what a command may look through, beside its arguments and its answer. */
 uint64_t script_command_steps(const struct script *script, const struct command_spec *spec,
                               const struct command *command);
+/* The same, afterwards, for one that goes through a part of a value. */
+uint64_t script_range_steps(const struct script *script, const struct command *command, struct span answer);
 
 /* --- what scripts find. Each adds to the table on top of the stack. --- */
 

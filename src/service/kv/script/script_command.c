@@ -204,6 +204,7 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     count_moved(script, bytes_before, kept_before);
     script_need(script, answer.size);
     script_push_reply(lua, answer, script->resp3);
+    script_spend(script_range_steps(script, command, answer));
     bool failed = answer.data[0] == '-';
     script_tally(script, spec, true, span_of(answer.data + 1, failed ? answer.size - strlen("-\r\n") : 0));
     return !failed;

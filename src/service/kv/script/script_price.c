@@ -1,5 +1,5 @@
-/* Prices of the commands that may look through much and answer little. They follow from the sizes of values, not from
- * what the command then does, so that making one faster does not move the end of a script in a log. */
+/* Prices of the commands that may look through much and answer little. They follow from the sizes of values and from
+ * answers, not from how the command works, so that making one faster moves the end of no script in a log. */
 #include "service/kv/script/script.h"
 
 enum reach {
@@ -42,19 +42,19 @@ static const struct price {
     {"zdiffstore", FIRST_KEY, true, 512},
     {"zunion", ALL_KEYS, false, 512},
     {"zunionstore", ALL_KEYS, true, 512},
-    {"zrangestore", FIRST_KEY, true, 16},
     {"georadius", FIRST_KEY, false, 1},
     {"georadius_ro", FIRST_KEY, false, 1},
     {"georadiusbymember", FIRST_KEY, false, 1},
     {"georadiusbymember_ro", FIRST_KEY, false, 1},
     {"geosearch", FIRST_KEY, false, 1},
     {"geosearchstore", FIRST_KEY, true, 1},
-    {"bitcount", STRINGS, false, 2},
-    {"bitpos", STRINGS, false, 2},
     {"bitop", STRINGS, true, 8},
     {"pfcount", STRINGS, false, 64},
     {"pfmerge", STRINGS, false, 64},
     {"copy", STRINGS, false, 4},
+    {"rename", STRINGS, false, 4},
+    {"renamenx", STRINGS, false, 4},
+    {"move", STRINGS, false, 4},
     {"lcs", PRODUCT, false, 2048},
 };
 
@@ -102,7 +102,7 @@ static uint64_t units_max(const struct command *command)
 uint64_t script_command_steps(const struct script *script, const struct command_spec *spec,
                               const struct command *command)
 {
-    if ((spec->flags & CMD_FAST) != 0)
+    if ((spec->flags & CMD_FAST) != 0 && spec->op != OP_RENAMENX && spec->op != OP_MOVE)
         return 0;
     for (const struct price *price = prices; price < prices + sizeof prices / sizeof prices[0]; price++) {
         if (memcmp(price->name, spec->name, 3) != 0 || strcmp(price->name, spec->name) != 0)
@@ -111,4 +111,37 @@ uint64_t script_command_steps(const struct script *script, const struct command_
         return (units < most ? units : most) * price->steps_per_16_units / 16;
     }
     return 0;
+}
+
+/* Where a position of BITCOUNT or BITPOS lies in so many bytes. */
+static int64_t byte_at(struct span word, int64_t usual, int64_t per_byte, int64_t size)
+{
+    int64_t position;
+    if (!number_parse_i64(word, &position))
+        return usual;
+    position = position / per_byte + (position < 0 ? size : 0);
+    return position < 0 ? 0 : position < size ? position : size;
+}
+
+static uint64_t bytes_searched(const struct script *script, const struct command *command, int64_t answer)
+{
+    struct span rest = command->arguments, words[5] = {0}, *range = words + (command->op == OP_BITPOS ? 2 : 1);
+    for (size_t i = 0; i < sizeof words / sizeof words[0] && rest.size > 0; i++)
+        (void)argument_next(&rest, &words[i]);
+    const struct entry *entry = kv_store_find(script->call->kv, script->db, words[0]).entry;
+    int64_t size = entry == NULL ? 0 : (int64_t)entry_value(entry).size;
+    int64_t per_byte = kv_argument_is(range[2], "bit") ? 8 : 1, first = byte_at(range[0], 0, per_byte, size);
+    int64_t last = command->op == OP_BITPOS && answer >= 0 ? answer / 8 : byte_at(range[1], size, per_byte, size);
+    return last > first ? (uint64_t)(last - first) : 0;
+}
+
+uint64_t script_range_steps(const struct script *script, const struct command *command, struct span answer)
+{
+    enum { STEPS_PER_STORED = 32, SEARCHED_PER_STEP = 128 };
+    int64_t number;
+    if ((command->op != OP_BITCOUNT && command->op != OP_BITPOS && command->op != OP_ZRANGESTORE) ||
+        answer.data[0] != ':' || !number_parse_i64(span_of(answer.data + 1, answer.size - strlen(":\r\n")), &number))
+        return 0;
+    return command->op == OP_ZRANGESTORE ? STEPS_PER_STORED * (uint64_t)number
+                                         : bytes_searched(script, command, number) / SEARCHED_PER_STEP;
 }
