@@ -76,6 +76,8 @@ static void all_work_counts_for_the_steps(void **state)
         "redis.call('flushall') for i = 1, 1e4 do redis.call('set', i, i) end",
         "return ('a'):rep(25):find(('a*'):rep(8) .. 'b')",
         "return (''):rep(1e7)",
+        "loadstring('local a if a then ' .. ('elseif a then '):rep(1000) .. 'end')",
+        "loadstring('local a return a' .. (' or a'):rep(1000))",
         "table.insert({}, -1e7, 1)",
         "local t = {} for i = 1, 20 do t = {t, t} end return t",
         "local t = {} for i = 1, 20 do t = {t, t} end cjson.encode(t)",

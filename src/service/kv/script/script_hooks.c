@@ -5,10 +5,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "service/kv/script/script_inside.h"
 #include "service/kv/script/script_machine.h"
 
 /* Inside of Lua 5.1.5, for which no header is installed. */
 int lua51_luaO_str2d(const char *text, double *out);
+void lua51_luaK_concat(struct lua_compiling *compiling, int *jumps, int more);
+void lua51_luaK_infix(struct lua_compiling *compiling, int operation, struct lua_expression *left);
 
 void *const script_hook_stdin = NULL;
 void *const script_hook_stdout = NULL;
@@ -190,6 +193,30 @@ int script_hook_lua_load(lua_State *lua, lua_Reader reader, void *context, const
     int status = lua_load(lua, read_counted, &(struct reading){reader, context}, name);
     lua_remove(lua, -2);
     return status;
+}
+
+/* At each `elseif`, `break`, `and` and `or` the compiler walks the list of those before, linked by their offsets. */
+static void pay_for_jumps(const struct lua_compiling *compiling, int at)
+{
+    enum { NO_JUMP = -1, OFFSET_SHIFT = 14, OFFSET_ZERO = 131071 };
+    while (at != NO_JUMP) {
+        int offset = (int)(compiling->prototype->code[at] >> OFFSET_SHIFT) - OFFSET_ZERO;
+        at = offset == NO_JUMP ? NO_JUMP : at + 1 + offset;
+        script_spend(1);
+    }
+}
+
+void script_hook_luaK_concat(struct lua_compiling *compiling, int *jumps, int more)
+{
+    pay_for_jumps(compiling, *jumps);
+    lua51_luaK_concat(compiling, jumps, more);
+}
+
+void script_hook_luaK_infix(struct lua_compiling *compiling, int operation, struct lua_expression *left)
+{
+    pay_for_jumps(compiling, left->jumps_if_true);
+    pay_for_jumps(compiling, left->jumps_if_false);
+    lua51_luaK_infix(compiling, operation, left);
 }
 
 /* Lua looks ahead only to tell bytecode, which it cannot check, from text. All is text. */

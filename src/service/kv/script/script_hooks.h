@@ -46,6 +46,11 @@ void script_hook_lua_rawgeti(lua_State *lua, int index, int place);
 int script_hook_lua_gc(lua_State *lua, int what, int amount);
 int script_hook_lua_load(lua_State *lua, lua_Reader reader, void *context, const char *name);
 
+struct lua_compiling;
+struct lua_expression;
+void script_hook_luaK_concat(struct lua_compiling *compiling, int *jumps, int more);
+void script_hook_luaK_infix(struct lua_compiling *compiling, int operation, struct lua_expression *left);
+
 /* No bytecode is loaded. */
 int script_hook_luaZ_lookahead(void *stream);
 

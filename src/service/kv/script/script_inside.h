@@ -55,4 +55,22 @@ struct lua_thread {
     struct lua_shared *shared;
 };
 
+/* The beginnings of a Proto and of a FuncState; an expdesc. */
+struct lua_prototype {
+    void *next;
+    uint8_t type, marks;
+    const struct lua_value *constants;
+    const uint32_t *code;
+};
+
+struct lua_compiling {
+    const struct lua_prototype *prototype;
+};
+
+struct lua_expression {
+    int kind;
+    double value;
+    int jumps_if_true, jumps_if_false;
+};
+
 #endif
