@@ -121,7 +121,8 @@ static void strings_that_differ_little_are_cheap(void **state)
     expect(*state, "CONFIGURE script-max-steps 1000000", "+OK|");
     expect_part(*state, EVAL,
                 "local t, short, long = {}, ('x'):rep(200), ('x'):rep(400) "
-                "for i = 1000, 1999 do t[#t + 1] = i .. short t[#t + 1] = i .. long end return #t", ":2000\r");
+                "for i = 1000, 1999 do t[#t + 1] = i .. short t[#t + 1] = i .. long end return #t",
+                ":2000\r");
 }
 
 static void deleting_needs_no_memory_but_overwriting_does(void **state)
