@@ -288,6 +288,15 @@ class Moving(unittest.TestCase):
         self.same(self.theirs, self.ours, b"seen-time")
         self.assertEqual(self.ours("FCALL twice 0 21"), 42)
 
+    def test_a_group_that_has_read_all_has_no_lag(self):
+        read = "XREADGROUP GROUP g c COUNT 1 STREAMS x >"
+        self.theirs.lines(["CONFIG SET repl-diskless-sync no", *["XADD x * f v"] * 3, "XGROUP CREATE x g 0", read])
+        process = self.follow()
+        self.theirs(read)
+        self.ends(process, given=b"\n")
+        self.ours(read)
+        self.assertEqual(self.ours("XINFO GROUPS x")[0][-2:], [b"lag", 0])
+
     def test_a_deadline_extended_in_time_loses_nothing(self):
         self.theirs("CONFIG SET repl-diskless-sync no")
         process = self.follow()

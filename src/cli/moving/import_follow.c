@@ -102,6 +102,16 @@ static void repeat_restore(struct following *following)
     import_value(following->import, &record);
 }
 
+/* XREADGROUP comes as an XCLAIM that moves the group on. Redis 7.0 leaves out the count of entries read, so the group's
+ * lag would stay too high for good. An unknown count is found again at the stream's end; later sources send it next. */
+static void forget_entries_read(struct requests *writes, const struct request_words *words)
+{
+    enum { ID = 5, DELIVERIES = 9, LAST_ID = 13 };
+    if (request_says(words, 0, "XCLAIM") && words->count == LAST_ID + 1 && request_says(words, DELIVERIES, "1") &&
+        span_equal(words->at[ID], words->at[LAST_ID]))
+        requests_add(writes, "XGROUP SETID %b %b %b", words->at[1], words->at[2], words->at[ID]);
+}
+
 static void repeat_write(struct following *following)
 {
     struct request_words *words = &following->words;
@@ -119,6 +129,7 @@ static void repeat_write(struct following *following)
     for (size_t i = 0; i < words->count; i++)
         requests_put(&batch->writes, "%b", words->at[i]);
     requests_end(&batch->writes);
+    forget_entries_read(&batch->writes, words);
 }
 
 /* Repeats what is here. A transaction that is not whole yet stays in the batch, with what came before it. */
