@@ -169,6 +169,7 @@ static void what_would_break_lua_is_an_error(void **state)
         {"error({})", "unknown error"},
         {"getmetatable('').__index = {}", "readonly table"},
         {"return io", "nonexistent global"},
+        {"redis.call('cluster', 'reset')", "not allowed"},
         {"redis.breakpoint()", "no debugger"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)

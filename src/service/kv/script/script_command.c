@@ -83,7 +83,9 @@ static const char *check_words(lua_State *lua, const struct command_spec *spec)
     for (int i = 1; i <= count; i++)
         if (!lua_isstring(lua, i))
             return "ERR Command arguments must be strings or integers";
-    if (spec == NULL || (count > 1 && spec->kind == COMMAND_FRONT && command_is_container(spec)))
+    /* Of CLUSTER the table has only a part, and none is allowed. */
+    if (spec == NULL ||
+        (count > 1 && spec->kind == COMMAND_FRONT && spec->op != OP_CLUSTER && command_is_container(spec)))
         return "ERR Unknown command called from script";
     return command_arity_suits(spec, (uint64_t)count) ? NULL : "ERR Wrong number of args calling command from script";
 }
