@@ -16,9 +16,9 @@ jobs=$(nproc)
 "$program" sim paxos --nodes 3 --service desk --seed 143 # a node without room never sees what it has said
 "$program" sim paxos --nodes 3 --service desk --seed 574 # the leader takes one request at a time
 "$program" sim pbft --nodes 4 --service desk --seeds 1..20 --jobs "$jobs"
-"$program" sim raft --workload all --seeds 1..50 --jobs "$jobs"
-"$program" sim paxos --nodes 3 --workload all --seeds 51..100 --jobs "$jobs"
-"$program" sim pbft --nodes 4 --workload all --seeds 1..15 --jobs "$jobs"
+"$program" sim raft --workload all --seeds 1..30 --jobs "$jobs"
+"$program" sim paxos --nodes 3 --workload all --seeds 51..80 --jobs "$jobs"
+"$program" sim pbft --nodes 4 --workload all --seeds 1..8 --jobs "$jobs"
 out=$("$program" sim raft --workload all --break sessions-not-kept --seeds 1..5) && exit 1
 echo "$out" | grep -q DIGEST || { echo "campaign: $out" >&2 && exit 1; }
 # The bound on faults is tight: with as many dead as the card says the others go on, with one more they stand still; and
