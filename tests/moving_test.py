@@ -288,6 +288,9 @@ class Moving(unittest.TestCase):
         self.same(self.theirs, self.ours, b"seen-time")
         self.assertEqual(self.ours("FCALL twice 0 21"), 42)
 
+    def test_a_node_is_no_source(self):
+        self.ends(self.start("import", "--from", f"redis://127.0.0.1:{self.cluster.nodes[0].port}"), 1, "is lockstep")
+
     def test_a_group_that_has_read_all_has_no_lag(self):
         read = "XREADGROUP GROUP g c COUNT 1 STREAMS x >"
         self.theirs.lines(["CONFIG SET repl-diskless-sync no", *["XADD x * f v"] * 3, "XGROUP CREATE x g 0", read])

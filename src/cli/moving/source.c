@@ -69,6 +69,7 @@ bool source_state(const struct source *source, struct source_state *out, char wh
     resp_client_close(client);
     out->offset = figure(&info, "\nmaster_repl_offset:");
     out->sharded = figure(&info, "\ncluster_enabled:") != 0;
+    out->is_lockstep = info.text != NULL && strstr(info.text, "\nlockstep_version:") != NULL;
     out->dropped = figure(&info, "\nexpired_keys:") + figure(&info, "\nevicted_keys:") +
                    figure(&info, "\nexpired_fields:") + figure(&info, "\nexpired_subkeys:");
     for (unsigned db = 0; db < KV_DATABASES; db++) {
@@ -219,6 +220,8 @@ int source_open(struct source *source)
     char line[LINE_SIZE];
     if (!source_state(source, &state, source->why))
         moving_fail("%s", source->why);
+    if (state.is_lockstep)
+        moving_fail("%s is lockstep, and --from names a Redis; between clusters, export a file", source->address);
     if (state.sharded)
         moving_fail("%s is one shard of a Redis Cluster, which cannot be followed as a whole", source->address);
     source->spool = moving_spool();

@@ -35,6 +35,7 @@ struct source_state {
     int64_t offset, keys[KV_DATABASES];
     int64_t dropped; /* keys and fields that it has deleted by itself */
     bool sharded;
+    bool is_lockstep;
 };
 
 /* Fills in the first fields (source_url.c). NULL, or what is wrong. */
