@@ -66,7 +66,7 @@ const struct option config_options[] = {
              "the disk where that is less"},
     {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, 512 * MIB, .help = "of one argument of a command"},
     {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, 1024 * GIB, .only = "server",
-     .help = "of data, after which writes that need more are refused with OOM; 0: no limit"},
+     .help = "of data, after which keys are evicted or writes are refused with OOM; 0: no limit"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
      .help = "which keys give way at that limit, such as allkeys-lru; set for the whole cluster at each start"},
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
