@@ -39,6 +39,8 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # -ffp-contract=off: a fused multiply-add would make services compute differently on different processors.
 add_compile_options(
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -ffp-contract=off)
+# Nobody replaces our functions at load time, so position-independent code may inline them too.
+add_compile_options(-fno-semantic-interposition)
 # Strict C17 hides POSIX; the hosts need it. The cores are kept from using it by tests/purity_test.py.
 add_compile_definitions(_DEFAULT_SOURCE)
 if(LOCKSTEP_WERROR)

@@ -50,16 +50,6 @@ bool buffer_append(struct buffer *buffer, const void *data, size_t size)
     return true;
 }
 
-uint8_t *buffer_grow(struct buffer *buffer, size_t size)
-{
-    /* A byte more than wanted is asked for when nothing is: so the result is never NULL for an empty buffer. */
-    if (!buffer_reserve(buffer, size > 0 ? size : 1))
-        return NULL;
-    uint8_t *start = buffer->data + buffer->size;
-    buffer->size += size;
-    return start;
-}
-
 void buffer_clear(struct buffer *buffer)
 {
     buffer->size = 0;

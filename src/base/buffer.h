@@ -35,7 +35,15 @@ bool buffer_append(struct buffer *buffer, const void *data, size_t size);
 
 /* Appends `size` bytes of unspecified contents and returns where they start, for the caller to fill; NULL when the
  * heap is full, and then nothing has changed. For a size of 0 the pointer is valid but must not be written to. */
-uint8_t *buffer_grow(struct buffer *buffer, size_t size);
+static inline uint8_t *buffer_grow(struct buffer *buffer, size_t size)
+{
+    /* A byte more than wanted is asked for when nothing is: so the result is never NULL for an empty buffer. */
+    if (size >= buffer->capacity - buffer->size && !buffer_reserve(buffer, size > 0 ? size : 1))
+        return NULL;
+    uint8_t *start = buffer->data + buffer->size;
+    buffer->size += size;
+    return start;
+}
 
 /* Drops all bytes but keeps the memory. */
 void buffer_clear(struct buffer *buffer);

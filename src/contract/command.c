@@ -28,19 +28,6 @@ void bundle_header_read(const uint8_t *bytes, struct bundle *out)
     out->level = load_u32(bytes + AT_LEVEL);
 }
 
-bool argument_next(struct span *rest, struct span *out)
-{
-    if (rest->size < ARGUMENT_HEADER_SIZE)
-        return false;
-    size_t size = load_u32(rest->data);
-    if (size > rest->size - ARGUMENT_HEADER_SIZE)
-        return false;
-    *out = span_of(rest->data + ARGUMENT_HEADER_SIZE, size);
-    rest->data += ARGUMENT_HEADER_SIZE + size;
-    rest->size -= ARGUMENT_HEADER_SIZE + size;
-    return true;
-}
-
 bool command_next(struct span *rest, struct command *out)
 {
     if (rest->size < COMMAND_HEADER_SIZE)

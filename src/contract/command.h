@@ -60,7 +60,18 @@ bool command_next(struct span *rest, struct command *out);
 bool command_open(struct span bytes, struct command *out);
 
 /* Next argument; advances `rest` (start with command.arguments). False at the end. */
-bool argument_next(struct span *rest, struct span *out);
+static inline bool argument_next(struct span *rest, struct span *out)
+{
+    if (rest->size < ARGUMENT_HEADER_SIZE)
+        return false;
+    size_t size = load_u32(rest->data);
+    if (size > rest->size - ARGUMENT_HEADER_SIZE)
+        return false;
+    *out = span_of(rest->data + ARGUMENT_HEADER_SIZE, size);
+    rest->data += ARGUMENT_HEADER_SIZE + size;
+    rest->size -= ARGUMENT_HEADER_SIZE + size;
+    return true;
+}
 
 /* Writers append to a buffer; false when its heap is full. bundle_begin writes a header with count 0;
  * bundle_header_write puts the final values in place. */

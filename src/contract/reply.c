@@ -86,7 +86,20 @@ static bool append_counted(struct buffer *out, char type, struct span prefix, st
 
 bool reply_bulk(struct buffer *out, struct span bytes)
 {
-    return append_counted(out, '$', (struct span){0}, bytes);
+    if (bytes.size == 0 || bytes.size >= 100)
+        return append_counted(out, '$', (struct span){0}, bytes);
+    /* Most elements of a long answer are short. */
+    size_t head_size = bytes.size < 10 ? 4 : 5;
+    uint8_t *at = buffer_grow(out, head_size + bytes.size + LINE_END.size);
+    if (at == NULL)
+        return false;
+    at[0] = '$';
+    at[1] = (uint8_t)('0' + bytes.size / 10);
+    at[head_size - 3] = (uint8_t)('0' + bytes.size % 10);
+    memcpy(at + head_size - LINE_END.size, LINE_END.data, LINE_END.size);
+    memcpy(at + head_size + bytes.size, LINE_END.data, LINE_END.size);
+    memcpy(at + head_size, bytes.data, bytes.size);
+    return true;
 }
 
 bool reply_null(struct buffer *out)

@@ -135,12 +135,9 @@ struct number_errors {
 };
 
 /* Any number. `*line_size` is that of the line with its end. */
-static enum resp_status line_number(struct resp_scratch *scratch, const uint8_t *bytes, size_t size,
-                                    const struct number_errors *errors, int64_t *out, size_t *line_size)
+static enum resp_status any_number(struct resp_scratch *scratch, const uint8_t *bytes, size_t size,
+                                   const struct number_errors *errors, int64_t *out, size_t *line_size)
 {
-    *line_size = short_number(bytes, size, out);
-    if (*line_size != 0)
-        return RESP_COMMAND;
     size_t scan = size < RESP_LINE_SIZE_MAX ? size : RESP_LINE_SIZE_MAX;
     const uint8_t *end = scan == 0 ? NULL : memchr(bytes, '\r', scan);
     if (end == NULL)
@@ -154,6 +151,13 @@ static enum resp_status line_number(struct resp_scratch *scratch, const uint8_t 
     return RESP_COMMAND;
 }
 
+static inline enum resp_status line_number(struct resp_scratch *scratch, const uint8_t *bytes, size_t size,
+                                           const struct number_errors *errors, int64_t *out, size_t *line_size)
+{
+    *line_size = short_number(bytes, size, out);
+    return *line_size != 0 ? RESP_COMMAND : any_number(scratch, bytes, size, errors, out, line_size);
+}
+
 /* ---- multibulk ---- */
 
 static enum resp_status count_read(struct resp_parser *parser, struct resp_scratch *scratch,
@@ -161,7 +165,7 @@ static enum resp_status count_read(struct resp_parser *parser, struct resp_scrat
 {
     static const struct number_errors errors = {"too big mbulk count string", "invalid multibulk length"};
     int64_t count;
-    size_t line_size;
+    size_t line_size = 0;
     enum resp_status status = line_number(scratch, base + 1, size - 1, &errors, &count, &line_size);
     if (status != RESP_COMMAND)
         return status;
@@ -187,7 +191,7 @@ static enum resp_status size_read(struct resp_parser *parser, struct resp_scratc
         return bad(scratch, what);
     }
     int64_t bulk_size;
-    size_t line_size;
+    size_t line_size = 0;
     enum resp_status status =
         line_number(scratch, base + parser->at + 1, size - parser->at - 1, &errors, &bulk_size, &line_size);
     if (status != RESP_COMMAND)

@@ -130,11 +130,29 @@ static bool token_write(struct buffer *out, const struct token *token, bool null
     }
 }
 
+/* Size of a bulk of 1 to 99 bytes, as most elements are; 0 for anything else. */
+static size_t short_bulk_size(const uint8_t *at, size_t left)
+{
+    if (left < sizeof "$1\r\nx\r\n" - 1 || at[0] != '$' || at[1] < '1' || at[1] > '9')
+        return 0;
+    size_t size = (size_t)(at[1] - '0'), line = 2;
+    if (at[2] >= '0' && at[2] <= '9')
+        size = size * 10 + (size_t)(at[line++] - '0');
+    size += line + 4;
+    return at[line] == '\r' && at[line + 1] == '\n' && size <= left ? size : 0;
+}
+
 static bool translate(struct buffer *out, struct span value, bool null_array)
 {
     uint64_t missing = 1;
     size_t at = 0, run = 0; /* value[run .. at) is to be copied as it is */
     while (missing > 0) {
+        size_t plain = short_bulk_size(value.data + at, value.size - at);
+        if (plain > 0) {
+            at += plain;
+            missing--;
+            continue;
+        }
         struct token token;
         if (!token_read(span_of(value.data + at, value.size - at), &token))
             return false;

@@ -54,6 +54,8 @@ static inline void item_key_add(struct item_key *key, uint64_t number, unsigned 
 /* Reads such a number back from a stored key. */
 static inline uint64_t item_key_number(struct span key, size_t offset, unsigned bytes)
 {
+    if (bytes == 8 && key.size >= offset + 8)
+        return __builtin_bswap64(load_u64(key.data + offset));
     uint64_t number = 0;
     for (size_t at = offset; at < offset + bytes; at++)
         number = number << 8 | (at < key.size ? key.data[at] : 0);

@@ -85,11 +85,15 @@ static inline struct item leaf_item(const struct item_node *node, size_t place)
     return (struct item){{at, key_size}, {at + key_size, (size_t)(end - at) - key_size}};
 }
 
+static inline uint64_t prefix_of(struct span key)
+{
+    return key.size == 0 ? 0 : item_key_number(key, 0, 8);
+}
+
 /* What a parent knows of a node. */
 static inline struct item_child child_of(struct item_node *node)
 {
-    uint64_t prefix = node->height == 0 ? item_key_number(leaf_item(node, 0).key, 0, 8)
-                                        : as_branch(node)->children[0].prefix;
+    uint64_t prefix = node->height == 0 ? prefix_of(leaf_item(node, 0).key) : as_branch(node)->children[0].prefix;
     return (struct item_child){node, count_below(node), bytes_below(node), prefix};
 }
 

@@ -27,7 +27,7 @@ struct item items_at(const struct items *items, uint64_t rank)
     return leaf_item(leaf, rank);
 }
 
-static int compare(struct span stored, const struct item_key *key)
+static inline int compare(struct span stored, const struct item_key *key)
 {
     for (size_t i = 0; i < key->head_size; i++) {
         if (i == stored.size)
@@ -51,9 +51,9 @@ static bool begins_behind(const struct item_child *child, const struct item_key 
 /* The last leaf that does not begin behind the key, else the first; `rank` is that of its first item. */
 static const struct item_node *leaf_of(const struct item_node *node, const struct item_key *key, uint64_t *rank)
 {
-    uint64_t prefix = item_key_number(span_of(key->head, key->head_size), 0, 8);
+    uint64_t prefix = prefix_of(span_of(key->head, 8)), before = 0;
     if (key->head_size < 8)
-        prefix |= item_key_number(key->tail, 0, 8u - key->head_size);
+        prefix = (prefix & ~(UINT64_MAX >> 8 * key->head_size)) | prefix_of(key->tail) >> 8 * key->head_size;
     while (node->height > 0) {
         const struct item_child *children = as_branch(node)->children;
         size_t low = 0, high = node->count;
@@ -65,9 +65,10 @@ static const struct item_node *leaf_of(const struct item_node *node, const struc
                 low = middle;
         }
         for (size_t i = 0; i < low; i++)
-            *rank += children[i].count;
+            before += children[i].count;
         node = children[low].node;
     }
+    *rank = before;
     return node;
 }
 

@@ -79,6 +79,19 @@ void items_clear(struct items *items)
 
 /* ---- leaves ---- */
 
+/* Moves offsets and adds to each, four at a time: none of them overflows. */
+static void offsets_move(uint16_t *to, const uint16_t *from, size_t count, uint64_t by)
+{
+    memmove(to, from, count * sizeof *to);
+    for (uint64_t four; count >= 4; count -= 4, to += 4) {
+        memcpy(&four, to, sizeof four);
+        four += by * UINT64_C(0x0001000100010001);
+        memcpy(to, &four, sizeof four);
+    }
+    for (; count > 0; count--, to++)
+        *to = (uint16_t)(*to + by);
+}
+
 /* Makes a gap for `count` items of `size` bytes before a place of a leaf, or of a new one for NULL. The offset of the
  * first is set. */
 static struct item_leaf *leaf_open(struct item_pool *pool, struct item_node *node, size_t place, size_t count,
@@ -94,8 +107,7 @@ static struct item_leaf *leaf_open(struct item_pool *pool, struct item_node *nod
     size_t offset = leaf_offset(leaf, place);
     memmove(data + wider + offset + size, data + offset, leaf->size - offset);
     memmove(data + wider, data, offset);
-    for (size_t i = leaf->node.count; i-- > place;)
-        leaf->offsets[i + count] = (uint16_t)(leaf->offsets[i] + size);
+    offsets_move(leaf->offsets + place + count, leaf->offsets + place, leaf->node.count - place, size);
     leaf->offsets[place] = (uint16_t)offset;
     leaf->node.count = (uint16_t)(leaf->node.count + count);
     leaf->size += (uint32_t)size;
@@ -108,8 +120,7 @@ static struct item_node *leaf_erase(struct item_pool *pool, struct item_node *no
     struct item_leaf *leaf = as_leaf(own(pool, node));
     uint8_t *data = leaf_data(leaf);
     size_t begin = leaf_offset(leaf, place), end = leaf_offset(leaf, place + count);
-    for (size_t i = place + count; i < leaf->node.count; i++)
-        leaf->offsets[i - count] = (uint16_t)(leaf->offsets[i] - (end - begin));
+    offsets_move(leaf->offsets + place, leaf->offsets + place + count, leaf->node.count - place - count, begin - end);
     leaf->node.count = (uint16_t)(leaf->node.count - count);
     memmove(leaf_data(leaf), data, begin);
     memmove(leaf_data(leaf) + begin, data + end, leaf->size - end);

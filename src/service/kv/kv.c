@@ -144,7 +144,7 @@ static void advance(struct kv *kv, const struct delivery *delivery)
 /* The time of the tick that is wanted: when the first key expires, or the first waiter's time is over. */
 static int64_t tick_wanted_ns(const struct kv *kv)
 {
-    int64_t due_ms = kv_reclaim_due_ms(kv);
+    int64_t due_ms = kv->timed != 0 ? kv_reclaim_due_ms(kv) : KV_NEVER;
     if (due_ms > kv->waiting.due_ns / NS_PER_MS)
         return kv->waiting.due_ns;
     return due_ms <= kv->now_ms ? kv->now_ns : due_ms * NS_PER_MS;
@@ -153,10 +153,12 @@ static int64_t tick_wanted_ns(const struct kv *kv)
 static void finish_update(struct kv *kv, uint64_t command_size)
 {
     kv->telling.phase = AFTER_COMMAND;
-    kv_reclaim(kv);
-    if (kv->waiting.count > 0)
+    if (kv->timed != 0)
+        kv_reclaim(kv);
+    if (kv->waiting.count > 0 && kv->voice != NULL)
         kv_wait_serve(kv);
-    kv_collect(kv, COLLECT_BYTES + 2 * command_size);
+    if (kv->garbage != NULL || kv->pool.garbage != NULL)
+        kv_collect(kv, COLLECT_BYTES + 2 * command_size);
 }
 
 static void kv_hear(void *self, const struct news *news, struct service_out *out)

@@ -54,6 +54,8 @@ static void count_row(struct kv *kv, const struct spot *spot, const struct entry
     struct items row = entry_items(kv, entry), *due = &kv->databases[spot->db]->due;
     uint64_t bytes = row_charge(row), rank;
     charge(kv, spot->db, counts ? 0 : bytes, counts ? bytes : 0);
+    if (entry->type != TYPE_HASH)
+        return;
     int64_t due_ms = kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding);
     if (due_ms == KV_NEVER)
         return;

@@ -33,10 +33,10 @@ struct kv_test {
     int64_t tick_at_ns;
     uint64_t random;
     const struct voice *voice; /* of updates */
-    uint16_t flags; /* enum kv_flag, of the commands that are run */
-    uint32_t level; /* 0: the newest */
-    bool elsewhere; /* the client is another node's */
-    bool admitted;  /* that node has seen to its limit */
+    uint16_t flags;            /* enum kv_flag, of the commands that are run */
+    uint32_t level;            /* 0: the newest */
+    bool elsewhere;            /* the client is another node's */
+    bool admitted;             /* that node has seen to its limit */
 };
 
 static inline struct kv_test *kv_test_new(size_t heap_bytes, uint64_t bytes_max)
@@ -93,7 +93,8 @@ static inline void kv_test_deliver(struct kv_test *test, bool read)
         test->index++;
     delivery.index = test->index;
     buffer_clear(&test->reply);
-    struct service_out out = {.reply = &test->reply, .tick_at_ns = test->tick_at_ns, .voice = read ? NULL : test->voice};
+    struct service_out out = {
+        .reply = &test->reply, .tick_at_ns = test->tick_at_ns, .voice = read ? NULL : test->voice};
     kv_service.deliver(test->kv, &delivery, &out);
     test->tick_at_ns = out.tick_at_ns;
 }
