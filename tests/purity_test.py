@@ -28,7 +28,7 @@ ALLOWED = {
     "memcpy", "memmove", "memset", "memcmp", "memchr", "strlen", "strcmp",
     "panic_at",
     "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_",
-    "__udivti3", "__umodti3", "__divti3", "__modti3", "__multi3", "__popcountdi2",
+    "__udivmodti4", "__udivti3", "__umodti3", "__divti3", "__modti3", "__multi3", "__popcountdi2",
 }
 
 # What only the named object may need: pure functions of ISA-L and LibLZF.

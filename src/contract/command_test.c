@@ -57,7 +57,7 @@ static void open_bundle_is_walked(void **state)
     assert_int_equal(bundle.first_number, 6);
     assert_int_equal(bundle.first_incomplete, 7);
 
-    struct span rest = bundle.commands, argument;
+    struct span rest = bundle.commands, argument = {0};
     struct command command, again;
     assert_true(command_next(&rest, &command));
     assert_int_equal(command.op, 17);

@@ -23,7 +23,8 @@ static void fail(struct stage *stage, enum scenario_verdict verdict, const char 
     if (!stage->failed) {
         stage->failed = true;
         stage->report->verdict = verdict;
-        snprintf(stage->report->sentence, sizeof stage->report->sentence, "%s", sentence);
+        snprintf(stage->report->sentence, sizeof stage->report->sentence, "%.*s",
+                 (int)sizeof stage->report->sentence - 1, sentence);
     }
     end_run(stage);
 }
