@@ -89,6 +89,13 @@ void items_clear(struct items *items);
 /* Frees about so many bytes of what was cleared. */
 void items_collect(struct item_pool *pool, uint64_t bytes);
 
+/* A short row can lodge in its owner's block, which saves one of its own. The bytes that takes; 0: it is too long. */
+size_t items_lodging_size(const struct items *items);
+/* Moves it there and empties it. The place is then the root of a row that can be read and copied, and needs no
+ * clearing. */
+void items_lodge(struct items *items, struct item_node *place);
+enum { ITEMS_LODGING_ALIGNMENT = 4 };
+
 /* Stands between two items. A step costs O(1). */
 struct items_cursor {
     uint64_t rank; /* of the item behind it */

@@ -13,12 +13,13 @@
 
 enum {
     LEAF_BYTES = 1500,
+    LODGING_BYTES = 256,
     BRANCH_CHILDREN = 30,
     BRANCH_SPARE = 2, /* an item that lands inside a full leaf makes three of it */
 };
 
 struct item_node {
-    uint32_t users;
+    uint32_t users;  /* 0: a leaf that lodges */
     uint16_t count;  /* items or children */
     uint16_t height; /* 0: a leaf */
 };

@@ -164,6 +164,6 @@ static void check(const struct item_node *node)
 
 void items_check(const struct items *items)
 {
-    if (items->root != NULL)
+    if (items->root != NULL && items->root->users > 0)
         check(items->root);
 }

@@ -14,7 +14,7 @@ struct pieces {
 /* Returns how many bytes that has freed. */
 static size_t release(struct item_pool *pool, struct item_node *node)
 {
-    if (--node->users > 0)
+    if (node->users == 0 || --node->users > 0)
         return 0;
     if (node->height > 0) {
         as_branch(node)->next = pool->garbage;
@@ -65,6 +65,8 @@ static struct item_node *own(struct item_pool *pool, struct item_node *node)
 
 struct items items_copy(const struct items *items)
 {
+    if (items->root != NULL && items->root->users == 0)
+        return (struct items){items->pool, own(items->pool, items->root)};
     if (items->root != NULL)
         items->root->users++;
     return *items;
@@ -75,6 +77,19 @@ void items_clear(struct items *items)
     if (items->root != NULL)
         release(items->pool, items->root);
     items->root = NULL;
+}
+
+size_t items_lodging_size(const struct items *items)
+{
+    uint64_t bytes = bytes_below(items->root);
+    return bytes > 0 && bytes <= LODGING_BYTES && items->root->height == 0 ? sizeof(struct item_leaf) + bytes : 0;
+}
+
+void items_lodge(struct items *items, struct item_node *place)
+{
+    memcpy(place, items->root, items_lodging_size(items));
+    place->users = 0;
+    items_clear(items);
 }
 
 /* ---- leaves ---- */

@@ -2,7 +2,8 @@
  *
  *     struct entry | [struct deadline_field] | key | value
  *
- * The value of a string is its bytes; of any other type, the root of a row of items.
+ * The value of a string is its bytes; of any other type, the root of a row of items. A short row lodges
+ * there itself; the size of the value is ENTRY_ROOT_SIZE all the same, since members may differ in which rows do.
  *
  * The deadline's field exists only where the block was made with one: for a key that expires, and for every value of
  * at least ENTRY_LARGE bytes, so that setting an expiry never copies a large value. A field that says KV_NEVER is the
@@ -37,7 +38,8 @@ struct entry {
     uint32_t key_size;
     uint32_t value_size_and_flag;
     uint32_t use; /* kv_use.h */
-    __extension__ uint8_t type : 4, encoding : 3;
+    __extension__ uint8_t type : 3, encoding : 3;
+    bool lodges : 1;
     bool noted : 1; /* what undoes the running script knows what the key held */
     uint8_t bytes[];
 };
@@ -90,18 +92,30 @@ static inline struct span entry_value(const struct entry *entry)
 
 static inline void entry_set_type(struct entry *entry, unsigned type, unsigned encoding)
 {
-    entry->type = type & 15;
+    entry->type = type & 7;
+    entry->lodges = false;
     entry->encoding = encoding & 7;
+}
+
+/* Between the key and a row that lodges. */
+static inline size_t entry_padding(size_t key_size)
+{
+    return -(offsetof(struct entry, bytes) + key_size) % ITEMS_LODGING_ALIGNMENT;
 }
 
 /* NULL for a string. */
 static inline struct item_node *entry_root(const struct entry *entry)
 {
-    return entry->type == TYPE_STRING ? NULL : (struct item_node *)(uintptr_t)load_u64(entry_value(entry).data);
+    if (entry->type == TYPE_STRING)
+        return NULL;
+    const uint8_t *value = entry_value(entry).data;
+    return (struct item_node *)(entry->lodges ? (uintptr_t)value + entry_padding(entry->key_size)
+                                              : (uintptr_t)load_u64(value));
 }
 
 static inline void entry_set_root(struct entry *entry, struct item_node *root)
 {
+    entry->lodges = false;
     store_u64(entry_value_bytes(entry), (uintptr_t)root);
 }
 

@@ -38,13 +38,15 @@ static bool next_item(struct kv *kv)
     struct kv_restore *restore = &kv->restore;
     if (restore->items-- > 0)
         return wait_for(kv, restore->head, CHECKPOINT_ITEM_SIZE, take_item_head);
-    if (restore->entry->type != TYPE_STRING)
-        entry_set_root(restore->entry, restore->row.root);
-    if (!kv_store_enter(kv, restore->db, restore->entry, restore->deadline_ms))
-        return false;
+    struct entry *entry = restore->entry;
+    if (entry->type != TYPE_STRING)
+        entry = kv_store_block_with_row(kv, restore->db, entry, restore->row);
     restore->entry = NULL;
     restore->row.root = NULL;
-    return next_entry(kv);
+    if (kv_store_enter(kv, restore->db, entry, restore->deadline_ms))
+        return next_entry(kv);
+    entry_free(&kv->pool, entry);
+    return false;
 }
 
 static bool take_item(struct kv *kv)

@@ -189,6 +189,8 @@ void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum 
 
 /* A block that is entered nowhere: a string without deadline, whose key and value the caller fills. NULL: no room. */
 struct entry *kv_store_block(struct kv *kv, size_t key_size, size_t value_size, int64_t deadline_ms);
+/* Such a block, of another type, takes over its row; it may move. */
+struct entry *kv_store_block_with_row(struct kv *kv, uint32_t db, struct entry *entry, struct items row);
 /* Enters such a block as it is. False: its key is there already, or there is no room. */
 bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t deadline_ms);
 

@@ -118,6 +118,33 @@ struct entry *kv_store_block(struct kv *kv, size_t key_size, size_t value_size, 
     return entry;
 }
 
+/* Behind the key. The service's own rows never lodge: it keeps views of them. */
+static size_t room_for_row(uint32_t db, size_t key_size, const struct items *row)
+{
+    size_t size = db == KV_OWN ? 0 : items_lodging_size(row);
+    return size > 0 ? entry_padding(key_size) + size : ENTRY_ROOT_SIZE;
+}
+
+static void set_row(struct entry *entry, struct items row, size_t room)
+{
+    set_value_size(entry, ENTRY_ROOT_SIZE);
+    entry_set_root(entry, row.root);
+    entry->lodges = room > ENTRY_ROOT_SIZE;
+    if (entry->lodges)
+        items_lodge(&row, entry_root(entry));
+}
+
+struct entry *kv_store_block_with_row(struct kv *kv, uint32_t db, struct entry *entry, struct items row)
+{
+    size_t room = room_for_row(db, entry->key_size, &row);
+    struct entry *larger = heap_resize(kv->heap, entry,
+                                       entry_block_size(entry->key_size, room, entry_has_field(entry)));
+    if (larger != NULL)
+        entry = larger;
+    set_row(entry, row, larger != NULL ? room : ENTRY_ROOT_SIZE);
+    return entry;
+}
+
 bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t deadline_ms)
 {
     struct database *database = kv->databases[db];
@@ -302,6 +329,8 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
     if (checkpoint_wants(kv, spot))
         return items_copy(&row); /* the block stays as it is, until it is exchanged */
     count_row(kv, spot, entry, false);
+    if (entry->lodges)
+        row = items_copy(&row);
     entry_set_root(entry, NULL);
     return row;
 }
@@ -309,10 +338,12 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
 void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum kv_type type, enum kv_encoding encoding,
                        int64_t deadline_ms)
 {
-    struct entry *entry = shape(kv, spot, ENTRY_ROOT_SIZE, deadline_ms, false, UINT64_MAX);
+    size_t room = room_for_row(spot->db, spot->key.size, &row);
+    struct entry *entry = shape(kv, spot, room, deadline_ms, false, UINT64_MAX);
     invariant(entry != NULL, "KV-STORE room for a row was seen to");
     entry_set_type(entry, type, encoding);
-    entry_set_root(entry, row.root);
+    set_row(entry, row, room);
+    charge(kv, spot->db, room, ENTRY_ROOT_SIZE);
     count_row(kv, spot, entry, true);
 }
 

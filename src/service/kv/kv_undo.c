@@ -50,8 +50,9 @@ void kv_undo_note(struct kv *kv, const struct spot *spot)
     struct entry *old = step_add(kv, WAS_WHOLE, spot, entry_value(spot->block))->old;
     old->type = spot->block->type;
     old->encoding = spot->block->encoding;
-    struct items row = entry_items(kv, old);
-    (void)items_copy(&row);
+    struct items row = entry_items(kv, spot->block);
+    if (old->type != TYPE_STRING)
+        entry_set_root(old, items_copy(&row).root);
 }
 
 void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset, uint64_t size)

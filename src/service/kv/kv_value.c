@@ -53,8 +53,10 @@ static void settle(struct kv_value *value, int64_t deadline_ms, const char *even
     value->edited = false;
     if (empty && value->spot.entry == NULL)
         return;
-    if (!empty)
+    if (!empty) {
         kv_store_give_row(kv, &value->spot, value->items, value->type, value->encoding, deadline_ms);
+        value->items = entry_items(kv, value->spot.block);
+    }
     if (event != NULL)
         kv_notify(kv, &value->spot, CLASS_OF_TYPE[value->type], event);
     if (!empty)

@@ -34,7 +34,7 @@ struct kv_value kv_value_own(struct kv *kv, const char *name);
 /* The items, to be changed; as often as one likes. It counts as a modification, so it is called only for one. */
 struct items *kv_value_edit(struct kv_value *value);
 /* If it was edited: stores it, notifies the event (NULL: none) in its type's class, and "del" if it is gone. The value
- * stays valid. */
+ * stays valid, spans of its items do not. */
 void kv_value_done(struct kv_value *value, const char *event);
 
 /* An empty value under no key, also in a read. It is edited like any, and ends in one of the two below. */
