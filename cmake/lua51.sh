@@ -14,7 +14,7 @@ done
 for name in base table string math cjson bit; do
     set -- "--undefined=luaopen_$name" "$@"
 done
-"${LD:-ld}" -r -o "$object.whole" "$@"
+"${LD:-ld.bfd}" -r -o "$object.whole" "$@"
 {
     "${NM:-nm}" --extern-only --defined-only "$object.whole" | awk '{ print $3, "lua51_" $3 }'
     for name in $hooks; do
