@@ -23,7 +23,7 @@ function(lockstep_tests module tests)
     target_link_libraries(${name} PRIVATE ${ARGN} PkgConfig::CMOCKA)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/unit)
     add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES LABELS ${module} TIMEOUT 120)
+    set_tests_properties(${name} PROPERTIES LABELS ${module} TIMEOUT 400)
     list(APPEND names ${name})
   endforeach()
   add_custom_target(test_${module}

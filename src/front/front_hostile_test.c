@@ -119,7 +119,7 @@ static void test_answer_without_room(void **state)
         "2500 bytes wait for this client, and was dropped\r\n";
     char value[1100], expected[4000];
     line[1006] = '\0';
-    snprintf(value, sizeof value, "$1000\r\n%s\r\n", line + 6);
+    snprintf(value, sizeof value, "$1000\r\n%.1000s\r\n", line + 6);
     client_send(&w, c, "GET a\r\nGET a\r\nGET a\r\nPING\r\nGET a\r\n");
     w.node->hold[1] = true;
     fake_answer(w.node, true, 3);
