@@ -132,6 +132,7 @@ struct connection {
     uint8_t stall;  /* enum stall */
     bool barrier;   /* the next command waits until all slots are answered */
     bool resp3;
+    uint32_t heavy_words; /* of long commands, since nothing of it was with the node */
     uint8_t db;
     bool no_touch, no_evict;
     bool readonly;

@@ -392,6 +392,10 @@ static bool goes_straight(const struct front_call *call)
             node_directory(call->front->node)->count == 0);
 }
 
+/* Members execute what was handed in together without a pause, and a word can be an element to insert. A full pipeline
+ * of long commands would hold them beyond the election timeout. */
+enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
+
 enum front_outcome front_execute(struct front *front, struct connection *connection,
                                  const struct resp_command *command)
 {
@@ -399,6 +403,10 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
         return front_stall(connection, STALL_BARRIER);
     if (connection_unanswered(connection) >= front->options.pipeline_max)
         return front_stall(connection, STALL_PIPELINE);
+    if (connection->pending == 0)
+        connection->heavy_words = 0;
+    else if (connection->heavy_words > HEAVY_WORDS_MAX)
+        return front_stall(connection, STALL_BARRIER);
     if (connection_ahead(connection) > FRONT_AHEAD_MAX)
         return front_stall(connection, STALL_OUTPUT);
 
@@ -418,6 +426,8 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     uint64_t errors = front->errors;
     enum front_outcome outcome = usual ? submit(&call) : resumed ? errand_go_on(&call) : execute_any(&call);
     connection->commands += outcome == FRONT_DONE;
+    if (outcome == FRONT_DONE && command->count > LIGHT_WORDS)
+        connection->heavy_words += command->count - LIGHT_WORDS;
     if (outcome == FRONT_DONE && connection->errand != NULL)
         errand_free(connection);
     if (outcome == FRONT_DONE && call.spec != NULL && !call.collected && connection->pending == pending)

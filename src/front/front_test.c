@@ -176,6 +176,26 @@ static void test_pipeline_max(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+static void test_long_commands_are_handed_in_a_few_at_a_time(void **state)
+{
+    (void)state;
+    struct front_options options;
+    front_options_default(&options);
+    struct fake_world w = fake_world_create(&options);
+    struct connection *c = client_connect(&w);
+    char line[3 + 2 * 3000 + 3] = "SET";
+    for (size_t i = 0; i < 3000; i++)
+        memcpy(line + 3 + 2 * i, " k\r\n", 5);
+    w.node->hold[0] = true;
+    for (int i = 0; i < 5; i++)
+        client_send(&w, c, line);
+    assert_int_equal(w.node->lanes[0].count, 3);
+    w.node->hold[0] = false;
+    fake_world_turn(&w);
+    client_expect(c, "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+    assert_int_equal(fake_world_destroy(&w), 0);
+}
+
 /* It may go on sending, else it and the server could wait for each other. */
 static void test_who_does_not_read_waits(void **state)
 {
@@ -508,7 +528,7 @@ int main(void)
         cmocka_unit_test(test_update_behind_read),
         cmocka_unit_test(test_reads_are_ordered),
         cmocka_unit_test(test_no_room),
-        cmocka_unit_test(test_pipeline_max),
+        cmocka_unit_test(test_pipeline_max), cmocka_unit_test(test_long_commands_are_handed_in_a_few_at_a_time),
         cmocka_unit_test(test_who_does_not_read_waits),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_command_limit),
