@@ -10,7 +10,7 @@
 #include "node/node_start.h"
 
 enum {
-    SEGMENT_BYTES = 16 << 20,
+    SEGMENT_BYTES = 8 << 20, /* three of them are in memory */
     SEGMENTS_AHEAD = 2,
     RESERVE_BYTES = 1 << 20,
 };
