@@ -93,6 +93,8 @@ struct service_figures {
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };
 
+enum { SERVICE_FORESEEN = 16 };
+
 struct service {
     const char *name;
     enum order needs_order;
@@ -103,6 +105,9 @@ struct service {
     /* Called once on each member that starts for the first time, so that it may make the first calls; may be NULL. */
     void (*start)(void *self, uint32_t self_node, struct service_out *out);
     void (*deliver)(void *self, const struct delivery *delivery, struct service_out *out);
+    /* The first SERVICE_FORESEEN of these commands are likely to come next: it may fetch memory, and changes nothing.
+     * May be NULL. */
+    void (*foresee)(const void *self, struct span commands);
     /* Of a service that speaks (contract/speech.h); else NULL. */
     void (*hear)(void *self, const struct news *news, struct service_out *out);
     /* It speaks from LEVEL_TYPES on, and has neither voice nor news before the first request that names its connection:

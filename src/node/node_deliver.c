@@ -231,6 +231,13 @@ static void overtaken(struct member *member, uint32_t self)
               "start it again: %s (%s)", "the number of starts is corrected now", error);
 }
 
+/* Before the command at that place of its bundle, behind which `rest` follows. */
+static void foresee(const struct member *member, uint64_t place, struct span rest)
+{
+    if (place % SERVICE_FORESEEN == 0 && rest.size > 0 && member->service->foresee != NULL)
+        member->service->foresee(member->service_self, rest);
+}
+
 static void deliver_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
 {
     struct bundle bundle;
@@ -249,6 +256,7 @@ static void deliver_bundle(struct member *member, const struct effect_deliver *d
     struct span rest = bundle.commands;
     struct command command;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
+        foresee(member, place, rest);
         if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place);
         else deliver_plain(member, deliver, &bundle, &command, place);
     }
@@ -305,6 +313,7 @@ static void deliver_reads(struct member *member, const struct effect_deliver *de
         /* The answer that completes the bundle frees it: its last number may have been answered before. */
         uint64_t complete = outgoing->first + outgoing->count;
         for (; number < last && lane->first_incomplete < complete && command_next(&rest, &command); number++) {
+            foresee(member, number - outgoing->first, rest);
             if (!lane_waiting(lane, number)) continue;
             buffer_clear(&member->reply);
             member->asked_number = number;

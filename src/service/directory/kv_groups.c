@@ -336,6 +336,11 @@ static void groups_figures(const void *service, struct service_figures *out)
     kv_service.figures(((const struct kv_groups *)service)->kv, out);
 }
 
+static void groups_foresee(const void *service, struct span commands)
+{
+    kv_service.foresee(((const struct kv_groups *)service)->kv, commands);
+}
+
 static bool groups_evicts(const void *service)
 {
     return kv_service.evicts(((const struct kv_groups *)service)->kv);
@@ -358,6 +363,7 @@ const struct service kv_groups_service = {
     .needs_durable = false,
     .create = groups_create,
     .deliver = groups_deliver,
+    .foresee = groups_foresee,
     .hear = groups_hear,
     .speaks_on_demand = true,
     .checkpoint_begin = groups_checkpoint_begin,

@@ -213,6 +213,27 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     out->departed = kv->audit.departed;
 }
 
+/* A guess: most commands begin with their key, and neighbours are in the same database. */
+static void kv_foresee(const void *self, struct span commands)
+{
+    enum { CACHED_KEYS = 8192, KEY_SIZE_MAX = 128 };
+    const struct kv *kv = self;
+    const struct table *table = NULL;
+    uint64_t hashes[SERVICE_FORESEEN];
+    size_t count = 0;
+    struct command command;
+    for (int seen = 0; seen < SERVICE_FORESEEN && command_next(&commands, &command); seen++) {
+        struct span key;
+        table = kv->databases[command.flags & KV_FLAG_DATABASE]->table;
+        if (table->count < CACHED_KEYS)
+            return;
+        if (argument_next(&command.arguments, &key) && key.size <= KEY_SIZE_MAX)
+            hashes[count++] = kv_table_hash(table, key);
+    }
+    if (count > 0)
+        kv_table_foresee(table, hashes, count);
+}
+
 static uint64_t digest_bytes(const struct kv *kv, uint64_t digest, struct span bytes)
 {
     return hash_mix(digest, hash_keyed(kv->spec->hash_key, bytes.data, bytes.size));
@@ -294,6 +315,7 @@ const struct service kv_service = {
     .needs_durable = false,
     .create = kv_create,
     .deliver = kv_deliver,
+    .foresee = kv_foresee,
     .hear = kv_hear,
     .speaks_on_demand = true,
     .checkpoint_begin = kv_checkpoint_begin,

@@ -112,8 +112,9 @@ bool kv_table_free_some(struct table *table, uint64_t *bytes)
     return true;
 }
 
-/* Begins to fetch the first lines of an entry at once, instead of one after the other. */
-static void fetch(const struct entry *entry)
+/* Begins to fetch the first lines of an entry at once, instead of one after the other. Inlined by force: gcc takes a
+ * function that only prefetches for one without effect, and may drop its calls. */
+static inline __attribute__((always_inline)) void fetch(const struct entry *entry)
 {
     enum { LINE_SIZE = 64 };
     __builtin_prefetch(entry);
@@ -121,12 +122,32 @@ static void fetch(const struct entry *entry)
     __builtin_prefetch((const uint8_t *)entry + 2 * LINE_SIZE);
 }
 
-struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key)
+static inline const uint64_t *home_slot(const struct table *table, uint64_t hash, uint64_t *tag)
 {
     uint64_t word = table->directory[prefix_of(hash, table->depth)];
     const struct segment *segment = block_at(table->heap, word >> DEPTH_BITS);
-    uint64_t tag = tag_of(hash, (uint32_t)(word & ((1 << DEPTH_BITS) - 1)));
-    for (const uint64_t *at = segment->slots + tag_home(tag);; at++) {
+    *tag = tag_of(hash, (uint32_t)(word & ((1 << DEPTH_BITS) - 1)));
+    return segment->slots + tag_home(*tag);
+}
+
+void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count)
+{
+    uint64_t tag;
+    for (size_t i = 0; i < count; i++)
+        __builtin_prefetch(home_slot(table, hashes[i], &tag));
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t *at = home_slot(table, hashes[i], &tag);
+        while (*at != 0 && slot_tag(*at) < tag)
+            at++;
+        if (*at != 0 && slot_tag(*at) == tag)
+            fetch(slot_entry(table->heap, *at));
+    }
+}
+
+struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key)
+{
+    uint64_t tag;
+    for (const uint64_t *at = home_slot(table, hash, &tag);; at++) {
         if (*at == 0 || slot_tag(*at) > tag)
             return NULL;
         if (slot_tag(*at) < tag)
@@ -290,7 +311,8 @@ void kv_table_seek(const struct table *table, uint64_t hash, struct table_cursor
 
 /* Begins to fetch the entry of a slot that the walk will reach soon: the walk touches entries all over the heap, and
  * would else wait for each. */
-static void fetch_ahead(const struct table *table, const struct segment *segment, uint32_t slot)
+static inline __attribute__((always_inline)) void fetch_ahead(const struct table *table, const struct segment *segment,
+                                                              uint32_t slot)
 {
     enum { AHEAD = 12 };
     if (slot + AHEAD < segment->capacity && segment->slots[slot + AHEAD] != 0)
