@@ -376,6 +376,18 @@ def check(root):
             process.kill()
 
 
+def with_cluster(name, test):
+    """Gives a test a cluster that is yet to be started, and leaves neither processes nor files."""
+    with tempfile.TemporaryDirectory(prefix=f"lockstep-{name}-") as root:
+        cluster = Cluster(root)
+        try:
+            test(cluster)
+        finally:
+            for process in cluster.processes.values():
+                process.kill()
+                process.wait()
+
+
 def main():
     root = tempfile.mkdtemp(prefix="lockstep-groups-")
     try:

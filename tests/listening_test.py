@@ -6,9 +6,8 @@ and the scene is played again.
 """
 import itertools
 import socket
-import tempfile
 
-from groups_test import NODES, Cluster, talk, until
+from groups_test import NODES, talk, until, with_cluster
 from speech_test import Line
 
 TRIES = 5
@@ -122,10 +121,4 @@ def run(cluster):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="lockstep-listening-") as root:
-        nodes = Cluster(root)
-        try:
-            run(nodes)
-        finally:
-            for process in nodes.processes.values():
-                process.kill()
+    with_cluster("listening", run)

@@ -4,9 +4,8 @@ groups that have no node in common. The laboratory tries the same under all faul
 A node that a busy machine starves may be given up, which closes its listeners; so listeners use a desk of one node.
 """
 import socket
-import tempfile
 
-from groups_test import NODES, TIMEOUT_S, Cluster, encoded, refused, until, value
+from groups_test import NODES, TIMEOUT_S, encoded, refused, until, value, with_cluster
 
 
 class Line:
@@ -129,10 +128,4 @@ def run(cluster):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="lockstep-speech-") as root:
-        nodes = Cluster(root)
-        try:
-            run(nodes)
-        finally:
-            for process in nodes.processes.values():
-                process.kill()
+    with_cluster("speech", run)

@@ -1,9 +1,8 @@
 """Commands that wait, on three real nodes: order, timeouts, clients that go, nodes that die (docs/waiting.md)."""
 import itertools
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from groups_test import NODES, Cluster, refused, until
+from groups_test import NODES, refused, until, with_cluster
 from speech_test import Line
 
 
@@ -147,11 +146,4 @@ def run(cluster):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="lockstep-waiting-") as root:
-        nodes = Cluster(root)
-        try:
-            run(nodes)
-        finally:
-            for process in nodes.processes.values():
-                process.kill()
-                process.wait()
+    with_cluster("waiting", run)
