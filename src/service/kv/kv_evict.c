@@ -4,7 +4,7 @@
 #include "service/kv/kv_use.h"
 
 enum {
-    UPKEEP_VICTIMS = 256,    /* of one proposal: about a millisecond */
+    UPKEEP_VICTIMS = 256,    /* of one proposal, so that clients come in between */
     SAMPLES_FACTOR = 3,      /* makes up for the pool of earlier candidates that Redis has */
     PASSED_FACTOR = 8,       /* so many times the sample is looked at for keys that expire */
     REPORT_BYTES = 32 << 10, /* of keys in one proposal; reads beyond go unreported */
