@@ -24,7 +24,7 @@ enum command_op {
 
 enum {
     OP_TYPES_FIRST = 192, /* the service knows those from here on once its group has LEVEL_TYPES */
-    OP_END = 592,
+    OP_END = 672,
 };
 
 enum command_kind {
