@@ -63,7 +63,8 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/src/host/real/library.c
 lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   DESCRIPTION "replicated data and coordination inside a program"
   HEADER lockstep.h SOURCE src/host/real/library.c MODULES base contract protocol service storage node front host_real
-  NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS} -lpthread -lm)
+  NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
+    ${SSL_STATIC_LDFLAGS} -lpthread -lm)
 lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_static
   DESCRIPTION "checkers of recorded histories inside a test program"
   HEADER lockstep_check.h SOURCE src/check/check_library.c MODULES base check

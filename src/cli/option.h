@@ -17,7 +17,7 @@ enum option_kind {
     OPTION_BYTES,   /* 64mb */
     OPTION_TIME,    /* int64_t nanoseconds: 50ms; a number alone are milliseconds */
     OPTION_SECONDS, /* the same, but a number alone are seconds */
-    OPTION_OWN,     /* `take` reads it */
+    OPTION_OWN,     /* `take` reads it; without `value` it stands alone */
 };
 
 struct option {

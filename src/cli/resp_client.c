@@ -30,6 +30,7 @@ struct bytes {
 
 struct resp_client {
     int fd;
+    struct tls_stream *tls;
     int timeout_ms;
     struct bytes out;
     struct bytes in;
@@ -85,25 +86,46 @@ const char *resp_client_password(void)
     return NULL;
 }
 
-/* A server that asks for no password answers an error, which is as good. */
-static int log_in(struct resp_client *client, const char *address, char *why, size_t why_size)
+/* Asks something that tells whether the server takes this client. Other errors are as good as a yes: a server that
+ * wants no password answers one. */
+static int introduce(struct resp_client *client, int count, const char *const *words, const char *address, char *why,
+                     size_t why_size)
 {
-    const char *const words[] = {"AUTH", resp_client_password()};
     struct resp_value answer;
-    if (words[1] == NULL)
-        return OK;
-    int status = resp_client_command(client, 2, words, &answer);
-    if (status != OK)
-        snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
-    else if (resp_value_is_error(&answer) && strncmp(answer.text, "WRONGPASS", 9) == 0)
-        status = ERROR_PERMISSION;
-    if (status == ERROR_PERMISSION)
-        snprintf(why, why_size, "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says", address);
+    int status = resp_client_command(client, count, words, &answer);
+    bool wrong = resp_value_is_error(&answer) && strncmp(answer.text, "WRONGPASS", 9) == 0;
     resp_value_free(&answer);
-    return status;
+    if (status == ERROR_CLOSED && client->tls != NULL)
+        (void)tls_stream_receive(client->tls, (char[256]){0}, 256); /* the alert that says why */
+    const char *failure = tls_stream_failure(client->tls);
+    if (failure != NULL)
+        snprintf(why, why_size, "no TLS with %s: %s; check --cert and --key", address, failure);
+    else if (status != OK)
+        snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
+    else if (wrong && count == 3)
+        snprintf(why, why_size, "%s has no enabled user %s with the password in REDISCLI_AUTH", address, words[1]);
+    else if (wrong)
+        snprintf(why, why_size, "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says", address);
+    return wrong || failure != NULL ? ERROR_PERMISSION : status;
 }
 
-int resp_client_connect(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size)
+static int log_in(struct resp_client *client, const char *address, char *why, size_t why_size)
+{
+    const char *user = reach_of_process()->user, *password = resp_client_password();
+    const char *const words[] = {"AUTH", user != NULL ? user : password, password != NULL ? password : ""};
+    return words[1] == NULL ? OK : introduce(client, user != NULL ? 3 : 2, words, address, why, why_size);
+}
+
+/* Only an answer shows that the server has accepted our certificate. HELLO is open to who has not logged in. */
+static int secure(struct resp_client *client, struct reach *reach, const char *address, char *why, size_t why_size)
+{
+    static const char *const words[] = {"HELLO"};
+    int status = reach_secure(reach, client->fd, address, client->timeout_ms, &client->tls, why, why_size);
+    return status != OK ? status : introduce(client, 1, words, address, why, why_size);
+}
+
+int resp_client_connect(struct resp_client **out, struct reach *reach, const char *address, int timeout_ms, char *why,
+                        size_t why_size)
 {
     struct socket_address where;
     int status = socket_address_resolve(address, &where, why, why_size);
@@ -116,8 +138,13 @@ int resp_client_connect(struct resp_client **out, const char *address, int timeo
     status = connect_finish(client, &where);
     if (status != 0) {
         snprintf(why, why_size, "cannot connect to %s: %s", address, strerror(-status));
+        status = ERROR_IO;
+    } else if (reach_has_tls(reach)) {
+        status = secure(client, reach, address, why, why_size);
+    }
+    if (status != OK) {
         resp_client_close(client);
-        return ERROR_IO;
+        return status;
     }
     *out = client;
     return OK;
@@ -126,7 +153,7 @@ int resp_client_connect(struct resp_client **out, const char *address, int timeo
 int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size)
 {
     struct resp_client *client = NULL;
-    int status = resp_client_connect(&client, address, timeout_ms, why, why_size);
+    int status = resp_client_connect(&client, reach_of_process(), address, timeout_ms, why, why_size);
     if (status == OK)
         status = log_in(client, address, why, why_size);
     if (status != OK) {
@@ -141,6 +168,7 @@ void resp_client_close(struct resp_client *client)
 {
     if (client == NULL)
         return;
+    tls_stream_close(client->tls);
     if (client->fd >= 0)
         close(client->fd);
     free(client->out.data);
@@ -180,7 +208,7 @@ int resp_client_flush(struct resp_client *client)
 {
     size_t sent = 0;
     while (sent < client->out.size) {
-        ssize_t count = send(client->fd, client->out.data + sent, client->out.size - sent, MSG_NOSIGNAL);
+        ssize_t count = wire_send(client->fd, client->tls, client->out.data + sent, client->out.size - sent);
         if (count >= 0) {
             sent += (size_t)count;
             continue;
@@ -211,7 +239,7 @@ static int receive(struct resp_client *client)
     if (bytes_reserve(in, READ_SIZE) != OK)
         return ERROR_NO_MEMORY;
     for (;;) {
-        ssize_t count = recv(client->fd, in->data + in->size, in->capacity - in->size, 0);
+        ssize_t count = wire_receive(client->fd, client->tls, in->data + in->size, in->capacity - in->size);
         if (count > 0) {
             in->size += (size_t)count;
             return OK;
@@ -330,4 +358,9 @@ void resp_value_free(struct resp_value *value)
 int resp_client_descriptor(const struct resp_client *client)
 {
     return client->fd;
+}
+
+struct tls_stream *resp_client_tls(const struct resp_client *client)
+{
+    return client->tls;
 }

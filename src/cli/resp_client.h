@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/reach.h"
+
 struct resp_client;
 
 /* An answer. `type` is RESP's own character; a null is '_' whatever its spelling. */
@@ -22,11 +24,12 @@ struct resp_value {
  * LOCKSTEP_REQUIREPASS. NULL: none. */
 const char *resp_client_password(void);
 
-/* Connects to "host:port", and logs in where there is a password. `timeout_ms` bounds connecting, and later each send
- * and each wait for an answer. 0, or a negative error with a sentence in `why`. */
+/* Connects to "host:port" as reach.h says, and logs in where there is a password. `timeout_ms` bounds connecting, and
+ * later each send and each wait for an answer. 0, or a negative error with a sentence in `why`. */
 int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size);
-/* The same without logging in: for a server that is not to learn that password. */
-int resp_client_connect(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size);
+/* The same by another way, and without logging in: for a server that is not to learn that password. */
+int resp_client_connect(struct resp_client **out, struct reach *reach, const char *address, int timeout_ms, char *why,
+                        size_t why_size);
 void resp_client_close(struct resp_client *client);
 
 /* Appends a command to what will be sent; nothing is sent yet. A NULL `sizes` means zero-terminated arguments. */
@@ -48,5 +51,7 @@ static inline bool resp_value_is_error(const struct resp_value *value)
 
 /* The connection's file descriptor, for a caller that does its own waiting. */
 int resp_client_descriptor(const struct resp_client *client);
+/* Its TLS, for wire_send and wire_receive; NULL: it is plain. */
+struct tls_stream *resp_client_tls(const struct resp_client *client);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "cli/cli.h"
 #include "cli/node_view.h"
+#include "cli/reach.h"
 
 enum { TIMEOUT_MS = 1000, NODES_MAX = NODE_VIEW_PEERS_MAX + 1 };
 
@@ -259,6 +260,7 @@ static const struct option options[] = {
     {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct wish, port), 1, 65535, .help = "of any node on this machine"},
     {"address", 'a', OPTION_TEXT, "HOST:PORT", OPTION_AT(struct wish, address), 1, .help = "of any node"},
     {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct wish, json), .help = "for people or for programs"},
+    REACH_OPTIONS,
     {0}};
 
 const struct subcommand cli_status = {

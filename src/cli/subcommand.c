@@ -47,7 +47,8 @@ bool subcommand_takes(const struct subcommand *command, const struct option *opt
 
 static bool stands_alone(const struct option *option)
 {
-    return option->kind == OPTION_ON || option->kind == OPTION_OFF;
+    return option->kind == OPTION_ON || option->kind == OPTION_OFF ||
+           (option->kind == OPTION_OWN && option->value == NULL);
 }
 
 /* ---- the command line ---- */

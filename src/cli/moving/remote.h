@@ -27,7 +27,8 @@ struct remote {
     {"address", 'a', OPTION_LIST, "HOST:PORT,...", OPTION_AT(type, remote.addresses), 1,                               \
      .help = "of any nodes; when one fails, the next is used"},                                                        \
     {"patience", 0, OPTION_SECONDS, "TIME", OPTION_AT(type, remote.patience_ns), NS_PER_S, 86400 * NS_PER_S,           \
-     .help = "with a server that is gone or has no leader"}
+     .help = "with a server that is gone or has no leader"},                                                        \
+    REACH_OPTIONS
 /* clang-format on */
 
 /* Connects, and makes sure that it is lockstep. */

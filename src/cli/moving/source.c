@@ -48,7 +48,7 @@ static struct resp_client *log_in(const struct source *source, char *why)
     struct resp_client *client = NULL;
     bool named = source->user[0] != '\0';
     const char *words[] = {"AUTH", named ? source->user : source->password, source->password};
-    if (resp_client_connect(&client, source->address, ANSWER_MS, why, SOURCE_WHY_SIZE) == OK &&
+    if (resp_client_connect(&client, &(struct reach){0}, source->address, ANSWER_MS, why, SOURCE_WHY_SIZE) == OK &&
         ((!named && source->password[0] == '\0') || ask(client, 2 + named, words, NULL, why)))
         return client;
     resp_client_close(client);

@@ -1,0 +1,89 @@
+/* The way to servers (reach.h). */
+#include "cli/reach.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "host/real/socket.h"
+
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+    return tls_given(value) ? value : NULL;
+}
+
+struct reach *reach_of_process(void)
+{
+    static struct reach reach;
+    static bool known;
+    if (known)
+        return &reach;
+    const char *tls = variable("LOCKSTEP_CLI_TLS");
+    reach = (struct reach){.tls = tls != NULL && strcmp(tls, "no") != 0 && strcmp(tls, "0") != 0,
+                           .cacert = variable("LOCKSTEP_CLI_CACERT"),
+                           .cert = variable("LOCKSTEP_CLI_CERT"),
+                           .key = variable("LOCKSTEP_CLI_KEY"),
+                           .sni = variable("LOCKSTEP_CLI_SNI"),
+                           .user = variable("LOCKSTEP_CLI_USER")};
+    known = true;
+    return &reach;
+}
+
+const char *reach_take(void *field, const struct option *option, const char *value)
+{
+    struct reach *reach = reach_of_process();
+    const char *const names[] = {"cacert", "cert", "key", "sni", "user"};
+    const char **const fields[] = {&reach->cacert, &reach->cert, &reach->key, &reach->sni, &reach->user};
+    (void)field;
+    reach->tls = reach->tls || strcmp(option->name, "tls") == 0;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(option->name, names[i]) == 0)
+            *fields[i] = value;
+    return NULL;
+}
+
+bool reach_has_tls(const struct reach *reach)
+{
+    return reach->tls || reach->cacert != NULL || reach->cert != NULL || reach->key != NULL || reach->sni != NULL;
+}
+
+/* NULL, or what went wrong. */
+static const char *shake(struct tls_stream *stream, int fd, int timeout_ms)
+{
+    for (enum tls_step step; (step = tls_stream_shake(stream)) != TLS_DONE;) {
+        if (step == TLS_FAILED)
+            return tls_stream_failure(stream);
+        struct pollfd socket = {.fd = fd, .events = step == TLS_WANTS_READ ? POLLIN : POLLOUT};
+        int ready = poll(&socket, 1, timeout_ms);
+        if (ready == 0 || (ready < 0 && errno != EINTR))
+            return "it does not answer the handshake";
+    }
+    return NULL;
+}
+
+int reach_secure(struct reach *reach, int fd, const char *address, int timeout_ms, struct tls_stream **out, char *why,
+                 size_t why_size)
+{
+    char host[SOCKET_HOST_SIZE_MAX], port[SOCKET_PORT_SIZE_MAX];
+    struct tls_files files = {reach->cert, reach->key, .authorities = reach->cacert, .or_the_systems = true};
+    if (reach->context == NULL)
+        reach->context = tls_context_load(&files, why, why_size);
+    if (reach->context == NULL || socket_address_split(address, host, port, why, why_size) != OK)
+        return ERROR_PERMISSION;
+    const char *name = reach->sni != NULL ? reach->sni : host;
+    struct tls_stream *stream = tls_stream_open(reach->context, fd, true, TLS_DEMAND_HOST, name);
+    const char *failure = stream != NULL ? shake(stream, fd, timeout_ms) : "it cannot be begun with that name";
+    if (failure == NULL) {
+        *out = stream;
+        return OK;
+    }
+    bool distrust = strstr(failure, "certificate") != NULL;
+    snprintf(why, why_size, "no TLS with %s: %s; check %s", address, failure,
+             distrust ? "--cacert and --sni" : "that this is its tls-port");
+    tls_stream_close(stream);
+    return distrust ? ERROR_PERMISSION : ERROR_IO;
+}

@@ -1,0 +1,99 @@
+/* Certificates, read from files (tls_context.h). */
+#include "host/real/tls/tls_context.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+const char *tls_library_error(void)
+{
+    unsigned long error = ERR_get_error();
+    const char *text = ERR_SYSTEM_ERROR(error) ? strerror(ERR_GET_REASON(error)) : ERR_reason_error_string(error);
+    ERR_clear_error();
+    return text != NULL ? text : "no reason is given";
+}
+
+/* Without this OpenSSL would ask at the terminal, and the node would stand still. */
+static int give_passphrase(char *out, int size, int writing, void *context)
+{
+    const struct tls_files *files = context;
+    (void)writing;
+    if (files == NULL || !tls_given(files->passphrase) || strlen(files->passphrase) >= (size_t)size)
+        return -1;
+    return snprintf(out, (size_t)size, "%s", files->passphrase);
+}
+
+static int load_key(SSL_CTX *context, const char *path)
+{
+    return SSL_CTX_use_PrivateKey_file(context, path, SSL_FILETYPE_PEM);
+}
+
+/* Only of that type: reading a pipe or a device may never end. */
+static bool load(SSL_CTX *context, int (*reader)(SSL_CTX *, const char *), mode_t type, const char *path,
+                 const char *what, char *why, size_t why_size)
+{
+    struct stat status;
+    if (!tls_given(path))
+        return true;
+    if (stat(path, &status) != 0)
+        snprintf(why, why_size, "cannot read %s from %s: %s", what, path, strerror(errno));
+    else if ((status.st_mode & S_IFMT) != type)
+        snprintf(why, why_size, "cannot read %s from %s: it is no %s", what, path,
+                 type == S_IFDIR ? "directory" : "regular file");
+    else if (reader(context, path) != 1)
+        snprintf(why, why_size, "cannot read %s from %s (%s); it must be readable PEM%s", what, path,
+                 tls_library_error(), reader == load_key ? ", and an encrypted key needs its passphrase" : "");
+    else
+        return true;
+    return false;
+}
+
+static bool load_all(SSL_CTX *context, const struct tls_files *files, char *why, size_t why_size)
+{
+    const char *key = tls_given(files->key) ? files->key : files->certificate;
+    if (!load(context, load_key, S_IFREG, key, "a private key", why, why_size) ||
+        !load(context, SSL_CTX_use_certificate_chain_file, S_IFREG, files->certificate, "a certificate", why, why_size))
+        return false;
+    if (tls_given(key) && SSL_CTX_check_private_key(context) != 1) {
+        snprintf(why, why_size, "the key in %s does not belong to the certificate (%s); name both of one pair", key,
+                 tls_given(files->certificate) ? files->certificate : "none is named");
+        return false;
+    }
+    if (files->or_the_systems && !tls_given(files->authorities) && !tls_given(files->authorities_directory))
+        SSL_CTX_set_default_verify_paths(context);
+    return load(context, SSL_CTX_load_verify_file, S_IFREG, files->authorities, "CA certificates", why, why_size) &&
+           load(context, SSL_CTX_load_verify_dir, S_IFDIR, files->authorities_directory, "CA certificates", why,
+                why_size);
+}
+
+SSL_CTX *tls_context_load(const struct tls_files *files, char *why, size_t why_size)
+{
+    ERR_clear_error();
+    SSL_CTX *context = SSL_CTX_new(TLS_method());
+    if (context == NULL) {
+        snprintf(why, why_size, "OpenSSL cannot start: %s", tls_library_error());
+        return NULL;
+    }
+    SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+    /* No session is resumed, so each connection is judged by the present authorities. What we speak knows where its
+     * messages end, so an end without notice cuts nothing unseen. */
+    SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(context, 0);
+    SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                                  SSL_MODE_RELEASE_BUFFERS);
+    struct tls_files asked = *files;
+    SSL_CTX_set_default_passwd_cb(context, give_passphrase);
+    SSL_CTX_set_default_passwd_cb_userdata(context, &asked);
+    bool loaded = load_all(context, files, why, why_size);
+    SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
+    ERR_clear_error();
+    if (loaded)
+        return context;
+    SSL_CTX_free(context);
+    return NULL;
+}
