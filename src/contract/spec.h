@@ -55,6 +55,9 @@ struct group_spec {
     const uint32_t *members; /* node ids, ascending */
     uint32_t member_count;
     uint32_t k; /* faults to be masked */
+    uint32_t instance; /* successions before these members. To its protocol each instance is a new group, */
+    uint64_t before;   /* whose indices node/ counts on from this one */
+    uint32_t first;    /* the member that is to order first; 0: any */
     const struct protocol *protocol;
     const struct protocol *served_by; /* of a client, which is no member: the protocol of the members that it asks, while
                                          `protocol` is its own; NULL: this is a member */

@@ -35,6 +35,7 @@
 #include "storage/wal.h"
 
 struct node;
+struct seat;
 
 /* ---- what the node tells ---- */
 
@@ -103,6 +104,8 @@ struct node_observer {
     void (*stepped)(void *context, uint32_t group);
     /* After a command of a bundle was executed (not for duplicates) by this node's service. */
     void (*applied)(void *context, uint32_t group, const struct delivery *delivery);
+    /* The group's core here has ended, and a new one with that specification follows; NULL: none, the node learns. */
+    void (*succeeded)(void *context, uint32_t group, const struct group_spec *spec);
     /* A message was dropped with that reject reason (enum reject). */
     void (*rejected)(void *context, int reason);
 };
@@ -163,6 +166,10 @@ struct node_options {
     bool founds;                /* … and may begin a new cluster with them, if none of them ever had one */
     const uint32_t *missing;    /* peers that need not answer for that */
     uint32_t missing_count;
+    /* Fills in address and key of a node of these options, this one too, for the first roster (node_members.h); from
+     * then on that says who the peers are. A node that joins is not among the members of its first group. May be NULL. */
+    void (*describe)(void *context, struct seat *seat);
+    void *describe_context;
     uint32_t accept_loss; /* a cluster of one goes on without what is damaged: the word that node_create's refusal
                              names for this loss; 0: it does not */
     /* Told while node_create reads a checkpoint or the log, which may take a while. May be NULL. */
@@ -425,7 +432,7 @@ const struct wal_counters *node_wal_counters(const struct node *node);
 uint32_t node_id(const struct node *node);
 uint64_t node_incarnation(const struct node *node);
 
-/* For the laboratory: the member's and the service's own state. */
+/* For the laboratory: the member's and the service's own state. A learner has no member's: NULL. */
 void *node_member(const struct node *node, uint32_t group);
 void *node_service(const struct node *node, uint32_t group);
 /* The position that the member's next record gets. */

@@ -1,0 +1,54 @@
+/* Changing the members of a running group, for fronts and hosts (how it is done: succession/succession.h).
+ *
+ * A new node is admitted to the cluster, and learns the first group. A plan names the next members of one group; from
+ * there on the group goes by itself, through any crash: it fills them, stops, and its successor begins. Who was left out
+ * serves its clients as a learner until it is let go.
+ *
+ * The functions that change something return false and an error's text, or hand in a command whose answer, OK or an
+ * error, comes under `cookie`. TRYAGAIN: the roster has changed meanwhile. Where lies are masked, k+1 members must be
+ * asked for the same within ten seconds, and those before the last answer PENDING. What is so already is OK. */
+#ifndef LOCKSTEP_NODE_NODE_MEMBERS_H
+#define LOCKSTEP_NODE_NODE_MEMBERS_H
+
+#include "node/node.h"
+#include "node/succession/roster.h"
+
+/* The newest that this node knows of any group, hosted or not, at a gateway too. False: there is no such group, or it
+ * has more than ROSTER_MEMBERS_MAX members. */
+bool node_roster(const struct node *node, uint32_t group, struct roster *out);
+/* Rises whenever one of them changes, and so the peers (node_peer_status) may have. */
+uint64_t node_roster_changes(const struct node *node);
+/* Has that planned member said that it is filled? Known where the group is hosted. */
+bool node_is_filled(const struct node *node, uint32_t group, uint32_t id);
+
+enum { NODE_WHY_SIZE = 256 };
+
+/* Gives a node, whose number is above the roster's highest, a seat in the first group; or one that has a seat another
+ * address or key. */
+bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE]);
+/* Makes one leave that was admitted and is no member. */
+bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE]);
+
+#define PLAN_K_KEPT UINT32_MAX /* as it is; it grows with the members where it was as high as they allowed */
+
+struct member_plan {
+    uint32_t group;
+    uint32_t members[ROSTER_MEMBERS_MAX], member_count; /* none: the plan that there is is given up */
+    uint32_t k;
+    uint32_t first; /* who is to order; 0: who does, if it stays */
+};
+/* Takes the place of an earlier plan. A node joins the first group before any other, and leaves it last. */
+bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cookie, char why[NODE_WHY_SIZE]);
+/* Would it be refused, but for that order of groups? */
+bool node_plan_check(const struct node *node, const struct member_plan *plan, char why[NODE_WHY_SIZE]);
+
+/* Before it stops: plans that others lead the groups that this node does, where crashes are masked and enough others are
+ * there. To be asked after each turn; true while that is under way. */
+bool node_step_down(struct node *node);
+
+/* It leaves that group (SEAT_LEAVES), and its clients need it no more. */
+void node_let_go(struct node *node, uint32_t group);
+/* It has stopped (node_failure) because it has no seat in its cluster any more: that is no error. */
+bool node_is_removed(const struct node *node);
+
+#endif
