@@ -29,6 +29,7 @@ class Node:
         self.cluster = cluster
         self.number = number
         self.program = PROGRAM
+        self.more: list[str] = []  # options of this node alone
         self.port = cluster.ports[number - 1]
         self.data = os.path.join(cluster.folder, f"node-{number}")
         self.log = os.path.join(cluster.folder, f"node-{number}.log")
@@ -50,7 +51,7 @@ class Node:
         return command + (["--init"] if self.starts == 0 else [])
 
     def start(self) -> None:
-        command = [self.program, *self.command()]
+        command = [self.program, *self.command(), *self.more]
         self.starts += 1
         with open(self.log, "a", encoding="utf-8") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)

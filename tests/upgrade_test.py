@@ -3,7 +3,8 @@
 
 The release is built from the repository's own history, into the build folder, where it stays for the next run. A
 gateway, where there is one, is exchanged in the middle too. While both programs run together one node is killed, one
-goes back to the old program, and one loses its disk and is filled by others. What the clients saw is judged at the end
+goes back to the old program, and one loses its disk and is filled by others. One node holds the level back, so that
+another can go back even when all were upgraded, until it is raised. What the clients saw is judged at the end
 (failure_clients.py).
 
 usage: upgrade_test.py [--protocol NAME] [--rounds N] [--seed N] [--keep]
@@ -26,7 +27,7 @@ import redis
 
 from failure_clients import Load
 from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
-from gateway_cluster import PROGRAM, SOURCE, until
+from gateway_cluster import PROGRAM, SOURCE, refused, run, status, until
 
 RELEASE = "90cee35"
 BUILD = os.path.join(os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build"), f"release-{RELEASE}")
@@ -105,6 +106,17 @@ class Upgrade:
         except redis.exceptions.RedisError:
             return False
 
+    def go_back_and_raise(self, holder: Node, other: Node) -> None:
+        time.sleep(1.5)  # a leader looks once a second whether the level can rise
+        until("the holder is known", lambda: other.status().get("level_held_by") == holder.number)
+        seen = status(other.port)[other.number]
+        assert seen["level"] == 1, f"the level is not held: {seen}"
+        self.exchange(other, self.old)
+        assert f"stays 1: node {other.number}" in refused("level", "raise", "-p", str(holder.port))
+        self.exchange(other, PROGRAM)
+        until("all are connected", lambda: all(peer["connected"] for peer in other.status()["peers"]))
+        assert run("level", "raise", "-p", str(other.port)) == f"the cluster is at level {seen['level_newest']}"
+
     def run(self) -> None:
         first, second, *rest = self.random.sample(self.cluster.nodes, len(self.cluster.nodes))
         # A group all of whose members are upgraded early must not make them refuse the others.
@@ -115,6 +127,7 @@ class Upgrade:
         self.lose_disk(first)  # the old ones fill it
         self.kill(self.cluster.leader() or second)
         self.exchange(first, self.old)
+        first.more = ["--hold-level"]
         self.exchange(first, PROGRAM)
         self.exchange(second, PROGRAM)
         if self.cluster.gateway is not None:
@@ -126,6 +139,7 @@ class Upgrade:
         self.lose_disk(rest[0])  # new ones help to fill it
         for node in rest:
             self.exchange(node, PROGRAM)
+        self.go_back_and_raise(first, second)
         self.say("all nodes are killed at once")
         for node in self.cluster.nodes:
             node.kill()

@@ -7,6 +7,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "contract/level.h"
+
+#ifndef LOCKSTEP_COMMIT
+#define LOCKSTEP_COMMIT "unknown"
+#endif
+
 enum { IDENTITY_BYTES_SHOWN = 20 };
 
 static size_t padded(size_t size) { return (size + 3) & ~(size_t)3; }
@@ -49,4 +55,17 @@ const char *cli_build(void)
         dl_iterate_phdr(look, build);
     }
     return build;
+}
+
+const char *cli_commit(void)
+{
+    return LOCKSTEP_COMMIT;
+}
+
+const char *cli_release(void)
+{
+    static char release[128];
+    snprintf(release, sizeof release, "lockstep " LOCKSTEP_VERSION " (commit %.64s, levels %d to %d)", LOCKSTEP_COMMIT,
+             LEVEL_OLDEST, LEVEL_NEWEST);
+    return release;
 }

@@ -42,6 +42,8 @@ const struct option config_options[] = {
      .help = "beside --init: nodes that need not have said so; they are filled from the others when they come"},
     {"accept-loss", 0, OPTION_TEXT, "WORD", AT(accept_loss), .only = "server",
      .help = "a cluster of one starts although data is damaged, and goes on without it: the word that its refusal names"},
+    {"hold-level", 0, OPTION_YES_NO, "yes|no", AT(hold_level), .only = "server",
+     .help = "after an upgrade the cluster keeps its level, and can go back, until `lockstep level raise`"},
     {"lab", 0, OPTION_YES_NO, "yes|no", AT(lab), .only = "server",
      .help = "GROUP.CREATE takes protocols of lab maturity too, such as anti-entropy and pbft; they are there to be "
              "studied"},

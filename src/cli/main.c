@@ -12,6 +12,7 @@ static const struct subcommand *const commands[] = {
     &cli_keys,
     &cli_up,
     &cli_status,
+    &cli_level,
     &cli_import,
     &cli_export,
     &cli_protocols,

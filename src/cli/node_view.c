@@ -49,6 +49,19 @@ static void peer_read(const json_t *object, struct peer_view *out)
     text_of(object, "trouble", out->trouble, sizeof out->trouble);
 }
 
+/* Older builds name the level of each group alone, and the first release none. */
+static void build_read(const json_t *root, struct node_view *out)
+{
+    const json_t *told = json_object_get(root, "level") != NULL ? root
+                                                                : json_array_get(json_object_get(root, "groups"), 0);
+    text_of(root, "version", out->release, sizeof out->release);
+    text_of(root, "build_commit", out->commit, sizeof out->commit);
+    if (!json_is_true(json_object_get(root, "gateway")))
+        out->level = json_object_get(told, "level") != NULL ? (uint32_t)number_of(told, "level") : 1;
+    out->level_newest = (uint32_t)number_of(root, "level_newest");
+    out->level_held_by = (uint32_t)number_of(root, "level_held_by");
+}
+
 bool node_view_read(struct node_view *out, const char *json, size_t size)
 {
     json_error_t error;
@@ -60,6 +73,7 @@ bool node_view_read(struct node_view *out, const char *json, size_t size)
     }
     out->node = (uint32_t)number_of(root, "node");
     out->pid = (int64_t)number_of(root, "pid");
+    build_read(root, out);
     text_of(root, "waits", out->waits, sizeof out->waits);
     text_of(root, "trouble", out->trouble, sizeof out->trouble);
     out->clock_error_ms = json_integer_value(json_object_get(root, "clock_error_ms"));

@@ -41,7 +41,9 @@ struct node_view {
     char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */
     uint32_t node; /* 0: not known */
     int64_t pid;
-    int64_t clock_error_ms; /* ahead of the others' clocks; 0: by less than a second */
+    char release[NODE_VIEW_TEXT_SIZE_MAX], commit[NODE_VIEW_TEXT_SIZE_MAX];
+    uint32_t level, level_newest, level_held_by; /* 0: none, or not told */
+    int64_t clock_error_ms;                      /* ahead of the others' clocks; 0: by less than a second */
     int64_t last_fsync_us; /* negative: none yet */
     uint32_t group_count, peer_count;
     struct group_view groups[NODE_VIEW_GROUPS_MAX];

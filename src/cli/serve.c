@@ -6,35 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/error.h"
 #include "cli/build.h"
 #include "cli/cli.h"
 #include "cli/serve.h"
+#include "cli/systemd.h"
 #include "host/real/host.h"
-
-/* Tells systemd (Type=notify), where it is the one that started us; see sd_notify(3). */
-static void notify(const char *state)
-{
-    const char *path = getenv("NOTIFY_SOCKET");
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    if (path == NULL || strlen(path) < 2 || strlen(path) >= sizeof address.sun_path)
-        return;
-    size_t size = strlen(path);
-    memcpy(address.sun_path, path, size);
-    if (path[0] == '@') /* a name that is no file begins with a zero */
-        address.sun_path[0] = '\0';
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return;
-    socklen_t address_size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size);
-    /* Nobody else is to be told when this fails: systemd then says that the start timed out. */
-    (void)sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&address, address_size);
-    close(fd);
-}
 
 /* Each client takes a descriptor, and CONFIG SET maxclients may ask for more of them later. */
 static void raise_descriptor_limit(void)
@@ -58,7 +37,7 @@ static int create(const char *command, const struct host_options *options, struc
         fprintf(stderr, "lockstep %s: there is no room on the disk of %s: %s. It starts as soon as there is some\n",
                 command, options->data, why);
     while (status == ERROR_NO_SPACE) {
-        notify("EXTEND_TIMEOUT_USEC=10000000\nSTATUS=waits for room on the disk");
+        systemd_starting("waits for room on the disk");
         sleep(1);
         status = real_host_create(host, options, why, why_size);
     }
@@ -71,6 +50,9 @@ static int run(const char *command, const struct config *config)
     struct real_host *host;
     struct host_options options = *config_host_options(config);
     options.build = cli_build();
+    options.commit = cli_commit();
+    options.release = cli_release();
+    options.starting = systemd_starting;
     int status = create(command, &options, &host, why, sizeof why);
     if (status != OK) {
         fprintf(stderr, "lockstep %s: %s\n", command, why[0] != '\0' ? why : error_text(status));
@@ -78,10 +60,10 @@ static int run(const char *command, const struct config *config)
     }
     if (real_host_handle_signals(host) != 0)
         fprintf(stderr, "lockstep %s: warning: SIGTERM cannot be handled, so it will end the node at once\n", command);
-    notify("READY=1");
+    systemd_ready(real_host_node(host));
     int result = real_host_run(host) == 0 ? CLI_OK : real_host_begins_anew(host) ? CLI_AGAIN : CLI_FAILED;
     if (result != CLI_AGAIN)
-        notify("STOPPING=1");
+        systemd_stopping();
     real_host_destroy(host);
     return result;
 }

@@ -95,6 +95,22 @@ static void print_table(const struct cluster *cluster)
     }
 }
 
+static void print_builds(const struct cluster *cluster)
+{
+    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        if (!node->reachable)
+            continue;
+        printf("node %" PRIu32 " runs %s", node->node, node->release);
+        if (node->level_newest != 0)
+            printf(" (commit %s, levels 1 to %" PRIu32 ")", node->commit[0] != '\0' ? node->commit : "unknown",
+                   node->level_newest);
+        if (node->level != 0)
+            printf(" at level %" PRIu32, node->level);
+        bool holds = node->level_held_by == node->node && node->level < node->level_newest;
+        puts(holds ? ", and holds it until `lockstep level raise`" : "");
+    }
+}
+
 /* Who does not take part yet, and what it waits for. */
 static void print_waits(const struct cluster *cluster)
 {
@@ -188,6 +204,11 @@ static void print_json(const struct cluster *cluster)
                                    strcmp(suspects, "-") == 0 ? "" : suspects);
         if (node->reachable) {
             json_object_set_new(object, "pid", json_integer(node->pid));
+            json_object_set_new(object, "release", json_string(node->release));
+            json_object_set_new(object, "build_commit", json_string(node->commit));
+            json_object_set_new(object, "level", json_integer(node->level));
+            json_object_set_new(object, "level_newest", json_integer(node->level_newest));
+            json_object_set_new(object, "level_held_by", json_integer(node->level_held_by));
             json_object_set_new(object, "last_fsync_us", json_integer(node->last_fsync_us));
             json_object_set_new(object, "groups", groups_json(node));
             json_object_set_new(object, "clock_error_ms", json_integer(node->clock_error_ms));
@@ -232,6 +253,7 @@ static int show(const char *address, bool json)
         print_json(&cluster);
     } else {
         print_table(&cluster);
+        print_builds(&cluster);
         print_waits(&cluster);
         print_troubles(&cluster);
         print_clocks(&cluster);

@@ -488,6 +488,22 @@ uint32_t node_birth_level(const struct node *node)
     return LEVEL_NEWEST;
 }
 
+struct node_levels node_levels(const struct node *node)
+{
+    return (struct node_levels){.agreed = node->level, .spoken = LEVEL_NEWEST};
+}
+
+void node_level_ask(struct node *node)
+{
+    node->level = LEVEL_NEWEST;
+}
+
+bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
+{
+    struct node_group_status status;
+    return !node_group_status(node, group, &status) || status.state_index <= index;
+}
+
 bool node_speaks(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;

@@ -72,6 +72,7 @@ struct front_options {
     uint32_t process_id;
     bool lab;                      /* GROUP.CREATE takes protocols of lab maturity */
     const char *config_file;
+    const char *commit;            /* of this build; may be NULL */
     const char *cluster_name;      /* for INFO and LOCKSTEP STATUS; may be NULL */
     const char *client_address;    /* of this node, "127.0.0.1:7001"; may be NULL */
     const char *listen;            /* for CONFIG GET bind; may be NULL */

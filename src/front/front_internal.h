@@ -335,6 +335,7 @@ bool front_has_types(struct front *front, uint32_t group);
 bool front_level_unknown(struct front_call *call, uint32_t *group);
 /* Finds out, and then dispatches or refuses the command. */
 enum front_outcome front_level_ask(struct front_call *call, uint32_t group);
+front_plain front_lockstep_raise;
 
 /* front_upkeep.c */
 void front_upkeep_turn(struct front *front);

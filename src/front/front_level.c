@@ -5,6 +5,7 @@
  * gateway has none, a member that has just started is behind) the group is asked, by a read that only this level
  * understands. */
 #include "front/front_errand.h"
+#include "front/front_text.h"
 
 struct known_group *front_known_group(struct front *front, uint32_t group)
 {
@@ -82,4 +83,20 @@ static enum front_outcome level_heard(struct front_call *call)
 enum front_outcome front_level_ask(struct front_call *call, uint32_t group)
 {
     return errand_begin(call->connection, &group, 1) ? errand_look(call, OP_SETTINGS, level_heard) : FRONT_STALL;
+}
+
+void front_lockstep_raise(struct front_call *call, struct buffer *reply)
+{
+    struct node_levels levels = node_levels(call->front->node);
+    if (levels.agreed == 0) {
+        (void)reply_error(reply, "ERR this is no member of the cluster, so it cannot raise the level: ask one");
+    } else if (levels.agreed == LEVEL_NEWEST) {
+        (void)reply_integer(reply, levels.agreed);
+    } else if (levels.spoken <= levels.agreed) {
+        front_print(reply, "-ERR the level stays %u: node %u %s first\r\n", levels.agreed, levels.last,
+                    levels.spoken == 0 ? "is not connected; start it" : "speaks no newer one; upgrade it");
+    } else {
+        node_level_ask(call->front->node);
+        (void)reply_integer(reply, levels.spoken);
+    }
 }

@@ -74,6 +74,7 @@ static const struct {
     {OP_CLUSTER_HELP, front_cluster_help},
     {OP_LOCKSTEP_STATUS, front_lockstep_status},
     {OP_LOCKSTEP_HELP, front_lockstep_help},
+    {OP_LOCKSTEP_RAISE, front_lockstep_raise},
     {OP_UNWATCH, front_unwatch},
     {OP_CLIENT_CACHING, front_client_caching},
     {OP_CLIENT_GETREDIR, front_client_getredir},

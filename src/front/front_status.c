@@ -176,6 +176,16 @@ static void node_counters_json(const struct node_counters *counters, struct buff
     front_print(out, "}}");
 }
 
+static void levels_json(const struct front *front, struct buffer *out)
+{
+    struct node_levels levels = node_levels(front->node);
+    name_text(out, "build_commit", front->options.commit);
+    name_number(out, "level", levels.agreed);
+    name_number(out, "level_newest", LEVEL_NEWEST);
+    name_number(out, "level_held_by", levels.holder);
+    front_print(out, ",");
+}
+
 static void front_counters_json(const struct front_counters *counters, struct buffer *out)
 {
     front_print(out, ",\"clients\":{\"connected\":%u", counters->clients);
@@ -197,6 +207,7 @@ void front_lockstep_status(struct front_call *call, struct buffer *reply)
     buffer_clear(out);
     front_print(out, "{\"node\":%u", node_id(front->node));
     front_print(out, ",\"pid\":%u,\"version\":\"" LOCKSTEP_VERSION "\",", front->options.process_id);
+    levels_json(front, out);
     name_text(out, "cluster", front->options.cluster_name);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
@@ -229,6 +240,8 @@ void front_lockstep_help(struct front_call *call, struct buffer *reply)
         "LOCKSTEP <subcommand>. Subcommands are:",
         "STATUS",
         "    State of this node, its groups and its peers, as JSON.",
+        "RAISE",
+        "    Proposes the newest level that all nodes speak, although it is held back.",
         "HELP",
         "    Prints this help.",
     };

@@ -164,10 +164,12 @@ struct node_options {
     bool init;                  /* the host is certain that an empty directory is a new node of a new cluster, of which
                                    nobody has voted; else the node asks the others what it is (node_arrive.c) */
     bool founds;                /* … and may begin a new cluster with them, if none of them ever had one */
+    bool holds_level;           /* the cluster's level rises only by node_level_ask */
     const uint32_t *missing;    /* peers that need not answer for that */
     uint32_t missing_count;
     /* Fills in address and key of a node of these options, this one too, for the first roster (node_members.h); from
-     * then on that says who the peers are. A node that joins is not among the members of its first group. May be NULL. */
+     * then on that says who the peers are. A node that joins is not among the members of its first group. May be NULL.
+     */
     void (*describe)(void *context, struct seat *seat);
     void *describe_context;
     uint32_t accept_loss; /* a cluster of one goes on without what is damaged: the word that node_create's refusal
@@ -213,6 +215,9 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
  * node; NULL behind the last. More may come while it runs. */
 const char *node_finding(const struct node *node, uint32_t place);
 void node_set_door(struct node *node, const struct node_door *door);
+/* Before the first turn: listeners have heard the group's deliveries up to that index in an earlier start, so only
+ * those behind it are noticed. False: some of those will not be. */
+bool node_notices_behind(struct node *node, uint32_t group, uint64_t index);
 void node_set_observer(struct node *node, const struct node_observer *observer);
 /* False, and nothing is done, unless the options allow ablations: production cannot be tampered with. */
 bool node_set_tamper(struct node *node, const struct node_tamper *tamper);
@@ -254,6 +259,7 @@ struct node_card {
     uint32_t birth_level; /* that its cluster began with */
     enum identity_standing standing;
     bool founds;                          /* it may begin a new cluster */
+    bool holds_level;                     /* as in its options */
     uint64_t cluster;                     /* its number; 0: not known yet */
     uint64_t tag;                         /* of its files */
     uint64_t name;                        /* hash of the cluster's name; 0: not told */
@@ -369,6 +375,16 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
 const struct directory *node_directory(const struct node *node);
 /* The level at which the cluster began. A client's node takes the one that most of its members name. */
 uint32_t node_birth_level(const struct node *node);
+/* Of the first group, which the others follow. All 0 at a node that is no member of it. */
+struct node_levels {
+    uint32_t agreed;
+    uint32_t spoken; /* by all members; 0: one is not connected */
+    uint32_t last;   /* the member because of which that is not more; 0: this one */
+    uint32_t holder; /* a member that holds the level back; 0: none */
+};
+struct node_levels node_levels(const struct node *node);
+/* Proposes, once, the level that all speak, whoever holds it back. A door may call this. */
+void node_level_ask(struct node *node);
 /* How the data of all groups here stands to `bytes_max` (0: no limit). Asked once a turn; it sets eviction going. */
 enum node_memory {
     MEMORY_ROOM,

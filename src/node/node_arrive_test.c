@@ -222,7 +222,15 @@ static void nothing_new_is_said_before_all_understand_it(void **state)
     bench->now_ns += 3 * NS_PER_S;
     machine_settle(first);
     assert_int_equal(member_level(member), LEVEL_OLDEST);
-    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 2, .card = {.level = LEVEL_NEWEST}});
+    struct node_card holding = {.level = LEVEL_NEWEST, .holds_level = true};
+    node_level_ask(first->node); /* too early, and not remembered */
+    machine_settle(first);
+    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 2, .card = holding});
+    bench->now_ns += 3 * NS_PER_S;
+    machine_settle(first);
+    assert_int_equal(member_level(member), LEVEL_OLDEST);
+    assert_int_equal(node_levels(first->node).holder, 2);
+    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 3, .card = {.level = LEVEL_NEWEST}});
     bench->now_ns += 3 * NS_PER_S;
     machine_settle(first);
     assert_int_equal(member_level(member), LEVEL_NEWEST);

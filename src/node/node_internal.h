@@ -275,6 +275,8 @@ struct member {
     uint64_t view_number;
     uint32_t orderer;
     int64_t level_again_ns; /* no level is proposed before */
+    bool level_asked;       /* node_level_ask */
+    uint64_t noticed_index; /* node_notices_behind */
 
     struct lane lanes[2]; /* updates, reads */
     struct count_request *counts;

@@ -5,6 +5,8 @@
  * The command is executed here, in its place in the order, by all alike. Before this node writes anything of a new
  * level its identity says so on the disk: an older build then refuses the directory, rather than misread it.
  *
+ * One member that holds the level back is enough to keep it, so that the cluster can go back, until an operator asks.
+ *
  * Where lies are masked, a liar can propose too early, or a level that nobody speaks. So a member ignores one that it
  * does not speak; if others do speak it, it counts among those that fail until it is upgraded. */
 #include "base/panic.h"
@@ -52,23 +54,44 @@ uint32_t node_birth_level(const struct node *node)
     return most;
 }
 
-/* The newest level that all members of the group speak, as they said when they were connected. A node asks its
- * highest level of every peer, so no group goes ahead of the first, to which all belong. */
-static uint32_t spoken_by_all(const struct member *member)
+/* As the members said when they were connected. A node asks its highest level of every peer, so no group goes ahead of
+ * the first, to which all belong. */
+static struct node_levels levels_of(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
     const struct member *first = member->node->members[0];
-    uint32_t level = member == first ? LEVEL_NEWEST : member_level(first);
+    struct node_levels levels = {.agreed = member_level(member),
+                                 .spoken = member == first ? LEVEL_NEWEST : member_level(first),
+                                 .holder = member->node->options->holds_level ? spec->self : 0};
     for (uint32_t i = 0; i < spec->member_count; i++) {
         if (spec->members[i] == spec->self)
             continue;
         const struct peer *peer = node_peer_of(member->node, spec->members[i]);
-        if (peer == NULL || !peer->connected)
-            return LEVEL_OLDEST;
-        if (peer->card.level < level)
-            level = peer->card.level;
+        uint32_t level = peer != NULL && peer->connected ? peer->card.level : 0;
+        if (level < levels.spoken) {
+            levels.spoken = level;
+            levels.last = spec->members[i];
+        }
+        if (levels.holder == 0 && level != 0 && peer->card.holds_level)
+            levels.holder = peer->id;
     }
-    return level;
+    return levels;
+}
+
+struct node_levels node_levels(const struct node *node)
+{
+    if (node->arriving || node->members[0]->spec->served_by != NULL)
+        return (struct node_levels){0};
+    struct node_levels levels = levels_of(node->members[0]);
+    if (levels.agreed < node->identity.level) /* it is executing its log again */
+        levels.agreed = node->identity.level;
+    return levels;
+}
+
+void node_level_ask(struct node *node)
+{
+    node->members[0]->level_asked = true;
+    node->members[0]->level_again_ns = node->now_ns;
 }
 
 static void propose(struct member *member, uint32_t level)
@@ -90,7 +113,7 @@ static void propose(struct member *member, uint32_t level)
 static bool may_propose(const struct member *member)
 {
     const struct node *node = member->node;
-    return member->sessions.level < LEVEL_NEWEST && member->orderer == node->options->id &&
+    return member->sessions.level < LEVEL_NEWEST && (member->orderer == node->options->id || member->level_asked) &&
            member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE;
 }
 
@@ -112,9 +135,11 @@ void member_level_turn(struct member *member)
     if (!may_propose(member) || member->level_again_ns > node->now_ns)
         return;
     member->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
-    uint32_t level = spoken_by_all(member);
-    if (level > member->sessions.level && node_request_room(node, member->spec->group, false))
-        propose(member, level);
+    struct node_levels levels = levels_of(member);
+    bool held = levels.holder != 0 && member == node->members[0] && !member->level_asked;
+    member->level_asked = false;
+    if (!held && levels.spoken > member->sessions.level && node_request_room(node, member->spec->group, false))
+        propose(member, levels.spoken);
 }
 
 int64_t member_level_next_ns(const struct member *member)

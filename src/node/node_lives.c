@@ -78,6 +78,7 @@ void node_greeting_of(const struct node *node, struct greeting *out)
                  .birth_level = identity->birth_level,
                  .standing = identity->standing,
                  .founds = options->founds,
+                 .holds_level = options->holds_level,
                  .cluster = identity->cluster,
                  .tag = options->cluster,
                  .name = name_hash(options->cluster_name),
@@ -89,7 +90,8 @@ void node_greeting_of(const struct node *node, struct greeting *out)
 
 size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE])
 {
-    uint8_t starts[IDENTITY_STARTS_MAX * 8];
+    /* Builds that know nothing of holding a level pass over what follows the starts. */
+    uint8_t starts[IDENTITY_STARTS_MAX * 8 + 1] = {[IDENTITY_STARTS_MAX * 8] = card->holds_level};
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         store_u64(starts + i * 8, card->starts[i]);
     const struct talk_card body = {.level = (uint8_t)card->level,
@@ -102,7 +104,8 @@ size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE
                                    .since = card->since,
                                    .wall_ns = card->wall_ns,
                                    .starts = span_of(starts, sizeof starts)};
-    _Static_assert(sizeof body + sizeof starts <= NODE_CARD_SIZE, "an encoded card is no longer than its parts");
+    _Static_assert(sizeof body - sizeof body.starts + sizeof(uint32_t) + sizeof starts <= NODE_CARD_SIZE,
+                   "an encoded card is no longer than its parts");
     struct span tail;
     size_t size = message_encode(&talk_messages[0], &body, out, &tail);
     memcpy(out + size, tail.data, tail.size);
@@ -122,6 +125,7 @@ static struct node_card card_of(const struct talk_card *body)
                              .wall_ns = body->wall_ns};
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX && i * 8 + 8 <= body->starts.size; i++)
         card.starts[i] = load_u64(body->starts.data + i * 8);
+    card.holds_level = body->starts.size > sizeof card.starts && body->starts.data[sizeof card.starts] != 0;
     return card;
 }
 

@@ -128,6 +128,22 @@ static void http(struct real_host *host, int64_t now_ns)
             counters->http_requests, counters->http_from);
 }
 
+static void tell_level(struct real_host *host)
+{
+    struct node_levels levels = node_levels(host->node);
+    if (host->options.release == NULL || levels.agreed == 0)
+        return;
+    if (levels.agreed > host->level_told)
+        report(&host->report, REPORT_NOTICE, "node %u is at level %u", host->options.id, levels.agreed);
+    host->level_told = levels.agreed;
+    if (levels.holder == 0 || levels.spoken <= levels.agreed || levels.spoken == host->level_spoken_told)
+        return;
+    host->level_spoken_told = levels.spoken;
+    report(&host->report, REPORT_NOTICE,
+           "all nodes speak level %u, and node %u has --hold-level: `lockstep level raise` finishes the upgrade",
+           levels.spoken, levels.holder);
+}
+
 void host_complain(struct real_host *host)
 {
     struct node_peer_status peer;
@@ -137,6 +153,7 @@ void host_complain(struct real_host *host)
         return;
     host->complain_at_ns = now_ns + LOOK_MS * NS_PER_MS;
     waits(host, now_ns);
+    tell_level(host);
     http(host, now_ns);
     if (!host->options.gateway)
         full(host, now_ns);

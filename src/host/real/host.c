@@ -252,6 +252,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.memory_bytes_max = options->memory_bytes_max;
     front.query_bytes_max = options->value_bytes_max + (UINT64_C(1) << 20);
     front.process_id = (uint32_t)getpid();
+    front.commit = options->commit;
     front.config_file = options->config_file;
     front.cluster_name = options->cluster_name;
     front.client_address = host->node_options.client_address;
@@ -376,6 +377,8 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     else
         report(&host->report, REPORT_NOTICE, "node %u of %u has started, incarnation %" PRIu64 ", data in %s",
                options->id, host->members.count, node_incarnation(host->node), options->data);
+    if (options->release != NULL)
+        report(&host->report, REPORT_NOTICE, "this is %s", options->release);
     host_tell_findings(host);
     uint64_t damaged = node_wal_counters(host->node)->damaged_records;
     if (damaged > 0 && host->node_options.peer_count > 0)

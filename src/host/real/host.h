@@ -37,6 +37,9 @@ struct host_options {
     const char *config_file;  /* shown, and named in errors; NULL: none */
     const char *record;       /* directory for recordings (record_file.h); NULL: none */
     const char *build;        /* what a recording calls this program; NULL: nothing; borrowed */
+    const char *release;      /* what the log calls it; the same */
+    const char *commit;       /* for LOCKSTEP STATUS; the same */
+    bool hold_level;          /* node_options.holds_level */
     bool init;                /* the node may begin a new cluster with the others, if none of them ever had one */
     const char *init_without; /* "3,4": nodes that need not answer for that; NULL or "": all must */
     const char *accept_loss;  /* hexadecimal: node_options.accept_loss; NULL or "": nothing is accepted */
@@ -62,6 +65,7 @@ struct host_options {
     /* CONFIG REWRITE; NULL: there is no file. */
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);
     void *rewrite_context;
+    void (*starting)(const char *doing); /* once a second while the start takes long; may be NULL */
     void (*log)(void *context, enum report_level level, const char *sentence); /* NULL: standard error */
     void *log_context;
     /* Sentences, of the log and of real_host_create, name options as people type them: "--peers". Whose options have

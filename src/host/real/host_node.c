@@ -271,8 +271,11 @@ static void tell_progress(void *context, const char *what, uint64_t done_bytes, 
     if (now_ns - host->progress_told_ns < NS_PER_S)
         return;
     host->progress_told_ns = now_ns;
-    report(&host->report, REPORT_NOTICE, "node %" PRIu32 " reads its %s: %" PRIu64 " of %" PRIu64 " MiB",
-           host->options.id, what, done_bytes >> 20, bytes >> 20);
+    char doing[128];
+    snprintf(doing, sizeof doing, "reads its %s: %" PRIu64 " of %" PRIu64 " MiB", what, done_bytes >> 20, bytes >> 20);
+    report(&host->report, REPORT_NOTICE, "node %" PRIu32 " %s", host->options.id, doing);
+    if (host->options.starting != NULL)
+        host->options.starting(doing);
 }
 
 static void tell_script_line(void *context, struct span line)
@@ -311,6 +314,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
      * directory is always a new one. */
     node->init = peer_count == 0 || options->gateway;
     node->founds = options->init;
+    node->holds_level = options->hold_level;
     node->missing = host->missing;
     node->missing_count = host->missing_count;
     if (options->accept_loss != NULL)

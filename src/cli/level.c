@@ -1,0 +1,93 @@
+/* lockstep level: shows a cluster's level (contract/level.h), or raises one that is held back. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "cli/cli.h"
+#include "cli/node_view.h"
+#include "cli/reach.h"
+#include "cli/resp_client.h"
+
+enum { TIMEOUT_MS = 5000, LOOK_US = 50000, LOOKS_MAX = 200 };
+
+static int fail(const char *why)
+{
+    fprintf(stderr, "lockstep level: %s\n", why);
+    return CLI_FAILED;
+}
+
+/* The level that the node proposes; 0 after a complaint. */
+static uint32_t ask_to_raise(const char *address)
+{
+    char why[512];
+    struct resp_client *client;
+    struct resp_value answer;
+    if (resp_client_open(&client, address, TIMEOUT_MS, why, sizeof why) != OK) {
+        fail(why);
+        return 0;
+    }
+    int status = resp_client_command(client, 2, (const char *const[]){"LOCKSTEP", "RAISE"}, &answer);
+    resp_client_close(client);
+    uint32_t level = status == OK && answer.type == ':' ? (uint32_t)answer.integer : 0;
+    if (level == 0)
+        fprintf(stderr, "lockstep level: %s: %s\n", address,
+                status == OK && answer.text != NULL ? answer.text : "it does not answer");
+    if (status == OK)
+        resp_value_free(&answer);
+    return level;
+}
+
+static int show(const char *address, bool raises)
+{
+    static struct node_view view;
+    uint32_t wanted = raises ? ask_to_raise(address) : 0;
+    if (raises && wanted == 0)
+        return CLI_FAILED;
+    for (int look = 0; look < LOOKS_MAX; look++) {
+        if (!node_view_ask(&view, address, TIMEOUT_MS))
+            return fail(view.why);
+        if (view.level == 0)
+            return fail("this is no member of the cluster, so it has no level: ask one");
+        if (view.level >= wanted) {
+            printf("the cluster is at level %" PRIu32 "\n", view.level);
+            return CLI_OK;
+        }
+        usleep(LOOK_US);
+    }
+    return fail("the level has not risen within 10 s, and may yet; try again when `lockstep status` shows a leader");
+}
+
+struct wish {
+    uint32_t port;
+    const char *address; /* NULL: of the port on this machine */
+};
+
+static int level(int argc, char **argv)
+{
+    struct wish wish = {.port = 7001};
+    char address[32];
+    int count = subcommand_read(&cli_level, &wish, argc, argv);
+    if (count > 1 || (count == 1 && strcmp(argv[1], "raise") != 0 && strcmp(argv[1], "show") != 0))
+        subcommand_refuse(&cli_level, "expected show or raise, not '%s'", argv[count]);
+    snprintf(address, sizeof address, "127.0.0.1:%" PRIu32, wish.port);
+    return show(wish.address != NULL ? wish.address : address, count == 1 && strcmp(argv[1], "raise") == 0);
+}
+
+static const struct option options[] = {
+    {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct wish, port), 1, 65535, .help = "of any node on this machine"},
+    {"address", 'a', OPTION_TEXT, "HOST:PORT", OPTION_AT(struct wish, address), 1, .help = "of any node"},
+    REACH_OPTIONS,
+    {0}};
+
+const struct subcommand cli_level = {
+    "level",
+    "show a cluster's level, or raise it to finish an upgrade",
+    level,
+    "show|raise",
+    .options = options,
+    .about =
+        "The level says which commands and formats a cluster uses. It rises by itself when all nodes speak a newer\n"
+        "one, unless one of them has --hold-level. Then `lockstep level raise` raises it to the newest that all speak.\n"
+        "All nodes must be up for that, and afterwards none can go back to a program that lacks the level."};
