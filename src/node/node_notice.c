@@ -19,10 +19,21 @@ static uint64_t asked_cookie(const struct member *member, const struct lane *lan
 
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)
 {
+    if (member->state_index < member->noticed_index && (delivery == NULL || !delivery->read))
+        return;
     if (delivery == NULL)
         tell(member->node, notices, 0, 0);
     else
         tell(member->node, notices, delivery->origin, asked_cookie(member, &member->lanes[delivery->read]));
+}
+
+bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
+{
+    struct member *member = node_member_of(node, group);
+    if (member == NULL || member->protocol->order != ORDER_TOTAL)
+        return member == NULL;
+    member->noticed_index = index;
+    return member->state_index <= index;
 }
 
 void member_notices_missed(struct member *member)
