@@ -91,6 +91,17 @@ def check_signals(folder):
         assert "stopping: process" in (said := log.read()) and "sent Terminated" in said, said
 
 
+def check_logfile(folder):
+    """A file that is moved away is made again; one that cannot be made is named at the start."""
+    path = os.path.join(folder, "messages")
+    with Server(folder, "--logfile", path).wait() as server:
+        os.rename(path, f"{path}.1")
+    with open(f"{path}.1", encoding="utf-8") as old, open(path, encoding="utf-8") as new:
+        assert "has started" in old.read() and "SIGTERM" in new.read() and "SIGTERM" in server.said()
+    with Server(folder, "--logfile", f"{folder}/gone/messages") as server:
+        assert server.process.wait(60) == 1 and "gone/messages cannot be written" in server.said()
+
+
 def check_descriptors(folder):
     """With few descriptors there are fewer clients, each further one is told so, and the log still gets new files."""
     with Server(folder, "--segment-size", "1mb", "--log-size", "16mb", shell="ulimit -n 128").wait() as server:

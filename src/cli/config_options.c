@@ -73,6 +73,8 @@ const struct option config_options[] = {
      .help = "which keys give way at that limit, such as allkeys-lru; set for the whole cluster at each start"},
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
      .help = "of clients at the same time"},
+    {"logfile", 0, OPTION_TEXT, "FILE", AT(log_file),
+     .help = "gets the messages that go to standard error too; it may be moved away at any time, and is made again"},
     {"record", 0, OPTION_TEXT, "DIR", AT(record),
      .help = "writes what this node's members are told to a file there, one for each start, for `lockstep replay` and "
              "`lockstep diagram`"},

@@ -363,7 +363,7 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     host->record.file = host->descriptor.file = host->descriptor.timer = -1;
     host->report = (struct report){.write = options->log, .context = options->log_context, .word = options->word};
     snprintf(why, why_size, "there is no memory for a node");
-    int status = copy_texts(host);
+    int status = report_to_file(&host->report, options->log_file, why, why_size) ? copy_texts(host) : ERROR_IO;
     if (status == OK)
         status = make_parts(host, why, why_size);
     if (status != OK) {
