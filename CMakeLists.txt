@@ -118,6 +118,7 @@ endif()
 if(NOT LOCKSTEP_LIBRARY_ONLY)
   install(TARGETS lockstep RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   install(FILES docs/man/lockstep.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+  install(FILES docs/man/lockstep.conf.5 DESTINATION ${CMAKE_INSTALL_MANDIR}/man5)
   install(FILES packaging/completion/lockstep.bash RENAME lockstep
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
   install(FILES packaging/completion/_lockstep DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)

@@ -2,6 +2,19 @@
 # which show lockstep_* and nothing else; what pkg-config and CMake's find_package need to know of them; and the
 # examples that are run as tests.
 
+# Installs docs/man/<page>.3, and a reference to it for each function that it has an entry for.
+function(lockstep_manual page)
+  set(files ${PROJECT_SOURCE_DIR}/docs/man/${page}.3)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
+  file(STRINGS ${files} entries REGEX "^\\.SS lockstep_")
+  string(REGEX MATCHALL "lockstep_[a-z_]+" functions "${entries}")
+  foreach(function IN LISTS functions)
+    file(WRITE ${PROJECT_BINARY_DIR}/man/${function}.3 ".so man3/${page}.3\n")
+    list(APPEND files ${PROJECT_BINARY_DIR}/man/${function}.3)
+  endforeach()
+  install(FILES ${files} DESTINATION ${CMAKE_INSTALL_MANDIR}/man3)
+endfunction()
+
 # Makes and installs lib<name>.so as the target <PREFIX>_shared or lockstep::<SHARED>, and lib<name>.a as
 # <PREFIX>_archive or lockstep::<STATIC>. Sets <PREFIX>_needs to what a program needs beside the archive.
 function(lockstep_library name)
@@ -54,6 +67,7 @@ function(lockstep_library name)
   install(TARGETS ${shared} EXPORT lockstep LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
   install(FILES ${archive} DESTINATION ${CMAKE_INSTALL_LIBDIR})
   install(FILES ${PROJECT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+  lockstep_manual(${arg_PREFIX})
 endfunction()
 
 # Both the archive of the floor and the shared library are made from library.c, which says its version.
