@@ -8,7 +8,7 @@ DESTDIR ?=
 ARGS ?=
 
 .DELETE_ON_ERROR:
-.PHONY: all help setup-build setup-test setup-lint setup-bench build up test lint bench install clean
+.PHONY: all help setup-build setup-test setup-lint setup-bench setup-deb build up test lint bench install deb clean
 
 all: build
 
@@ -19,6 +19,7 @@ help:
 	@echo 'make lint     check the format and the scripts of what has changed (ARGS=--fix formats)'
 	@echo 'make bench    build and run the benchmarks (ARGS=...)'
 	@echo 'make install  install (PREFIX, DESTDIR)'
+	@echo 'make deb      make Debian packages in build-deb (ARGS="--pack build" takes what make has built)'
 	@echo 'make clean    remove all build directories'
 	@echo 'Missing Debian packages are installed when run by root, and named otherwise.'
 
@@ -33,6 +34,9 @@ setup-lint:
 
 setup-bench:
 	@tools/setup build bench
+
+setup-deb:
+	@tools/setup build deb
 
 build: setup-build
 	@cmake --preset release >/dev/null
@@ -56,6 +60,9 @@ bench: setup-bench build
 
 install: build
 	@DESTDIR='$(DESTDIR)' cmake --install build --prefix '$(PREFIX)'
+
+deb: setup-deb
+	@tools/deb $(ARGS)
 
 clean:
 	@rm -rf build build-*

@@ -1,10 +1,13 @@
 # Plugins: what the program loads only when it is needed, so that it does not depend on their libraries. They lie beside
-# the program in the build tree, and in LIBDIR/lockstep when installed.
+# the program in the build tree, and in LIBDIR/lockstep when installed, unless LOCKSTEP_PLUGIN_LIBDIR names another.
 
 if(NOT TARGET lockstep)
   return()
 endif()
-file(RELATIVE_PATH lockstep_libdir_from_bin /${CMAKE_INSTALL_BINDIR} /${CMAKE_INSTALL_LIBDIR})
+if(NOT LOCKSTEP_PLUGIN_LIBDIR)
+  set(LOCKSTEP_PLUGIN_LIBDIR ${CMAKE_INSTALL_LIBDIR})
+endif()
+file(RELATIVE_PATH lockstep_libdir_from_bin /${CMAKE_INSTALL_BINDIR} /${LOCKSTEP_PLUGIN_LIBDIR})
 target_compile_definitions(lockstep PRIVATE LOCKSTEP_LIBDIR_FROM_BIN="${lockstep_libdir_from_bin}")
 target_link_libraries(lockstep PRIVATE ${CMAKE_DL_LIBS})
 
@@ -16,5 +19,5 @@ if(MPI_C_FOUND)
   target_link_libraries(lockstep_mpi PRIVATE MPI::MPI_C)
   set_target_properties(lockstep_mpi PROPERTIES PREFIX "" OUTPUT_NAME lockstep-mpi)
   add_dependencies(lockstep lockstep_mpi)
-  install(TARGETS lockstep_mpi LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}/lockstep)
+  install(TARGETS lockstep_mpi LIBRARY DESTINATION ${LOCKSTEP_PLUGIN_LIBDIR}/lockstep)
 endif()

@@ -57,6 +57,10 @@ script_test(library_names_test.py)
 if(NOT LOCKSTEP_SANITIZE)
   script_test(library_package_test.py)
 endif()
+if(TARGET lockstep_mpi AND NOT LOCKSTEP_SANITIZE)
+  script_test(deb_test.py)
+  set_tests_properties(deb_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
+endif()
 
 # Sanitizers add symbols of their own, so there the cores' symbols say nothing.
 if(NOT LOCKSTEP_SANITIZE)

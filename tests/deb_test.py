@@ -1,0 +1,204 @@
+#!/usr/bin/python3
+"""Packs this build for Debian, and uses the packages on machines with a real systemd (machines.py).
+
+usage: deb_test.py [FOLDER]    with the packages that `make deb` left there, instead
+
+One machine lives through a package's life, one builds programs, and three follow docs/installing.md as it is written.
+Where there can be no machines, only lintian judges, and the status is 77.
+"""
+import contextlib
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import machines
+
+SOURCE = Path(__file__).resolve().parent.parent
+STEP = re.compile(r"^<!-- [^\n]*deb_test.py on (each|any|the first) machine -->\n```sh\n(.*?)^```$", re.M | re.S)
+INSTALL = "apt-get install -y --reinstall ./lockstep_*.deb"
+ASK = "redis-cli -e -p 7001"
+LOG = "/var/log/lockstep/lockstep.log"
+EXAMPLES = "/usr/share/doc/liblockstep-dev/examples"
+PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+project(outside LANGUAGES C)
+find_package(lockstep 0.1 REQUIRED)
+foreach(kind lockstep static)
+  add_executable(${{kind}} {EXAMPLES}/embed.c)
+  target_link_libraries(${{kind}} PRIVATE lockstep::${{kind}})
+endforeach()
+"""
+
+
+def run(*command, **environment):
+    result = subprocess.run(command, env={**os.environ, **environment}, text=True, stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT)
+    assert result.returncode == 0, f"{command[0]} failed:\n{result.stdout}"
+
+
+@contextlib.contextmanager
+def machine_with(packages, number):
+    with machines.Machine(number) as machine:
+        machine.boot()
+        for package in packages:
+            shutil.copy(package, machine.path("/root"))
+        try:
+            yield machine
+        except Exception:
+            print(machine.attempt("journalctl -u lockstep -n 30").stdout, file=sys.stderr)
+            raise
+
+
+def service(machine, name):
+    return machine.run(f"systemctl show --value -p {name} lockstep")
+
+
+def installing_starts_nothing(machine):
+    machine.run(INSTALL)
+    assert (service(machine, "ActiveState"), service(machine, "UnitFileState")) == ("inactive", "disabled")
+    assert machine.run("ls -A /var/lib/lockstep") == ""
+
+
+def all_parts_are_found(machine):
+    assert machine.run("dpkg-query -W -f '${Version}' lockstep").split("+")[0] in machine.run("lockstep version")
+    assert "mpi" not in machine.run("dpkg-query -W -f '${Depends}' lockstep")
+    machine.run("man -w 1 lockstep; man -w 5 lockstep.conf; test -f /usr/share/doc/lockstep/installing.md")
+    machine.run(f"lockstep run {min(SOURCE.glob('scenarios/raft*.lua')).stem}")
+    assert machine.run("""set +e; . /usr/share/bash-completion/bash_completion; _completion_loader lockstep
+        COMP_WORDS=(lockstep server --logf) COMP_CWORD=2; _lockstep lockstep; echo ${COMPREPLY[*]}""") == "--logfile"
+
+
+def a_wrong_line_is_named(machine):
+    machine.run("echo 'heartbeat soon' >/etc/lockstep/conf.d/wrong.conf; ! systemctl start lockstep")
+    assert service(machine, "ActiveState") == "failed"
+    machine.insist("journalctl -u lockstep | grep wrong.conf:1")
+    machine.run("rm /etc/lockstep/conf.d/wrong.conf")
+
+
+def the_service_is_confined(machine):
+    machine.run(f"""printf 'listen 0.0.0.0:7001\nprotected-mode no\n' >/etc/lockstep/conf.d/open.conf
+        systemctl enable --now lockstep; {ASK} PING""")
+    machine.insist(f"""{ASK} EVAL 'return redis.call("SET", KEYS[1], "yes")' 1 kept""")
+    assert machine.run("systemd-analyze verify --recursive-errors=no lockstep.service") == ""
+    machine.run("systemd-analyze security --threshold=16 lockstep")
+    process = f"/proc/{service(machine, 'MainPID')}"
+    assert machine.run(f"awk '/^(Uid|CapBnd|Seccomp):/ {{ print $2 + 0 }}' {process}/status").split() == [
+        machine.run("id -u lockstep"), "0", "2"]
+    assert machine.run(f"awk '$5 == \"/\" {{ print $6 }}' {process}/mountinfo").startswith("ro,")
+    for folder in ("/etc/lockstep", "/var/lib/lockstep", "/var/log/lockstep"):
+        assert machine.run(f"stat -c %A {folder}").endswith("---"), folder
+
+
+def the_log_is_rotated(machine):
+    machine.run(f"logrotate --force /etc/logrotate.d/lockstep; grep 'has started' {LOG}.1")
+    machine.run(f"systemctl stop lockstep; grep SIGTERM {LOG}; ! grep SIGTERM {LOG}.1")
+    assert service(machine, "Result") == "success"
+    machine.run("systemctl start lockstep")
+
+
+def a_killed_node_comes_back(machine):
+    machine.run(f"{ASK} CONFIG SET timeout 777; {ASK} CONFIG REWRITE; kill -KILL {service(machine, 'MainPID')}")
+    machines.until("it is restarted", lambda: service(machine, "NRestarts") == "1")
+    assert machine.insist(f"{ASK} GET kept") == "yes"
+    assert "777" in machine.run(f"{ASK} CONFIG GET timeout")
+
+
+def an_upgrade_keeps_connections(machine):
+    before = service(machine, "MainPID")
+    with socket.create_connection((machine.address, 7001), machines.PATIENCE_S) as client:
+        client.sendall(b"CLIENT SETNAME early\r\n")
+        assert client.recv(100) == b"+OK\r\n"
+        machine.run(INSTALL)
+        assert service(machine, "MainPID") not in (before, "0")
+    assert "777" in machine.run(f"{ASK} CONFIG GET timeout")
+
+
+def removing_keeps_the_data(machine):
+    machine.run("dpkg --remove lockstep; ! pgrep --exact lockstep")
+    machine.run("dpkg --purge lockstep; test ! -e /etc/lockstep/lockstep.conf; test ! -e /var/log/lockstep")
+    machine.run("dpkg --install lockstep_*.deb; systemctl start lockstep")
+    assert machine.insist(f"{ASK} GET kept") == "yes"
+
+
+def life_of_a_package(packages):
+    with machine_with(packages, 4) as machine:
+        installing_starts_nothing(machine)
+        all_parts_are_found(machine)
+        a_wrong_line_is_named(machine)
+        the_service_is_confined(machine)
+        the_log_is_rotated(machine)
+        a_killed_node_comes_back(machine)
+        an_upgrade_keeps_connections(machine)
+        removing_keeps_the_data(machine)
+
+
+def library(packages):
+    with machine_with(packages, 5) as machine:
+        machine.run("dpkg --install liblockstep0_*.deb liblockstep-dev_*.deb")
+        assert not re.search("systemd|microhttpd|jansson", machine.run("dpkg-query -W -f '${Depends}' liblockstep0"))
+        machine.path("/root/CMakeLists.txt").write_text(PROJECT)
+        machine.run(f"""man -w 3 $(nm -D --defined-only --just-symbols /usr/lib/*/liblockstep*.so)
+            man lockstep_open | sed '1,/^EXAMPLES/d; /^SEE ALSO/,$d' >manual.c
+            cc -Wall -Werror -o manual manual.c $(pkg-config --cflags --libs lockstep)
+            cc -o archive {EXAMPLES}/embed.c -Wl,--as-needed -l:liblockstep.a $(pkg-config --static --libs lockstep)
+            cc -o check {EXAMPLES}/check_history.c $(pkg-config --cflags --libs lockstep-check)
+            cmake -G Ninja -B build; ninja -C build
+            dpkg --remove liblockstep-dev""")
+        assert ":1" in machine.run("./manual").splitlines()
+        assert "sequential: ok" in machine.run("./check")
+        assert "run number 1" in machine.run("build/lockstep counted")
+        assert "run number 3" in machine.run("dpkg --remove liblockstep0; build/static counted; ./archive counted")
+
+
+def the_page(packages):
+    with contextlib.ExitStack() as stack:
+        three = [stack.enter_context(machine_with(packages, number)) for number in (1, 2, 3)]
+        for where, script in STEP.findall((SOURCE / "docs/installing.md").read_text()):
+            if where == "any":
+                trial = f'redis-cli() {{ command redis-cli -e "$@"; }}\n{script}'
+                assert three[1].insist(trial).endswith("OK\nhello")
+            else:
+                for machine in three if where == "each" else three[:1]:
+                    machine.run(script.replace("N=1\n", f"N={machine.number}\n"))
+        assert three[2].insist(trial.replace("hello", "again")).endswith("OK\nagain")
+
+
+def lintian(packages):
+    run("lintian", "--fail-on", "error,warning", *packages)
+
+
+def pack(folder):
+    run(SOURCE / "tools/deb", "--pack", os.environ["LOCKSTEP_BUILD"], "--output", folder,
+        DEB_BUILD_OPTIONS="noautodbgsym", DPKG_DEB_COMPRESSOR_LEVEL="0")
+
+
+def timed(part, argument):
+    began = time.monotonic()
+    part(argument)
+    print(f"{part.__name__}: right, {time.monotonic() - began:.1f} s", flush=True)
+
+
+def main():
+    obstacle = machines.enter()
+    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(4) as pool:
+        if len(sys.argv) == 1:
+            timed(pack, folder)
+        packages = [path for path in Path(*sys.argv[1:] or [folder]).glob("*.deb") if "dbgsym" not in path.name]
+        assert len(packages) == 3, packages
+        parts = [lintian] if obstacle else [lintian, life_of_a_package, library, the_page]
+        failures = [started.exception() for started in [pool.submit(timed, part, packages) for part in parts]]
+    if any(failures):
+        raise ExceptionGroup("the packages", [failure for failure in failures if failure])
+    if obstacle:
+        print(f"nothing was installed, for want of machines: {obstacle}")
+    return 77 if obstacle else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
