@@ -97,6 +97,8 @@ static bool environment_read(struct config *config, char *why, size_t why_size)
 {
     for (const struct option *option = config_options; option->name != NULL; option++) {
         char variable[64], sentence[512];
+        if (strcmp(option->name, "port") == 0)
+            continue; /* Kubernetes and Docker set LOCKSTEP_PORT for a service of that name */
         const char *value = environment_value(option->name, variable);
         if (value == NULL && option->also != NULL)
             value = environment_value(option->also, variable);
@@ -114,8 +116,15 @@ static bool environment_read(struct config *config, char *why, size_t why_size)
 static bool environment_and_flags_read(struct config *config, int argc, char **argv, char *why, size_t why_size)
 {
     int count;
-    return environment_read(config, why, why_size) &&
-           subcommand_parse(config->command, &config->host, argc, argv, &count, why, why_size);
+    if (!environment_read(config, why, why_size))
+        return false;
+    const char *passphrase = config->host.tls[TLS_KEY_FILE_PASS];
+    if (!subcommand_parse(config->command, &config->host, argc, argv, &count, why, why_size))
+        return false;
+    if (config->host.tls[TLS_KEY_FILE_PASS] == passphrase)
+        return true;
+    snprintf(why, why_size, "all users see a flag: give the passphrase in the file, or as LOCKSTEP_TLS_KEY_FILE_PASS");
+    return false;
 }
 
 /* ---- all of it ---- */

@@ -16,7 +16,7 @@
 
 struct config;
 
-enum { CONFIG_OPTIONS_MAX = 48 };
+enum { CONFIG_OPTIONS_MAX = 96 };
 /* For struct host_options. */
 extern const struct option config_options[];
 void config_defaults(struct host_options *out);

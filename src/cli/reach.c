@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "host/real/socket.h"
+#include "host/real/tls/tls_context.h"
 
 static const char *variable(const char *name)
 {

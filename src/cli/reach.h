@@ -6,7 +6,6 @@
 #define LOCKSTEP_CLI_REACH_H
 
 #include "cli/option.h"
-#include "host/real/tls/tls_context.h"
 #include "host/real/tls/tls_stream.h"
 
 struct reach {

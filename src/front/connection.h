@@ -150,6 +150,7 @@ struct connection {
     bool blocks;         /* its last request is unanswered, and may wait for a key */
     bool may_get_pushes; /* it has said GROUP.ASK */
     bool shared;         /* connection_share */
+    bool tls;
 
     struct transaction *transaction;
     struct wait *wait;

@@ -47,6 +47,7 @@ struct front_process {
 /* What the front asks its host about itself. Each may be NULL: then fields that would need it are not told. */
 struct front_host {
     void *context;
+    const struct front_tls_door *tls; /* front_tls.h */
     /* The monotone clock, now; else the time of the turn stands for it. */
     int64_t (*clock_ns)(void *context);
     void (*look)(void *context, struct front_process *out);

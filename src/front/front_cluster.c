@@ -41,8 +41,7 @@ static struct front_member myself(const struct front_call *call)
 {
     const struct front *front = call->front;
     struct front_member self = {.node = node_id(front->node), .connected = true, .followed = true};
-    const char *address = front->options.client_address;
-    front_split_address(span_string(address != NULL ? address : ""), &self.host, &self.port);
+    front_split_address(front_own_address(call->connection), &self.host, &self.port);
     self.host = front_host_for(call->connection, self.host);
     if (self.port.size == 0)
         front_split_address(span_string(call->connection->local), &self.host, &self.port);
@@ -64,9 +63,11 @@ static bool next_node(const struct front_call *call, uint32_t *place, struct fro
     uint32_t at = *place - 1;
     bool found = false;
     while (!found && !front_is_gateway(call->front) && front_member_next(call->front, &at, out))
-        found = out->connected && out->port.size > 0;
-    if (found)
+        found = out->connected && front_member_port(call->connection, out).size > 0;
+    if (found) {
         out->host = front_host_for(call->connection, out->host);
+        out->port = front_member_port(call->connection, out);
+    }
     *place = at + 1;
     return found;
 }
@@ -132,13 +133,13 @@ void front_cluster_slots(struct front_call *call, struct buffer *reply)
             reply_slot_node(reply, &node);
 }
 
-static void reply_shard_node(struct buffer *reply, const struct front_member *node, bool master)
+static void reply_shard_node(struct buffer *reply, const struct front_member *node, bool master, bool tls)
 {
     char name[NODE_NAME_SIZE];
     (void)reply_map(reply, node->followed ? 7 : 6);
     reply_text(reply, "id");
     (void)reply_bulk(reply, name_of(node->node, name));
-    reply_text(reply, "port");
+    reply_text(reply, tls ? "tls-port" : "port");
     reply_port(reply, node);
     reply_text(reply, "ip");
     (void)reply_bulk(reply, node->host);
@@ -166,10 +167,10 @@ void front_cluster_shards(struct front_call *call, struct buffer *reply)
     (void)reply_integer(reply, SLOTS - 1);
     reply_text(reply, "nodes");
     (void)reply_array(reply, count);
-    reply_shard_node(reply, &master, true);
+    reply_shard_node(reply, &master, true, call->connection->tls);
     for (uint32_t place = 0; next_node(call, &place, &node);)
         if (node.node != master.node)
-            reply_shard_node(reply, &node, false);
+            reply_shard_node(reply, &node, false, call->connection->tls);
 }
 
 void front_cluster_info(struct front_call *call, struct buffer *reply)

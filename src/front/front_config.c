@@ -38,7 +38,7 @@ static const struct config_family config_host = {host_name, host_print, host_set
 /* ---- all parameters ---- */
 
 /* A name belongs to the first family that has it. */
-static const struct config_family *const families[] = {&config_own,  &config_shared, &config_host,
+static const struct config_family *const families[] = {&config_own,  &config_shared, &config_tls, &config_host,
                                                        &config_idle, &config_fixed,  NULL};
 
 struct parameter {
@@ -172,7 +172,7 @@ void front_config_set(struct front_call *call, struct buffer *reply)
 {
     if (call->words.count % 2 != 0)
         (void)reply_error(reply, "ERR syntax error");
-    else if (pairs_check(call) && pairs_commit(call, true) && pairs_commit(call, false))
+    else if (pairs_check(call) && front_tls_configure(call) && pairs_commit(call, true) && pairs_commit(call, false))
         (void)reply_simple(reply, "OK");
     else
         (void)resp_error_write(reply, buffer_span(&call->front->text));
@@ -224,12 +224,14 @@ static bool belongs_in_file(const struct front *front, const struct parameter *p
 {
     if (parameter->family == &config_shared)
         return (front->wished_places >> parameter->place & 1) != 0;
+    if (parameter->family == &config_tls)
+        return (front->tls_changed >> parameter->place & 1) != 0;
     return parameter->family == &config_own && (front->settings_changed >> parameter->place & 1) != 0;
 }
 
 void front_config_rewrite(struct front_call *call, struct buffer *reply)
 {
-    enum { CHANGED_MAX = 32 + 64 }; /* the bits of both */
+    enum { CHANGED_MAX = 32 + 64 + FRONT_TLS_SETTINGS_MAX }; /* the bits of the families */
     struct front *front = call->front;
     const struct front_host *host = &front->options.host;
     const char *file = front->options.config_file;

@@ -17,6 +17,7 @@ struct config_family {
 
 extern const struct config_family config_own;    /* of this front */
 extern const struct config_family config_shared; /* replicated: kv_setting.h */
+extern const struct config_family config_tls;    /* the host's that change together: front_tls.h */
 extern const struct config_family config_idle;   /* Redis' that are taken, and change nothing here */
 extern const struct config_family config_fixed;  /* Redis' that have one value here */
 

@@ -65,7 +65,7 @@ enum front_outcome errand_go_on(struct front_call *call)
     struct connection *connection = call->connection;
     struct errand *errand = connection->errand;
     for (uint32_t i = 0; !errand->sent && i < errand->count; i++) {
-        const char *error = front_reach(call->front, errand->parts[i].group, (struct span){0});
+        const char *error = front_reach(call->connection, errand->parts[i].group, (struct span){0});
         if (error != NULL)
             return front_refuse(call, error);
         if (!front_may_submit(connection, errand->parts[i].group, errand->read))

@@ -154,7 +154,7 @@ static enum front_outcome submit(struct front_call *call)
     struct connection *connection = call->connection;
     bool read = call->spec->kind == COMMAND_READ;
     uint32_t group;
-    const char *error = front_route(front, call->spec, &call->words, &group);
+    const char *error = front_route(call->connection, call->spec, &call->words, &group);
     if (error != NULL)
         return reject(call, error);
     if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))

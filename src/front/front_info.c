@@ -313,6 +313,7 @@ static const struct {
     {"commandstats", section_commandstats, false},
     {"errorstats", section_errorstats, true},
     {"cluster", section_cluster, true},
+    {"tls", front_tls_print, true},
     {"keyspace", section_keyspace, true},
     {"lockstep", section_lockstep, true},
 };

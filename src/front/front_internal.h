@@ -41,6 +41,7 @@
 #include "contract/reply.h"
 #include "front/connection.h"
 #include "front/front.h"
+#include "front/front_tls.h"
 #include "front/listen/listening.h"
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
@@ -170,6 +171,8 @@ struct front {
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
+    uint32_t tls_changed;      /* the same, of the settings of TLS */
+    char tls_address[288];     /* for clients; "": none */
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE];  /* values of config_idle; empty: not set */
     struct shared_settings heard, wished;        /* from `default`; by this node's options */
     uint64_t wished_places;                      /* bits: the names that those used */
@@ -311,10 +314,10 @@ enum { FRONT_AHEAD_MAX = 16 << 20 };
 /* front_route.c: errors are texts that are valid until front->text is used again. */
 /* The group that owns the keys of a command, `default` (0) when it has none. NULL, or the error: keys of two groups,
  * or a group that has no member here. */
-const char *front_route(struct front *front, const struct command_spec *spec, const struct resp_command *words,
+const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,
                         uint32_t *group);
 /* NULL when the group has a member here, else the error that says where; `key` is one that is asked for. */
-const char *front_reach(struct front *front, uint32_t group, struct span key);
+const char *front_reach(struct connection *asker, uint32_t group, struct span key);
 /* The error for keys of two groups. */
 const char *front_crossing(struct front *front, uint32_t one, uint32_t other);
 const char *front_name_of_group(const struct front *front, uint32_t number);
@@ -498,6 +501,7 @@ bool front_is_gateway(const struct front *front);
 struct front_member {
     uint32_t node;
     struct span host, port; /* for clients; empty while the node has not said them */
+    struct span tls_port;
     bool connected;
     bool followed; /* this node knows how far it is: stored_index */
     uint64_t stored_index;
@@ -508,6 +512,8 @@ struct front_member {
  * is of use on its machine alone: then it is where the client reached this node. */
 struct span front_host_for(const struct connection *connection, struct span host);
 bool front_member_next(const struct front *front, uint32_t *place, struct front_member *out);
+/* Its port of the kind by which that client came. */
+struct span front_member_port(const struct connection *connection, const struct front_member *member);
 /* Those that are connected, the one not counted that takes the writes: what WAIT can reach. */
 uint32_t front_replica_count(const struct front *front);
 /* The next of them that is connected and of which it is known how far it is. */

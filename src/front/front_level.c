@@ -49,7 +49,7 @@ bool front_level_unknown(struct front_call *call, uint32_t *group)
         return false;
     if (front_goes_everywhere(call))
         count = front_key_groups(call->front, groups);
-    else if (front_route(call->front, call->spec, &call->words, &groups[0]) != NULL)
+    else if (front_route(call->connection, call->spec, &call->words, &groups[0]) != NULL)
         return false; /* it is refused for that */
     for (uint32_t i = 0; i < count; i++) {
         *group = groups[i];

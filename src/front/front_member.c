@@ -40,7 +40,10 @@ bool front_member_next(const struct front *front, uint32_t *place, struct front_
             return false;
     } while (peer.client);
     *out = (struct front_member){.node = peer.node, .connected = peer.connected};
+    front_split_address(peer.tls_address, &out->host, &out->tls_port);
     front_split_address(peer.client_address, &out->host, &out->port);
+    if (peer.plain_closed)
+        out->port = span_string("");
     out->silent_s = peer.last_heard_ns > 0 ? (front->now_ns - peer.last_heard_ns) / NS_PER_S : 0;
     struct member_progress progress;
     for (uint32_t i = 0; !out->followed && node_member_progress(front->node, 0, i, &progress); i++) {
@@ -48,6 +51,11 @@ bool front_member_next(const struct front *front, uint32_t *place, struct front_
         out->stored_index = progress.stored_index;
     }
     return true;
+}
+
+struct span front_member_port(const struct connection *connection, const struct front_member *member)
+{
+    return connection->tls ? member->tls_port : member->port;
 }
 
 uint32_t front_replica_count(const struct front *front)
@@ -63,8 +71,12 @@ bool front_replica_next(const struct front *front, uint32_t *place, struct front
 {
     if (front_is_gateway(front))
         return false; /* its clients must not ask a single member */
-    while (front_member_next(front, place, out))
+    while (front_member_next(front, place, out)) {
+        /* It counts as a replica for all clients, whichever port it has. */
+        out->port = out->port.size > 0 ? out->port : out->tls_port;
+        out->tls_port = out->tls_port.size > 0 ? out->tls_port : out->port;
         if (out->connected && out->followed)
             return true;
+    }
     return false;
 }

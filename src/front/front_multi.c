@@ -123,7 +123,7 @@ enum front_outcome front_discard(struct front_call *call)
 static const char *join(struct front_call *call, struct transaction *transaction)
 {
     uint32_t group;
-    const char *error = front_route(call->front, call->spec, &call->words, &group);
+    const char *error = front_route(call->connection, call->spec, &call->words, &group);
     if (error != NULL)
         return error;
     if (transaction->group != GROUP_ANY && transaction->group != group)
@@ -332,7 +332,7 @@ enum front_outcome front_exec(struct front_call *call)
         connection_answer_new(connection, finish_locals(connection, (struct span){0}));
         return FRONT_DONE;
     }
-    const char *error = front_reach(call->front, group_of(transaction), (struct span){0});
+    const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});
     if (error != NULL) { /* the group was dropped meanwhile */
         front_multi_reset(connection);
         return answer(call, error);
@@ -375,7 +375,7 @@ enum front_outcome front_watch(struct front_call *call)
     if (transaction == NULL)
         return no_memory(call);
     uint32_t group;
-    const char *error = front_route(front, call->spec, &call->words, &group);
+    const char *error = front_route(call->connection, call->spec, &call->words, &group);
     if (error == NULL && transaction->watched.size > 0 && transaction->group != group)
         error = front_crossing(front, transaction->group, group);
     if (error != NULL)

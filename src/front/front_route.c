@@ -35,18 +35,19 @@ const char *front_crossing(struct front *front, uint32_t one, uint32_t other)
 }
 
 /* Where a connected member of the group answers clients; empty: nowhere that is known. */
-static struct span member_address(const struct front *front, const struct directory_group *group)
+static struct span member_address(const struct connection *asker, const struct directory_group *group)
 {
     struct node_peer_status peer;
-    for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++)
-        if (peer.connected && peer.client_address.size > 0 && directory_has_member(group, peer.node))
-            return peer.client_address;
+    for (uint32_t place = 0; node_peer_status(asker->front->node, place, &peer); place++)
+        if (peer.connected && front_peer_address(asker, &peer).size > 0 && directory_has_member(group, peer.node))
+            return front_peer_address(asker, &peer);
     return (struct span){0};
 }
 
-static const char *moved(struct front *front, const struct directory_group *group, struct span key)
+static const char *moved(struct connection *asker, const struct directory_group *group, struct span key)
 {
-    struct span address = member_address(front, group);
+    struct front *front = asker->front;
+    struct span address = member_address(asker, group);
     buffer_clear(&front->text);
     if (address.size > 0) {
         struct span host, port; /* clients take what is before the last colon for the host, so it has no brackets */
@@ -61,10 +62,12 @@ static const char *moved(struct front *front, const struct directory_group *grou
 }
 
 /* Of a group that this gateway, whose specification of `default` is `first`, does not ask (node_learn_suits). */
-static const char *not_asked(struct front *front, const struct group_spec *first, const struct directory_group *group)
+static const char *not_asked(struct connection *asker, const struct group_spec *first,
+                             const struct directory_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
-    struct span address = member_address(front, group);
+    struct front *front = asker->front;
+    struct span address = member_address(asker, group);
     struct buffer *text = &front->text;
     buffer_clear(text);
     if (protocol != NULL && protocol->order < ORDER_TOTAL)
@@ -82,8 +85,9 @@ static const char *not_asked(struct front *front, const struct group_spec *first
     return finish(front);
 }
 
-const char *front_reach(struct front *front, uint32_t group, struct span key)
+const char *front_reach(struct connection *asker, uint32_t group, struct span key)
 {
+    struct front *front = asker->front;
     if (group == 0 || node_hosts(front->node, group))
         return NULL;
     const struct directory_group *entry = directory_find_number(node_directory(front->node), group);
@@ -91,9 +95,9 @@ const char *front_reach(struct front *front, uint32_t group, struct span key)
         return "TRYAGAIN the group was dropped; nothing was executed";
     struct node_group_status first;
     if (node_group_status(front->node, 0, &first) && first.spec->served_by != NULL)
-        return not_asked(front, first.spec, entry);
+        return not_asked(asker, first.spec, entry);
     if (!directory_has_member(entry, node_id(front->node)))
-        return moved(front, entry, key);
+        return moved(asker, entry, key);
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CLUSTERDOWN the member of group '%s' on this node could not be made (memory, disk, or a protocol that "
@@ -107,9 +111,10 @@ static uint32_t group_of_key(const struct directory *directory, struct span key)
     return owner != NULL ? owner->number : 0;
 }
 
-const char *front_route(struct front *front, const struct command_spec *spec, const struct resp_command *words,
+const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,
                         uint32_t *group)
 {
+    struct front *front = asker->front;
     const struct directory *directory = node_directory(front->node);
     *group = 0;
     if (directory->count == 0 || !command_has_keys(spec) || (spec->key_flags & KEY_NOT_KEY) != 0)
@@ -126,5 +131,5 @@ const char *front_route(struct front *front, const struct command_spec *spec, co
             return front_crossing(front, *group, owner);
         *group = owner;
     }
-    return front_reach(front, *group, resp_argument(words, first));
+    return front_reach(asker, *group, resp_argument(words, first));
 }

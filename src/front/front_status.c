@@ -31,7 +31,7 @@ void front_role(struct front_call *call, struct buffer *reply)
         char digits[NUMBER_INTEGER_SIZE_MAX];
         (void)reply_array(reply, 3);
         (void)reply_bulk(reply, member.host);
-        (void)reply_bulk(reply, member.port);
+        (void)reply_bulk(reply, front_member_port(call->connection, &member));
         (void)reply_bulk(reply, span_of(digits, number_print_u64(digits, member.stored_index)));
     }
 }
@@ -131,7 +131,9 @@ static void peers_json(const struct front_call *call, struct buffer *out)
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {
         front_print(out, "%s{\"node\":%u,\"connected\":%s,", place > 0 ? "," : "", peer.node,
                     peer.connected ? "true" : "false");
-        name_address(call, peer.client_address, out);
+        /* Rather a port of the other kind than none: who tries it is told what is wrong. */
+        bool tls = peer.tls_address.size > 0 && (call->connection->tls || peer.plain_closed);
+        name_address(call, tls ? peer.tls_address : peer.client_address, out);
         name_number(out, "incarnation", peer.incarnation);
         name_number(out, "suspicion", peer.suspicion);
         if (gateway)
@@ -211,8 +213,7 @@ void front_lockstep_status(struct front_call *call, struct buffer *reply)
     name_text(out, "cluster", front->options.cluster_name);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
-    const char *address = front->options.client_address;
-    name_address(call, span_string(address != NULL ? address : ""), out);
+    name_address(call, front_own_address(call->connection), out);
     front_print(out, ",\"uptime_ms\":%lld,", (long long)((front->now_ns - front->started_ns) / NS_PER_MS));
     front_print(out, "\"clock_error_ms\":%lld,", clock_error_ms(front, node_id(front->node)));
     char waits[512];

@@ -83,7 +83,7 @@ enum front_outcome front_group_ask(struct front_call *call)
     if (listed == NULL && !span_equal(name, span_string("default")))
         return front_group_error(call, "ERR there is no group of that name; GROUP.LIST names those that there are");
     uint32_t group = listed != NULL ? listed->number : 0;
-    const char *error = front_reach(front, group, name);
+    const char *error = front_reach(call->connection, group, name);
     if (error != NULL)
         return front_group_error(call, error);
     if (!takes_words(front, group))

@@ -403,7 +403,8 @@ struct node_peer_status {
     bool connected;
     bool heard; /* it has sent a message since it was connected */
     uint64_t incarnation;
-    struct span client_address;
+    struct span client_address, tls_address; /* empty: none is known */
+    bool plain_closed;                       /* nothing listens at the first */
     int64_t last_heard_ns; /* or connected */
     uint64_t output_bytes, dropped;
     uint64_t unproven;  /* messages in its name whose proof is not its */

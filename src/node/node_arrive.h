@@ -4,7 +4,16 @@
 
 #include "contract/message.h"
 
-enum node_talk_type { NODE_CARD = 16, NODE_LIFE, NODE_KNOWN, NODE_BIRTH, NODE_CLOCK_ASK, NODE_CLOCK, NODE_WORD };
+enum node_talk_type {
+    NODE_CARD = 16,
+    NODE_LIFE,
+    NODE_KNOWN,
+    NODE_BIRTH,
+    NODE_CLOCK_ASK,
+    NODE_CLOCK,
+    NODE_WORD,
+    NODE_PORTS,
+};
 
 /* The first list of a cluster. `lives`: u32 node and u64 start for each node that was there; who is missing comes later, as one that forgot. */
 #define NODE_BIRTH_FIELDS(FIELD, S) FIELD(S, U64, cluster) FIELD(S, U8, level) FIELD(S, BYTES, lives)

@@ -30,6 +30,7 @@
 #include "contract/header.h"
 #include "node/ledger.h"
 #include "node/node.h"
+#include "node/node_ports.h"
 #include "node/session.h"
 #include "service/directory/kv_groups.h"
 #include "storage/checkpoint.h"
@@ -348,6 +349,8 @@ struct peer {
     bool clock_new;         /* it has greeted since the last turn */
     int64_t clock_ask_ns;   /* when it is asked again */
     char client_address[64];
+    char tls_address[68];
+    bool plain_closed;
     int64_t last_heard_ns; /* or connected */
     int64_t lost_ns;       /* when its connection was lost, or this node began without one */
     struct buffer out;
@@ -386,6 +389,8 @@ struct node {
     struct identity identity; /* as it is on the disk, or will be once the node has arrived */
     bool arriving;            /* no member has started: node_arrive.c */
     int64_t arrive_again_ns;
+    struct node_ports ports;
+    bool ports_due; /* to be told */
     int64_t level_again_ns; /* to note a level that could not be written */
     int64_t lives_again_ns; /* to note a life */
     bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
@@ -630,6 +635,9 @@ enum { NODE_TALK_FIRST = 16 };
 void node_talk(struct node *node, struct peer *from, const struct header *header, struct span body);
 void node_talk_send(struct node *node, struct peer *to, uint16_t type, const void *body);
 void node_lives_turn(struct node *node);
+void node_ports_greeted(struct node *node, struct peer *peer);
+void node_ports_tell(struct node *node);
+void node_ports_told(struct peer *from, const struct node_ports *ports);
 /* It begins a life with nothing of the former one, and so misses none of its starts. */
 void node_forget_starts(struct identity *identity);
 /* The bytes of a card in a greeting, and back; false: malformed. */

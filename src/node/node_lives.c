@@ -45,6 +45,7 @@ static const struct field birth_fields[] = {MESSAGE_FIELDS(node_birth, NODE_BIRT
 static const struct field clock_ask_fields[] = {MESSAGE_FIELDS(node_clock_ask, NODE_CLOCK_ASK_FIELDS)};
 static const struct field clock_fields[] = {MESSAGE_FIELDS(node_clock, NODE_CLOCK_FIELDS)};
 static const struct field word_fields[] = {MESSAGE_FIELDS(node_word, NODE_WORD_FIELDS)};
+static const struct field ports_fields[] = {MESSAGE_FIELDS(node_ports, NODE_PORTS_FIELDS)};
 
 /* By type number less NODE_TALK_FIRST. */
 static const struct message_type talk_messages[] = {
@@ -55,6 +56,7 @@ static const struct message_type talk_messages[] = {
     MESSAGE_TYPE("CLOCK-ASK", node_clock_ask, clock_ask_fields),
     MESSAGE_TYPE("CLOCK", node_clock, clock_fields),
     MESSAGE_TYPE("WORD", node_word, word_fields),
+    MESSAGE_TYPE("PORTS", node_ports, ports_fields),
 };
 enum { TALK_MESSAGES = sizeof talk_messages / sizeof talk_messages[0] };
 
@@ -539,6 +541,9 @@ void node_talk(struct node *node, struct peer *from, const struct header *header
         return;
     case NODE_CLOCK:
         node_clock_told(node, from, (const struct node_clock *)decoded);
+        return;
+    case NODE_PORTS:
+        node_ports_told(from, (const struct node_ports *)decoded);
         return;
     case NODE_WORD:
         node_word_carried(node, from->id, (const struct node_word *)decoded);

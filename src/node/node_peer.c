@@ -130,6 +130,7 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
                                                                      : sizeof(peer->client_address) - 1;
     if (size > 0) memcpy(peer->client_address, client_address.data, size);
     peer->client_address[size] = 0;
+    node_ports_greeted(node, peer);
     node_clock_greeted(node, peer);
     node_lives_greeted(node, peer);
     tell_members(node, peer->id, PEER_CONNECTED);
@@ -356,6 +357,8 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
                                      .heard = peer->heard,
                                      .incarnation = peer->incarnation,
                                      .client_address = span_string(peer->client_address),
+                                     .tls_address = span_string(peer->tls_address),
+                                     .plain_closed = peer->plain_closed,
                                      .last_heard_ns = peer->last_heard_ns,
                                      .output_bytes = peer->out.size - peer->out_sent + peer->large_bytes,
                                      .dropped = peer->dropped,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "node/node_arrive.h"
 #include "node/node_internal.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
@@ -191,7 +192,8 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
         from->heard = true;
         from->last_heard_ns = node->now_ns;
     }
-    if (header.kind == HEADER_NODE && header.type >= NODE_TALK_FIRST && from != NULL && !from->client) {
+    if (header.kind == HEADER_NODE && header.type >= NODE_TALK_FIRST && from != NULL &&
+        (!from->client || header.type == NODE_PORTS)) {
         node_talk(node, from, &header, body);
         if (!node->arriving)
             step_lives(node);
@@ -396,6 +398,8 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         member_answer_clients(member);
     }
     node_lives_turn(node);
+    if (node->ports_due)
+        node_ports_tell(node);
 }
 
 static bool member_has_input(const struct member *member)

@@ -2,7 +2,6 @@
 #include "host/real/clients.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,14 +10,17 @@
 
 #include "base/error.h"
 #include "base/panic.h"
+#include "front/front_tls.h"
+#include "host/real/client_ports.h"
 #include "host/real/clock.h"
+#include "host/real/process.h"
 #include "host/real/socket.h"
 
 enum {
     READ_SIZE = 64 * 1024,
     READS_PER_TURN_MAX = 16, /* of one connection, as long as each fills the buffer */
-    ACCEPTED_PER_TURN_MAX = 256,
     IDLE_S = 300,
+    GUESTS_MIN = 16, /* handshakes for which there is room when clients have all descriptors that they may */
     COMPLAINT_INTERVAL_S = 10,
 };
 
@@ -29,6 +31,7 @@ struct client {
     struct client *next, **link_in;
     struct connection *connection;
     int fd;
+    struct tls_stream *tls; /* NULL: it is plain */
     int events;
     bool blocked; /* the socket takes no more: wait until it is writable */
     bool paused;  /* front/ does not want its bytes now */
@@ -38,9 +41,8 @@ struct client {
 };
 
 struct clients {
-    uv_poll_t listener;
-    int listener_fd;
-    int spare_fd; /* given up to accept, and close, a connection when the process has no descriptor left */
+    struct client_ports ports;
+    struct tls_lobby lobby;
     bool stopped;
     bool protected; /* without a password only this machine is served */
     struct front *front;
@@ -74,6 +76,7 @@ static void client_close(struct client *client)
     front_disconnected(client->clients->front, client->connection);
     uv_poll_stop(&client->poll);
     uv_close((uv_handle_t *)&client->poll, on_closed);
+    tls_stream_close(client->tls);
     close(client->fd);
 }
 
@@ -101,7 +104,7 @@ static void client_send(struct client *client)
 {
     struct span output = connection_output(client->connection);
     if (output.size > 0) {
-        ssize_t sent = send(client->fd, output.data, output.size, MSG_NOSIGNAL | MSG_DONTWAIT);
+        ssize_t sent = wire_send(client->fd, client->tls, output.data, output.size);
         if (sent < 0 && errno != EAGAIN && errno != EINTR) {
             client_close(client);
             return;
@@ -137,7 +140,7 @@ static bool refuse_node(struct client *client, struct span first)
         return false;
     uint8_t answer[NODE_GREETING_SIZE_MAX];
     size_t size = node_greeting_refusal(clients->node, REFUSAL_FOR_CLIENTS, answer);
-    (void)send(client->fd, answer, size, MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)wire_send(client->fd, client->tls, answer, size);
     if (due(&clients->node_complained_ns))
         report(clients->report, REPORT_WARNING,
                "node %u connects to the port for clients of node %u: its --peers must give this node "
@@ -147,11 +150,24 @@ static bool refuse_node(struct client *client, struct span first)
     return true;
 }
 
+/* Else both would wait, as above. */
+static bool refuse_hello(struct client *client, struct span first)
+{
+    static const char error[] = "-ERR this port does not take TLS\r\n";
+    if (first.size < TLS_HELLO_TELLING_SIZE || !tls_is_hello(first.data, first.size))
+        return false;
+    (void)wire_send(client->fd, client->tls, error, sizeof error - 1);
+    if (due(&client->clients->complained_ns))
+        report(client->clients->report, REPORT_WARNING, "refused TLS at the plain port for clients; see tls-port");
+    client_close(client);
+    return true;
+}
+
 static void client_receive(struct client *client)
 {
     struct clients *clients = client->clients;
     for (int i = 0; i < READS_PER_TURN_MAX && !client->paused; i++) {
-        ssize_t count = recv(client->fd, clients->buffer, READ_SIZE, MSG_DONTWAIT);
+        ssize_t count = wire_receive(client->fd, client->tls, clients->buffer, READ_SIZE);
         if (count < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (count == 0) {
@@ -163,12 +179,13 @@ static void client_receive(struct client *client)
             client_close(client);
             return;
         }
-        if (!client->heard && refuse_node(client, span_of(clients->buffer, (size_t)count)))
+        struct span bytes = span_of(clients->buffer, (size_t)count);
+        if (!client->heard && (refuse_node(client, bytes) || refuse_hello(client, bytes)))
             return;
         client->heard = true;
         front_receive(clients->front, client->connection, clients->buffer, (size_t)count);
         client->paused = !connection_wants_read(client->connection);
-        if (count < READ_SIZE)
+        if (client->tls == NULL ? count < READ_SIZE : !tls_stream_has_more(client->tls))
             break;
     }
     client_poll(client);
@@ -222,18 +239,25 @@ void clients_flush(struct front *front)
 
 /* ---- accepting ---- */
 
-static void complain(struct clients *clients, const char *what)
+static void complain(void *context, const char *what)
 {
+    struct clients *clients = context;
     if (due(&clients->complained_ns))
         report(clients->report, REPORT_WARNING, "%s", what);
 }
 
-static void refuse(struct clients *clients, int fd)
+/* Whether the client still gets to read why is up to it. */
+static void turn_away(int fd, struct tls_stream *tls, const char *error)
+{
+    (void)wire_send(fd, tls, error, strlen(error));
+    tls_stream_close(tls);
+    close(fd);
+}
+
+static void refuse(struct clients *clients, int fd, struct tls_stream *tls)
 {
     complain(clients, "refused a client: there are as many as --max-connections allows");
-    /* Whether the client still gets to read why is up to it. */
-    (void)send(fd, front_full_error, strlen(front_full_error), MSG_NOSIGNAL | MSG_DONTWAIT);
-    close(fd);
+    turn_away(fd, tls, front_full_error);
 }
 
 /* It may have been listened on another address because there was a password, which CONFIG SET has taken away. */
@@ -242,20 +266,20 @@ static bool is_stranger(const struct clients *clients, const struct socket_addre
     return clients->protected && !front_has_password(clients->front) && !socket_address_is_loopback(from);
 }
 
-static void deny(struct clients *clients, int fd)
+static void deny(struct clients *clients, int fd, struct tls_stream *tls)
 {
     static const char error[] =
         "-DENIED this node is in protected mode: no password is set, so only clients of its own machine are "
         "served. Set one (CONFIG SET requirepass), or start it with --protected-mode no\r\n";
     complain(clients, "refused a client of another machine: there is no password (CONFIG SET requirepass)");
-    (void)send(fd, error, sizeof error - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
-    close(fd);
+    turn_away(fd, tls, error);
 }
 
-static void welcome(struct clients *clients, int fd, const struct socket_address *from)
+static void welcome(void *context, int fd, const struct socket_address *from, struct tls_stream *tls)
 {
-    if (is_stranger(clients, from)) {
-        deny(clients, fd);
+    struct clients *clients = context;
+    if (is_stranger(clients, from) && !tls_stream_is_certified(tls)) {
+        deny(clients, fd, tls);
         return;
     }
     char peer[SOCKET_ADDRESS_TEXT_SIZE_MAX], local[SOCKET_ADDRESS_TEXT_SIZE_MAX] = "";
@@ -264,20 +288,24 @@ static void welcome(struct clients *clients, int fd, const struct socket_address
     if (getsockname(fd, (struct sockaddr *)&here.storage, &here.size) == 0)
         socket_address_print(&here, local, sizeof local);
     struct client *client = calloc(1, sizeof *client);
-    if (client == NULL || uv_poll_init(clients->listener.loop, &client->poll, fd) != 0) {
+    if (client == NULL || uv_poll_init(clients->ports.loop, &client->poll, fd) != 0) {
         free(client);
+        tls_stream_close(tls);
         close(fd);
         return;
     }
     client->clients = clients;
     client->fd = fd;
+    client->tls = tls;
     client->door = (struct client_door){.ready = client_ready, .resumed = client_resumed};
     client->connection = front_accept(clients->front, peer, local, &client->door);
     if (client->connection == NULL) {
         uv_close((uv_handle_t *)&client->poll, on_closed);
-        refuse(clients, fd);
+        refuse(clients, fd, tls);
         return;
     }
+    if (tls != NULL)
+        connection_set_tls(client->connection);
     socket_watch(fd, 0, IDLE_S);
     client->next = clients->first;
     client->link_in = &clients->first;
@@ -287,61 +315,35 @@ static void welcome(struct clients *clients, int fd, const struct socket_address
     client_poll(client);
 }
 
-/* The process has no descriptor left: without this the listener would stay readable and the loop would spin. */
-static void refuse_without_descriptor(struct clients *clients)
+static void accepted(void *context, int fd, const struct socket_address *from, bool tls)
 {
-    complain(clients, "refused a client: the process has no file descriptor left; raise its limit (ulimit -n)");
-    struct socket_address from;
-    close(clients->spare_fd);
-    int fd = socket_accept(clients->listener_fd, &from);
-    if (fd >= 0)
-        close(fd);
-    clients->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-}
-
-static void on_listener(uv_poll_t *poll, int status, int events)
-{
-    (void)status;
-    (void)events;
-    struct clients *clients = poll->data;
-    for (int i = 0; i < ACCEPTED_PER_TURN_MAX; i++) {
-        struct socket_address from;
-        int fd = socket_accept(clients->listener_fd, &from);
-        if (fd >= 0) {
-            welcome(clients, fd, &from);
-            continue;
-        }
-        if (errno == EMFILE || errno == ENFILE)
-            refuse_without_descriptor(clients);
-        else if (errno != ECONNABORTED && errno != EINTR)
-            return;
+    struct clients *clients = context;
+    if (!tls) {
+        welcome(clients, fd, from, NULL);
+        return;
     }
+    /* Guests must leave the log its descriptors, as clients do. */
+    uint64_t limit;
+    uint32_t most = process_clients_max(UINT32_MAX, &limit), present = front_counters(clients->front)->clients;
+    tls_lobby_enter(&clients->lobby, fd, from, most > present + GUESTS_MIN ? most - present : GUESTS_MIN);
 }
 
-static int start_listening(struct clients *clients, uv_loop_t *loop, const char *listen_text, char *why,
-                           size_t why_size)
+int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size)
 {
-    struct socket_address address;
-    int status = socket_address_resolve(listen_text, &address, why, why_size);
+    int status = OK;
+    if (!clients->stopped)
+        status = client_ports_set(&clients->ports, settings->plain_port, settings->port, why, why_size);
     if (status != OK)
         return status;
-    clients->listener_fd = socket_listen(&address);
-    if (clients->listener_fd < 0) {
-        if (errno == EADDRINUSE)
-            snprintf(why, why_size,
-                     "port %u of %s is in use; stop the process that has it, or choose another --listen",
-                     socket_address_port(&address), listen_text);
-        else
-            snprintf(why, why_size, "cannot listen on %s for clients: %s", listen_text, strerror(errno));
-        return ERROR_BUSY;
-    }
-    if (uv_poll_init(loop, &clients->listener, clients->listener_fd) != 0) {
-        close(clients->listener_fd);
-        return ERROR_IO;
-    }
-    clients->listener.data = clients;
-    uv_poll_start(&clients->listener, UV_READABLE, on_listener);
+    clients->lobby.settings = settings;
+    if (settings->port == 0)
+        tls_lobby_clear(&clients->lobby);
     return OK;
+}
+
+const struct tls_lobby *clients_lobby(const struct clients *clients)
+{
+    return &clients->lobby;
 }
 
 int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct front *front,
@@ -354,12 +356,15 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
     clients->front = front;
     clients->report = report;
     clients->protected = protected;
-    int status = start_listening(clients, loop, listen, why, why_size);
+    clients->ports = (struct client_ports){.loop = loop, .context = clients, .accepted = accepted, .complain = complain};
+    int status = client_ports_open(&clients->ports, listen, why, why_size);
     if (status != OK) {
         free(clients);
         return status;
     }
-    clients->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    clients->lobby = (struct tls_lobby){
+        .patience_ms = TLS_LOBBY_PATIENCE_MS, .context = clients, .admit = welcome, .complain = complain};
+    tls_lobby_open(&clients->lobby, loop);
     *out = clients;
     return OK;
 }
@@ -371,8 +376,8 @@ void clients_stop(struct clients *clients)
     if (clients->stopped)
         return;
     clients->stopped = true;
-    uv_poll_stop(&clients->listener);
-    close(clients->listener_fd);
+    client_ports_close(&clients->ports);
+    tls_lobby_clear(&clients->lobby);
     for (struct client *client = clients->first; client != NULL; client = client->next)
         client_poll(client);
 }
@@ -388,11 +393,9 @@ uint32_t clients_unsent(const struct clients *clients)
 void clients_close(struct clients *clients)
 {
     clients_stop(clients);
-    uv_close((uv_handle_t *)&clients->listener, NULL);
+    tls_lobby_close(&clients->lobby);
     while (clients->first != NULL)
         client_close(clients->first);
-    if (clients->spare_fd >= 0)
-        close(clients->spare_fd);
 }
 
 void clients_free(struct clients *clients)

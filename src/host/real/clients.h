@@ -11,6 +11,7 @@
 
 #include "front/front.h"
 #include "host/real/report.h"
+#include "host/real/tls/tls_lobby.h"
 
 /* What connection_host_data() of a connection of this host points to: sockets, and the library's own connection. */
 struct client_door {
@@ -20,10 +21,14 @@ struct client_door {
 
 struct clients;
 
-/* Listens on "host:port". `protected`: while there is no password only this machine is served. 0, or a negative error
+/* For those of "host:port". `protected`: while there is no password only this machine is served. 0, or a negative error
  * with a sentence in `why`. */
 int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct front *front,
                    struct report *report, const char *listen, bool protected, char *why, size_t why_size);
+/* Listens on the ports that the settings name, which are borrowed until the next ones; connections stay. After an error
+ * all is as it was. */
+int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size);
+const struct tls_lobby *clients_lobby(const struct clients *clients);
 /* Sends what is ready and reads again what was refused: once a turn. */
 void clients_flush(struct front *front);
 /* Takes no new connections and reads no more from the present ones. */

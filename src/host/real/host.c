@@ -162,6 +162,8 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
     if (status == OK)
         status = check_missing(host, why, why_size);
     if (status == OK)
+        status = host_tls_read(host, why, why_size);
+    if (status == OK)
         status = host_choose_addresses(host, why, why_size);
     return status;
 }
@@ -261,6 +263,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.parameter_count = options->parameter_count;
     front.host = (struct front_host){.context = host,
                                      .clock_ns = front_clock,
+                                     .tls = &host_tls_door,
                                      .look = front_look,
                                      .trouble = front_trouble,
                                      .ignored = front_ignored,
@@ -270,9 +273,6 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.seed = host_draw_seed();
     front.now_ns = clock_monotone_ns();
     front.wall_ns = clock_wall_ns();
-    struct socket_address address;
-    if (options->listen != NULL && socket_address_resolve(options->listen, &address, why, why_size) == OK)
-        front.tcp_port = socket_address_port(&address);
     host->front_heap = host_make_heap(FRONT_HEAP_BYTES);
     if (host->front_heap != NULL)
         host->front = front_create(host->front_heap, host->node, &front);
@@ -338,6 +338,10 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK && host->options.listen != NULL)
         status = clients_create(&host->clients, &host->loop, host->node, host->front, &host->report,
                                 host->options.listen, host->options.protected_mode, why, why_size);
+    if (status == OK && host->clients != NULL)
+        status = clients_listen(host->clients, host->tls, why, why_size);
+    if (status == OK)
+        host_tls_spread(host);
     if (status == OK && loop_open(host) != 0)
         status = ERROR_NO_MEMORY;
     return status;
@@ -404,7 +408,9 @@ void real_host_destroy(struct real_host *host)
         node_destroy(host->node);
     if (host->disk != NULL)
         real_disk_close(host->disk);
+    host_tls_close(host);
     loop_close(host);
+    tls_settings_free(host->tls);
     if (host->clients != NULL)
         clients_free(host->clients);
     if (host->transport != NULL)

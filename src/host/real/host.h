@@ -48,6 +48,7 @@ struct host_options {
     bool protected_mode;      /* clients of other machines are served only where there is a password, and other nodes
                                  never */
     const char *password;     /* that clients must give; NULL or "": none */
+    const char *tls[TLS_SETTINGS]; /* NULL: as usual; read by real_host_create alone */
     int64_t request_timeout_ns, heartbeat_ns, election_timeout_ns;
     uint64_t segment_bytes; /* of a file of the log, at most; a small log has smaller ones */
     uint64_t log_bytes; /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of
@@ -100,7 +101,7 @@ bool real_host_run_once(struct real_host *host, int timeout_ms);
 int real_host_descriptor(struct real_host *host);
 /* Stops cleanly: no new connections and requests, answers of the present ones are waited for, for up to a second. */
 void real_host_stop(struct real_host *host);
-/* Handles SIGINT and SIGTERM by real_host_stop. */
+/* Handles SIGINT and SIGTERM by real_host_stop, and SIGHUP by reading certificates again. */
 int real_host_handle_signals(struct real_host *host);
 /* It stopped only to begin anew on its directory: make it again with the same options. */
 bool real_host_begins_anew(const struct real_host *host);

@@ -69,6 +69,21 @@ static int check_port(const struct socket_address *where, const char *option, ch
     return OK; /* what else may be wrong is told when the port is opened to stay */
 }
 
+static int check_client_ports(const struct tls_settings *tls, struct socket_address where, char *why, size_t why_size)
+{
+    int status = tls->plain_port != 0 ? check_port(&where, "--listen", why, why_size) : OK;
+    socket_address_set_port(&where, tls->port);
+    return status == OK && tls->port != 0 ? check_port(&where, "tls-port", why, why_size) : status;
+}
+
+/* With certificates and no password, the plain port serves this machine alone (clients.c). */
+static bool is_guarded(const struct real_host *host, bool clients)
+{
+    if (!clients)
+        return host->tls->cluster == TLS_YES;
+    return host_has_password(&host->options) || (host->tls->port != 0 && host->tls->auth_clients != TLS_NO);
+}
+
 static int check_address(const struct real_host *host, const char *address, const char *option, char *why,
                          size_t why_size)
 {
@@ -79,14 +94,14 @@ static int check_address(const struct real_host *host, const char *address, cons
         snprintf(why, why_size, "%s: %s", option, sentence);
         return status;
     }
-    bool clients = strcmp(option, "--listen") == 0, guarded = clients && host_has_password(&host->options);
+    bool clients = strcmp(option, "--listen") == 0, guarded = is_guarded(host, clients);
     if (!host->options.protected_mode || guarded || socket_address_is_loopback(&where))
-        return check_port(&where, option, why, why_size);
+        return clients ? check_client_ports(host->tls, where, why, why_size) : check_port(&where, option, why, why_size);
     snprintf(
         why, why_size,
         "%s %s is reachable from other machines, and connections are neither encrypted nor authenticated: whoever "
         "reaches it can read and change all data. Use a loopback address, %sor accept that with --protected-mode no",
-        option, address, clients ? "set a password (--requirepass), " : "");
+        option, address, clients ? "set a password (--requirepass), " : "demand certificates (tls-cluster yes), ");
     return ERROR_PERMISSION;
 }
 

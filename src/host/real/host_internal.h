@@ -5,6 +5,7 @@
 #define LOCKSTEP_HOST_REAL_HOST_INTERNAL_H
 
 #include "contract/spec.h"
+#include "front/front_tls.h"
 #include "host/real/adversary.h"
 #include "host/real/descriptor.h"
 #include "host/real/disk.h"
@@ -60,6 +61,8 @@ struct real_host {
     struct front *front;
     struct transport *transport;
     struct clients *clients;
+    struct tls_settings *tls;
+    uv_signal_t hangup;
     struct report report;
     /* By place of the peer; wrong answers and silence are a gateway's. */
     struct complaint wrong_answers[PEERS_MAX], unproven[PEERS_MAX], silent[PEERS_MAX], clocks[PEERS_MAX];
@@ -95,6 +98,16 @@ uint64_t host_draw_seed(void);
 /* A heap of that size, or of half of the address space that is left where that is limited (ulimit -v). NULL: there is
  * none. */
 struct heap *host_make_heap(size_t size);
+
+/* ---- host_tls.c ---- */
+
+/* Reads the options and their files. 0, or a negative error with a sentence. */
+int host_tls_read(struct real_host *host, char *why, size_t why_size);
+/* Tells node, front and transport. */
+void host_tls_spread(struct real_host *host);
+int host_tls_handle_signal(struct real_host *host);
+void host_tls_close(struct real_host *host);
+extern const struct front_tls_door host_tls_door;
 
 /* ---- loop.c ---- */
 

@@ -57,6 +57,22 @@ int library_options_read(struct lockstep_options *out, const struct lockstep_opt
 
 /* ---- the host's ---- */
 
+static int apply_tls(struct host_options *out, const char *const *pair, char *why, size_t why_size)
+{
+    for (; pair != NULL && pair[0] != NULL; pair += 2) {
+        uint32_t setting = 0;
+        while (setting < TLS_SETTINGS && strcmp(tls_setting_name(setting), pair[0]) != 0)
+            setting++;
+        if (setting == TLS_SETTINGS || pair[1] == NULL) {
+            snprintf(why, why_size, "options.tls: '%.100s' %s; it lists names such as tls-cert-file, each with its value",
+                     pair[0], setting == TLS_SETTINGS ? "is no setting of TLS" : "has no value");
+            return LOCKSTEP_ERROR_INVALID;
+        }
+        out->tls[setting] = pair[1];
+    }
+    return LOCKSTEP_OK;
+}
+
 int library_options_apply(struct host_options *out, const struct lockstep_options *options, char *why, size_t why_size)
 {
     host_options_default(out);
@@ -79,6 +95,8 @@ int library_options_apply(struct host_options *out, const struct lockstep_option
         out->request_timeout_ns = options->request_timeout_ms * NS_PER_MS;
     if (options->clients_max > 0)
         out->clients_max = options->clients_max;
+    if (apply_tls(out, options->tls, why, why_size) != LOCKSTEP_OK)
+        return LOCKSTEP_ERROR_INVALID;
     if (options->protocol == NULL)
         return LOCKSTEP_OK;
     out->protocol = options->protocol;

@@ -66,6 +66,8 @@ void link_close(struct link *link)
         peer_unlinked(peer);
     uv_poll_stop(&link->poll);
     uv_close((uv_handle_t *)&link->poll, on_closed);
+    tls_stream_close(link->tls);
+    link->tls = NULL;
     close(link->fd);
 }
 
@@ -153,7 +155,7 @@ void link_look(struct link *link, int64_t now_ns)
 static void greet(struct link *link)
 {
     size_t rest = link->greeting_size - link->greeting_sent;
-    ssize_t sent = send(link->fd, link->greeting + link->greeting_sent, rest, MSG_NOSIGNAL);
+    ssize_t sent = wire_send(link->fd, link->tls, link->greeting + link->greeting_sent, rest);
     bool failed = sent < 0 && errno != EAGAIN && errno != EINTR;
     if (sent > 0) {
         link->greeting_sent += (size_t)sent;
@@ -161,6 +163,37 @@ static void greet(struct link *link)
     }
     /* When it failed, reading tells why. */
     link_want_write(link, !failed && link->greeting_sent < link->greeting_size);
+}
+
+static void refuse_tls(struct link *link)
+{
+    char sentence[300];
+    snprintf(sentence, sizeof sentence, "no TLS: %s; compare tls-cluster and the certificates of both",
+             tls_stream_failure(link->tls));
+    refuse(link, sentence);
+}
+
+/* What comes before the greetings. Who dialled greets as soon as that is done. */
+static void prepare(struct link *link)
+{
+    const char *why = NULL;
+    if (!link->chosen)
+        why = link->peer != NULL ? link_choose_dialled(link) : link_choose_accepted(link);
+    if (why != NULL) {
+        refuse(link, why);
+        return;
+    }
+    enum tls_step step = link->shaking ? tls_stream_shake(link->tls) : TLS_DONE;
+    if (step == TLS_FAILED) {
+        refuse_tls(link);
+        return;
+    }
+    link->shaking = step != TLS_DONE;
+    link_want_write(link, step == TLS_WANTS_WRITE);
+    if (link->shaking)
+        link_sent(link);
+    else if (link->peer != NULL)
+        greet(link);
 }
 
 /* The first attempt that is answered is the one that counts. */
@@ -187,7 +220,7 @@ static void connected(struct link *link)
     link->connecting = false;
     link->deadline_ns = clock_monotone_ns() + TRANSPORT_GREETING_MS * NS_PER_MS;
     alone(link);
-    greet(link);
+    prepare(link);
 }
 
 /* A node that listens on all its addresses does not know by which of them others reach it: by the one that it has
@@ -241,6 +274,7 @@ static void greeted(struct link *link, const struct greeting *greeting, size_t s
     struct greeting reached = *greeting;
     reached.client_address = client_address(link, greeting->client_address, address);
     peer_adopt(peer, link, &reached);
+    transport_schedule(transport); /* it may be stale from the start */
     /* What came after the greeting is the peer's. */
     size_t rest = link->received_size - size;
     memcpy(peer->buffer + peer->filled, link->received + size, rest);
@@ -263,7 +297,7 @@ static void answer_text(struct link *link)
 {
     static const char answer[] =
         "-ERR this port is for the other nodes of a lockstep cluster, clients have another one\r\n";
-    (void)send(link->fd, answer, sizeof answer - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)wire_send(link->fd, link->tls, answer, sizeof answer - 1);
 }
 
 /* It comes from a node with a lower id, which had not heard of this one's connection yet (transport_dial.c). */
@@ -321,6 +355,10 @@ static void refuse_unknown(struct link *link, uint32_t node)
 static void refuse_stranger(struct link *link, const char *why)
 {
     char sentence[512];
+    if (memcmp(link->received, LINK_WANTS_TLS, sizeof LINK_WANTS_TLS - 1) == 0) {
+        refuse(link, "it takes TLS only; give this node a certificate of the cluster, and tls-cluster yes");
+        return;
+    }
     snprintf(sentence, sizeof sentence, "%s; %s", why,
              link->peer != NULL ? "what --peers gives this node is a port for clients, or another program's"
                                 : "this port is for nodes, and clients have another one (--listen)");
@@ -349,9 +387,13 @@ static void refused_there(struct link *link, enum refusal refusal, const char *w
 static void read_greeting(struct link *link)
 {
     size_t room = sizeof link->received - link->received_size;
-    ssize_t count = recv(link->fd, link->received + link->received_size, room, 0);
+    ssize_t count = wire_receive(link->fd, link->tls, link->received + link->received_size, room);
     if (count < 0 && (errno == EAGAIN || errno == EINTR))
         return;
+    if (count < 0 && tls_stream_failure(link->tls) != NULL) {
+        refuse_tls(link);
+        return;
+    }
     if (count <= 0) {
         char sentence[512];
         snprintf(sentence, sizeof sentence, "the connection with %s was closed before its greeting%s%s", link->address,
@@ -395,6 +437,10 @@ static void on_events(struct link *link, int events)
 {
     if (link->connecting && (events & UV_WRITABLE) != 0) {
         connected(link);
+        return;
+    }
+    if (!link->connecting && (!link->chosen || link->shaking)) {
+        prepare(link);
         return;
     }
     if ((events & UV_WRITABLE) != 0) {

@@ -170,7 +170,7 @@ int real_host_handle_signals(struct real_host *host)
             return 1;
     }
     host->signals_open = true;
-    return 0;
+    return host_tls_handle_signal(host);
 }
 
 int real_host_run(struct real_host *host)

@@ -84,13 +84,13 @@ void peer_read(struct peer *peer)
         return;
     for (int i = 0; i < READS_PER_TURN_MAX; i++) {
         size_t room = TRANSPORT_BUFFER_SIZE - peer->filled;
-        if (room == 0)
+        if (room <= TLS_RECORD_SIZE)
             return; /* after the turn there is room again */
-        ssize_t count = recv(peer->link->fd, peer->buffer + peer->filled, room, 0);
+        ssize_t count = wire_receive(peer->link->fd, peer->link->tls, peer->buffer + peer->filled, room);
         if (count < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (count <= 0) {
-            peer_lost(peer, count == 0 ? "it was closed by the other side" : strerror(errno));
+            peer_lost(peer, count == 0 ? "it was closed by the other side" : wire_error(peer->link->tls, errno));
             return;
         }
         peer->filled += (size_t)count;
@@ -123,7 +123,7 @@ static void peer_flush(struct peer *peer)
         struct span output = node_output(node, peer->node);
         if (output.size == 0)
             return;
-        ssize_t sent = send(peer->link->fd, output.data, output.size, MSG_NOSIGNAL | MSG_DONTWAIT);
+        ssize_t sent = wire_send(peer->link->fd, peer->link->tls, output.data, output.size);
         if (sent < 0 && errno != EAGAIN && errno != EINTR) {
             peer_lost(peer, strerror(errno));
             return;
@@ -144,6 +144,8 @@ static void peer_flush(struct peer *peer)
 
 void transport_flush(struct transport *transport)
 {
+    if (transport->tls_changed)
+        transport_follow_tls(transport);
     for (uint32_t i = 0; i < transport->peer_count; i++) {
         struct peer *peer = transport->peers[i];
         /* Messages must not go out before the rest of the greeting. */
@@ -177,13 +179,14 @@ void peer_adopt(struct peer *peer, struct link *link, const struct greeting *gre
     peer->up_since_ns = clock_monotone_ns();
     peer->incarnation = greeting->incarnation;
     peer->doubted_ns = 0;
-    peer->has_twin = false;
+    peer->has_twin = peer->tried_tls = false;
     peer->attempts = peer->attempts > 0 ? peer->attempts - 1 : 0; /* this address was a good one */
     peer->complaint[0] = '\0';
     /* What the old connection left incomplete is void; the node may still be reading what it completed. */
     peer->taken = peer->filled;
     transport->counters.connected++;
-    report(transport->report, REPORT_NOTICE, "connected with node %u at %s", peer->node, link->address);
+    report(transport->report, REPORT_NOTICE, "connected with node %u at %s%s", peer->node, link->address,
+           link->tls != NULL ? " by TLS" : "");
     node_peer_connected(transport->node, greeting);
 }
 

@@ -23,6 +23,7 @@
 
 #include "host/real/report.h"
 #include "host/real/signs.h"
+#include "host/real/tls/tls_settings.h"
 #include "node/node.h"
 
 struct transport;
@@ -50,6 +51,7 @@ enum {
     TRANSPORT_DIAL_MAX_MS = 100,   /* also after connections that were closed again within a second */
     TRANSPORT_DIAL_AGAIN_MS = 100, /* until the next attempt while one is not answered at all */
     TRANSPORT_TURN_MS = 1000,      /* without a connection: the node with the lower id dials too */
+    TRANSPORT_RENEW_MS = 1000,     /* between attempts to replace a connection that works */
     TRANSPORT_GREETING_MS = 2000,  /* a connection that has not greeted by then is closed */
     TRANSPORT_BUFFER_SIZE = 4 << 20,
     TRANSPORT_STRANGERS_MAX = 64, /* connections that have not greeted yet; more are closed at once */
@@ -71,6 +73,13 @@ void transport_flush(struct transport *transport);
  * node 0, what strangers did. "": nothing. Valid until something else happens. */
 const char *transport_trouble(const struct transport *transport, uint32_t node);
 const struct transport_counters *transport_counters(const struct transport *transport);
+/* These settings hold from now on (link_tls.c); borrowed. Without any, connections are plain. */
+void transport_secure(struct transport *transport, const struct tls_settings *settings);
+struct transport_links {
+    uint32_t plain, encrypted;
+    uint32_t renewing; /* of both: this node is replacing them */
+};
+struct transport_links transport_links(const struct transport *transport);
 /* Closes everything. The loop must run once more before transport_free. */
 void transport_close(struct transport *transport);
 void transport_free(struct transport *transport);

@@ -9,7 +9,7 @@
  * alone, and when the other has moved only that one can dial. It does so once it has had no connection for
  * TRANSPORT_TURN_MS. If both come to dial at a time, the one with the higher id refuses as long as its own connection,
  * or an attempt that was answered, is younger than that: the other must have begun before it heard of it. An older one
- * is dead, for who dials has none. A build that speaks level 1 takes no such connection, and is seldom asked again. */
+ * is dead or stale, or it would not dial. A build that speaks level 1 takes no such connection, and is seldom asked again. */
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@ void peer_dial_later(struct peer *peer, bool was_steady)
 {
     if (was_steady)
         peer->backoff_ms = TRANSPORT_DIAL_MIN_MS;
-    peer->dial_at_ns = clock_monotone_ns() + peer->backoff_ms * NS_PER_MS;
+    peer->dial_at_ns = clock_monotone_ns() + (peer->link != NULL ? TRANSPORT_RENEW_MS : peer->backoff_ms) * NS_PER_MS;
     peer->backoff_ms = peer->backoff_ms * 2 < TRANSPORT_DIAL_MAX_MS ? peer->backoff_ms * 2 : TRANSPORT_DIAL_MAX_MS;
 }
 
@@ -44,7 +44,7 @@ bool peer_must_dial(const struct peer *peer)
 {
     bool greeting = peer->dialing != NULL && !peer->dialing->connecting;
     bool asking = peer->resolving && peer->known[0] == '\0';
-    return peer->address != NULL && peer->link == NULL && !greeting && !asking;
+    return peer->address != NULL && (peer->link == NULL || link_is_stale(peer->link)) && !greeting && !asking;
 }
 
 void peer_dial_in_turn(struct peer *peer)
@@ -72,10 +72,10 @@ void peer_dial_end(struct peer *peer)
 bool peer_dialled_lately(const struct peer *peer)
 {
     int64_t since_ns = 0, turn_ns = TRANSPORT_TURN_MS * NS_PER_MS;
-    if (peer->link != NULL)
-        since_ns = peer->up_since_ns;
-    else if (peer->dialing != NULL && !peer->dialing->connecting)
+    if (peer->dialing != NULL && !peer->dialing->connecting)
         since_ns = peer->dialing->deadline_ns - TRANSPORT_GREETING_MS * NS_PER_MS;
+    else if (peer->link != NULL)
+        since_ns = peer->up_since_ns;
     return since_ns != 0 && clock_monotone_ns() - since_ns < turn_ns;
 }
 

@@ -17,6 +17,9 @@ struct link {
     int fd;
     int events; /* that the poll waits for */
     bool connecting, up, closed;
+    bool chosen, shaking;   /* it is known whether it has TLS; the handshake is not done */
+    struct tls_stream *tls; /* NULL: it is plain */
+    uint64_t fingerprint;   /* of the own certificate that it showed; 0: none */
     int64_t deadline_ns; /* for connection and greeting */
     int64_t sent_ns, look_ns; /* signs.h: when something was sent, when to look whether it was answered; 0: nothing
                                  was */
@@ -40,6 +43,7 @@ struct peer {
     char known[SOCKET_ADDRESS_TEXT_SIZE_MAX]; /* the address at which it answered last; empty: none */
     uv_getaddrinfo_t resolve;
     bool resolving;
+    bool tried_tls; /* the latest attempt did, and it is not up */
     uint32_t attempts; /* which of the addresses of a name comes next */
     int64_t dial_at_ns;
     int64_t backoff_ms;
@@ -74,6 +78,8 @@ struct transport {
     uint64_t followed; /* version of the directory */
     struct listener listeners[2];
     uv_timer_t timer;
+    const struct tls_settings *tls;
+    bool tls_changed; /* and the connections that are there have not been judged by it */
     bool (*signs)(int fd, struct signs *out);
     struct link *strangers;
     uint32_t stranger_count; /* of those that were accepted */
@@ -95,6 +101,18 @@ void link_want_write(struct link *link, bool wanted);
 void link_sent(struct link *link);
 /* Looks whether it still carries anything, when it is time to; closes it when it does not. */
 void link_look(struct link *link, int64_t now_ns);
+
+/* ---- link_tls.c ---- */
+
+/* How the answer to a plain connection begins where only TLS is taken. */
+#define LINK_WANTS_TLS "-ERR this port is for the other nodes, with TLS"
+/* Decide whether it has TLS: once connected, and by its first bytes. NULL, or why it is refused. */
+const char *link_choose_dialled(struct link *link);
+const char *link_choose_accepted(struct link *link);
+/* It is up, and a new one would be better. */
+bool link_is_stale(const struct link *link);
+/* Closes what the settings no longer allow. */
+void transport_follow_tls(struct transport *transport);
 
 /* ---- transport.c ---- */
 

@@ -8,6 +8,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 const char *tls_library_error(void)
 {
@@ -96,4 +97,30 @@ SSL_CTX *tls_context_load(const struct tls_files *files, char *why, size_t why_s
         return context;
     SSL_CTX_free(context);
     return NULL;
+}
+
+bool tls_demand_node_name(X509_VERIFY_PARAM *checks, const char *name)
+{
+    X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+    return tls_given(name) && X509_VERIFY_PARAM_set1_host(checks, name, 0) == 1;
+}
+
+int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) *between, const char *name, int purpose,
+                           STACK_OF(X509) **chain)
+{
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    int verdict = X509_V_ERR_UNSPECIFIED;
+    if (certificate != NULL && check != NULL &&
+        X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), certificate, between) == 1 &&
+        X509_STORE_CTX_set_purpose(check, purpose) == 1 &&
+        tls_demand_node_name(X509_STORE_CTX_get0_param(check), name)) {
+        X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
+        if (X509_verify_cert(check) == 1 || X509_STORE_CTX_get_error(check) != X509_V_OK)
+            verdict = X509_STORE_CTX_get_error(check);
+        if (chain != NULL)
+            *chain = X509_STORE_CTX_get1_chain(check);
+    }
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return verdict;
 }

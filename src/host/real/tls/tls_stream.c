@@ -94,10 +94,8 @@ static bool demand_set(SSL *ssl, enum tls_demand demand, const char *name)
     int needed = demand == TLS_DEMAND_VALID_IF_ANY ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     X509_VERIFY_PARAM *checks = SSL_get0_param(ssl);
     SSL_set_verify(ssl, demand == TLS_DEMAND_NOTHING ? SSL_VERIFY_NONE : SSL_VERIFY_PEER | needed, NULL);
-    if (demand == TLS_DEMAND_NODE) {
-        SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-        return tls_given(name) && X509_VERIFY_PARAM_set1_host(checks, name, 0) == 1;
-    }
+    if (demand == TLS_DEMAND_NODE)
+        return tls_demand_node_name(checks, name);
     if (demand != TLS_DEMAND_HOST || X509_VERIFY_PARAM_set1_ip_asc(checks, name) == 1)
         return true;
     return X509_VERIFY_PARAM_set1_host(checks, name, 0) == 1 && SSL_set_tlsext_host_name(ssl, name) == 1;
@@ -233,15 +231,25 @@ const char *tls_stream_failure(const struct tls_stream *stream)
     return stream != NULL && stream->failure[0] != '\0' ? stream->failure : NULL;
 }
 
-bool tls_stream_is_trusted(const struct tls_stream *stream, SSL_CTX *context)
+bool tls_stream_is_certified(const struct tls_stream *stream)
 {
-    X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
-    X509_STORE_CTX *check = X509_STORE_CTX_new();
-    bool trusted = certificate != NULL && check != NULL &&
-                   X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), certificate,
-                                       SSL_get_peer_cert_chain(stream->ssl)) == 1 &&
-                   X509_verify_cert(check) == 1;
-    X509_STORE_CTX_free(check);
-    ERR_clear_error();
-    return trusted;
+    return stream != NULL && SSL_get0_peer_certificate(stream->ssl) != NULL;
+}
+
+bool tls_stream_is_node(const struct tls_stream *stream, SSL_CTX *context, const char *name)
+{
+    int purpose = SSL_is_server(stream->ssl) ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER;
+    return tls_context_judge_node(context, SSL_get0_peer_certificate(stream->ssl), SSL_get_peer_cert_chain(stream->ssl),
+                                  name, purpose, NULL) == X509_V_OK;
+}
+
+/* A record of the handshake in version 3.x, and in it a ClientHello of 3.x (RFC 8446, 5.1 and 4.1.2). The last of these
+ * bytes is where a node's greeting has its magic. */
+bool tls_is_hello(const uint8_t *bytes, size_t size)
+{
+    static const uint8_t known[TLS_HELLO_TELLING_SIZE] = {[0] = 22, [1] = 3, [5] = 1, [9] = 3};
+    for (size_t i = 0; i < size && i < sizeof known; i++)
+        if (known[i] != 0 && bytes[i] != known[i])
+            return false;
+    return true;
 }

@@ -6,12 +6,13 @@
 #define LOCKSTEP_HOST_REAL_TLS_TLS_STREAM_H
 
 #include <stdbool.h>
-#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include <openssl/types.h>
 
-enum { TLS_RECORD_SIZE = 16384, TLS_FIRST_BYTE = 22 /* of a handshake */ };
+enum { TLS_RECORD_SIZE = 16384, TLS_HELLO_TELLING_SIZE = 10 };
 
 struct tls_stream;
 
@@ -41,8 +42,19 @@ ssize_t tls_stream_receive(struct tls_stream *stream, void *out, size_t room);
 bool tls_stream_has_more(const struct tls_stream *stream);
 /* Why TLS has failed; NULL if it has not, or there is no stream. */
 const char *tls_stream_failure(const struct tls_stream *stream);
-/* Whether the other end's certificate would be accepted now, by the authorities of that context. */
-bool tls_stream_is_trusted(const struct tls_stream *stream, SSL_CTX *context);
+/* Whether there is a stream, and its other end has shown a certificate. */
+bool tls_stream_is_certified(const struct tls_stream *stream);
+/* Whether that certificate would pass TLS_DEMAND_NODE under another context, whatever the date. */
+bool tls_stream_is_node(const struct tls_stream *stream, SSL_CTX *context, const char *name);
+
+/* Could a connection that begins so be one of TLS? TLS_HELLO_TELLING_SIZE bytes decide it. */
+bool tls_is_hello(const uint8_t *bytes, size_t size);
+
+static inline const char *wire_error(const struct tls_stream *stream, int error)
+{
+    const char *failure = tls_stream_failure(stream);
+    return failure != NULL ? failure : strerror(error);
+}
 
 /* For connections of either kind: without a stream they are plain. */
 static inline ssize_t wire_send(int fd, struct tls_stream *stream, const void *data, size_t size)

@@ -1,0 +1,33 @@
+/* The ports at which clients connect: a plain one and one for TLS, on one host. Each may come and go. */
+#ifndef LOCKSTEP_HOST_REAL_CLIENT_PORTS_H
+#define LOCKSTEP_HOST_REAL_CLIENT_PORTS_H
+
+#include <uv.h>
+
+#include "host/real/socket.h"
+
+struct client_port {
+    uv_poll_t poll; /* first: libuv's callbacks get a pointer to it */
+    int fd;
+    uint16_t number;
+};
+
+/* Its owner fills in the first part. */
+struct client_ports {
+    uv_loop_t *loop;
+    void *context;
+    void (*accepted)(void *context, int fd, const struct socket_address *from, bool tls);
+    void (*complain)(void *context, const char *sentence);
+
+    struct socket_address host;
+    struct client_port *plain, *tls; /* NULL: closed */
+    int spare_fd; /* given up to accept, and close, a connection when the process has no descriptor left */
+};
+
+/* On the host of "host:port"; none listens yet. 0, or a negative error with a sentence. */
+int client_ports_open(struct client_ports *ports, const char *listen, char *why, size_t why_size);
+/* Two different numbers; 0 closes. After an error all is as it was. */
+int client_ports_set(struct client_ports *ports, uint16_t plain, uint16_t tls, char *why, size_t why_size);
+void client_ports_close(struct client_ports *ports);
+
+#endif

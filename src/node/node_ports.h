@@ -1,0 +1,30 @@
+/* A node's ports for clients, as far as its greeting does not tell them: they change while it is connected. A node
+ * without a port for TLS says nothing. */
+#ifndef LOCKSTEP_NODE_NODE_PORTS_H
+#define LOCKSTEP_NODE_NODE_PORTS_H
+
+#include <stdio.h>
+#include <string.h>
+
+#include "contract/message.h"
+
+struct node;
+
+/* `tls` is on the host of its address for clients, 0 if there is none; `plain_closed` is said of that address. */
+#define NODE_PORTS_FIELDS(FIELD, S) FIELD(S, U32, tls) FIELD(S, U8, plain_closed)
+MESSAGE_STRUCT(node_ports, NODE_PORTS_FIELDS)
+
+/* Peers are told as soon as the cluster's level allows. */
+void node_set_ports(struct node *node, struct node_ports ports);
+
+/* The host of "host:port" with another port; "" where either is missing, or it does not fit. */
+static inline void node_address_with_port(const char *address, uint32_t port, char *out, size_t size)
+{
+    size_t kept = address != NULL ? strlen(address) : 0;
+    while (kept > 0 && address[kept - 1] != ':')
+        kept--;
+    if (kept == 0 || port == 0 || (size_t)snprintf(out, size, "%.*s%u", (int)kept, address, (unsigned)port) >= size)
+        out[0] = '\0';
+}
+
+#endif
