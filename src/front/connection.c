@@ -356,6 +356,8 @@ void connection_free(struct connection *connection)
     front_multi_free(connection);
     listener_free(connection);
     errand_free(connection);
+    buffer_free(&connection->withdrawn);
+    heap_free(front->heap, connection->arrival);
     buffer_free(&connection->blocking);
     front_wait_free(connection);
     resp_parser_free(&connection->parser);
@@ -405,8 +407,8 @@ void connection_share(struct connection *connection)
 
 bool connection_wants_read(const struct connection *connection)
 {
-    /* Who waits at a service, or in a pause, is read on, so that its leaving is noticed. */
-    if ((connection->held || connection_paused(connection)) &&
+    /* Who waits at a service, in a pause or in a handover is read on, so that its leaving is noticed. */
+    if ((connection->held || connection_paused(connection) || connection->stall == STALL_HANDOVER) &&
         connection->parser.rest.size < connection->limits->query_bytes_max)
         return !connection->ending;
     /* Who sends all its commands before it reads must be able to: else both sides wait. */

@@ -24,12 +24,14 @@ enum slot_kind {
 
 enum slot_meaning {
     MEANING_PLAIN,
-    MEANING_WRITE, /* its index counts for WAIT */
-    MEANING_EXEC,  /* a null is a null array; local commands' answers go in between */
-    MEANING_WATCH, /* versions, which are kept */
-    MEANING_GROUP_LIST, /* the directory of groups, of which the client gets the names */
-    MEANING_GROUP_INFO, /* the same, of which it gets the card of asked_group */
-    MEANING_GROUP_CLIENTS, /* the same, of which it gets the enrolled clients */
+    MEANING_WRITE,            /* its index counts for WAIT */
+    MEANING_EXEC,             /* a null is a null array; local commands' answers go in between */
+    MEANING_WATCH,            /* versions, which are kept */
+    MEANING_WITHDRAWN,        /* a waiter that is taken back for a handover */
+    MEANING_SUBSCRIBED_AGAIN, /* after one */
+    MEANING_GROUP_LIST,       /* the directory of groups, of which the client gets the names */
+    MEANING_GROUP_INFO,       /* the same, of which it gets the card of asked_group */
+    MEANING_GROUP_CLIENTS,    /* the same, of which it gets the enrolled clients */
 };
 
 struct slot {
@@ -69,6 +71,7 @@ enum stall {
     STALL_BARRIER,     /* waits until all before it is answered */
     STALL_ROOM_READ,   /* the node's window for reads is full */
     STALL_ROOM_UPDATE, /* that for updates */
+    STALL_HANDOVER,    /* it is on its way between two processes */
     STALL_TIME,        /* postponed */
     STALL_OUTPUT,      /* much waits to be sent, or will as soon as it is answered */
 };
@@ -156,7 +159,11 @@ struct connection {
     struct wait *wait;
     struct listener *listener; /* listen/listening.h */
     struct errand *errand;
-    struct buffer blocking; /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
+    struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
+    int64_t held_ns;         /* since when it waits */
+    struct buffer withdrawn; /* the same as a request, while it is taken back (handover/) */
+    bool asks_again;         /* its input begins with such a request */
+    struct arrival *arrival; /* NULL unless it comes from another process, and has not gone on yet */
     uint64_t last_write_index;
     uint32_t last_write_group;
     char asked_group[32]; /* by GROUP.INFO */

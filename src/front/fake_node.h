@@ -498,6 +498,11 @@ void node_level_ask(struct node *node)
     node->level = LEVEL_NEWEST;
 }
 
+void node_greeting_of(const struct node *node, struct greeting *out)
+{
+    *out = (struct greeting){.node = node_id(node), .incarnation = node_incarnation(node)};
+}
+
 bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
 {
     struct node_group_status status;

@@ -162,6 +162,7 @@ static struct connection *connection_create(struct front *front)
     resp_parser_init(&connection->parser, front->heap);
     buffer_init(&connection->output, front->heap);
     buffer_init(&connection->blocking, front->heap);
+    buffer_init(&connection->withdrawn, front->heap);
     front_login_begin(connection);
     return connection;
 }
@@ -217,6 +218,10 @@ static void protocol_error(struct front *front, struct connection *connection)
 static void process(struct front *front, struct connection *connection, struct span input)
 {
     while (!connection->ending && connection->stall == STALL_NONE) {
+        if (front->handover.leaves && connection->errand == NULL) {
+            front_stall(connection, STALL_HANDOVER);
+            break;
+        }
         struct resp_command command;
         enum resp_status status = resp_parser_next(&connection->parser, &front->parse, connection->limits, &input,
                                                    &command);
@@ -265,7 +270,7 @@ void connection_input_over(struct connection *connection)
 {
     connection->over = true;
     /* Commands of it that wait are still executed; but nobody can tell whether who waits at a service is gone. */
-    if (connection->stall == STALL_NONE || connection_paused(connection) || connection->held)
+    if (connection->stall == STALL_NONE || connection_paused(connection) || connection->held || connection->asks_again)
         connection_end(connection);
 }
 
@@ -285,6 +290,7 @@ void front_unstall(struct connection *connection)
     bool free = false;
     switch ((enum stall)connection->stall) {
     case STALL_NONE:
+    case STALL_HANDOVER:
     case STALL_TIME:
     case STALL_ROOM_READ:
     case STALL_ROOM_UPDATE:
@@ -341,7 +347,7 @@ static void sweep(struct front *front)
     for (uint32_t i = 0; i < SWEEP_PLACES && i < front->place_count; i++) {
         front->sweep_place = (front->sweep_place + 1) % front->place_count;
         struct connection *connection = front->places[front->sweep_place].connection;
-        if (connection == NULL || connection->broken)
+        if (connection == NULL || connection->broken || connection->arrival != NULL)
             continue;
         int64_t idle_ns = front->now_ns - connection->active_ns;
         if (idle_ns > IDLE_NS)
@@ -370,7 +376,11 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_upkeep_turn(front);
     front_pause_turn(front);
     front_latency_turn(front);
+    if (front->handover.arrives)
+        handover_arrive_turn(front);
     resume_all(front);
+    if (front->handover.leaves)
+        handover_leave_turn(front);
     listening_turn(front);
     sweep(front);
     if (front->parse.capacity > PIECES_KEPT_MAX)
@@ -387,6 +397,8 @@ int64_t front_next_timer_ns(const struct front *front)
     int64_t next = front_wait_next_ns(front);
     if (front->queues[LIST_POSTPONED].first != NULL && front->wake_ns < next)
         next = front->wake_ns;
+    if (front->handover.patience_ns != 0 && front->handover.patience_ns < next)
+        next = front->handover.patience_ns;
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;
     if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)

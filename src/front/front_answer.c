@@ -49,6 +49,13 @@ static struct span value_of(struct connection *connection, const struct slot *sl
     case MEANING_PLAIN:
     case MEANING_WRITE:
         return value;
+    case MEANING_WITHDRAWN:
+        handover_withdrawn(connection, answer);
+        return value;
+    case MEANING_SUBSCRIBED_AGAIN:
+        if (front_fate_of(value) != FATE_DONE)
+            connection_end(connection);
+        return value;
     case MEANING_EXEC:
         /* What is collected by now may be a later transaction. Nothing follows one that needs its answer. */
         return is_last(connection, slot) ? front_exec_answer(connection, value) : value;

@@ -42,6 +42,7 @@
 #include "front/connection.h"
 #include "front/front.h"
 #include "front/front_tls.h"
+#include "front/handover/handover_state.h"
 #include "front/listen/listening.h"
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
@@ -168,6 +169,7 @@ struct front {
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
     int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct listening listening;
+    struct handover handover;
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
@@ -395,6 +397,8 @@ struct slot *front_submit_subscribing(struct front_call *call);
 /* front_multi.c */
 front_control front_multi, front_exec, front_discard, front_watch;
 front_plain front_unwatch;
+/* Made if it has none; NULL when the heap is full. */
+struct transaction *front_transaction_of(struct connection *connection);
 uint32_t front_watch_count(const struct connection *connection);
 /* Collects a command in the open transaction. */
 void front_multi_queue(struct front_call *call);

@@ -15,7 +15,7 @@
 
 enum { WATCH_HEAD_SIZE = 12, BUFFER_KEPT_MAX = 4096 };
 
-static struct transaction *transaction_of(struct connection *connection)
+struct transaction *front_transaction_of(struct connection *connection)
 {
     struct transaction *transaction = connection->transaction;
     if (transaction != NULL)
@@ -103,7 +103,7 @@ enum front_outcome front_multi(struct front_call *call)
 {
     if (front_multi_open(call->connection))
         return answer(call, "ERR MULTI calls can not be nested");
-    struct transaction *transaction = transaction_of(call->connection);
+    struct transaction *transaction = front_transaction_of(call->connection);
     if (transaction == NULL)
         return no_memory(call);
     transaction->open = true;
@@ -371,7 +371,7 @@ enum front_outcome front_watch(struct front_call *call)
     struct connection *connection = call->connection;
     if (front_multi_open(connection))
         return answer(call, "ERR WATCH inside MULTI is not allowed");
-    struct transaction *transaction = transaction_of(connection);
+    struct transaction *transaction = front_transaction_of(connection);
     if (transaction == NULL)
         return no_memory(call);
     uint32_t group;

@@ -27,6 +27,7 @@ void front_tied(void *context, uint64_t tie, enum tie_news news, struct span byt
     switch (news) {
     case TIE_NEWS_HELD:
         connection->held = true;
+        connection->held_ns = front_clock_ns(connection->front, connection->front->now_ns);
         listener_release(connection);
         connection_list_add(connection, LIST_RESUMED);
         if (connection->over || connection->ending)

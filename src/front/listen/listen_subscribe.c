@@ -11,7 +11,7 @@ void listen_subscribed(struct connection *asker, const struct command *notice)
         (void)listener_join(asker, notice->flags, name);
     else
         listener_leave(asker, notice->flags, name);
-    if (confirmation.size > 0)
+    if (confirmation.size > 0 && asker->arrival == NULL)
         listener_push(asker, confirmation);
 }
 

@@ -1,0 +1,147 @@
+/* Commands that wait are taken back, and put in front of their connection's input with the time that they have left.
+ *
+ * A waiter is taken back as if its connection had ended. The order of the group decides whether it was served first:
+ * then its client gets that answer, and nothing is asked again. */
+#include "base/number.h"
+#include "base/time.h"
+#include "front/front_internal.h"
+#include "front/front_text.h"
+
+static void put_integer(struct buffer *out, int64_t value)
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    (void)reply_bulk(out, span_of(digits, number_print_i64(digits, value)));
+}
+
+/* The request stands for the last one, of whose answer the client hears nothing. */
+static void ask_again(struct connection *connection, struct buffer *request)
+{
+    struct resp_parser *parser = &connection->parser;
+    struct slot *slot = connection_slot(connection, connection->tail - 1);
+    size_t kept = resp_parser_kept(parser);
+    if (slot->silent && !connection->silent)
+        connection->silent_next = 1;
+    slot->silent = true;
+    bool whole = request->size > 0 && resp_value_size(buffer_span(request)) == request->size &&
+                 (kept == 0 || buffer_append(request, parser->rest.data + parser->rest_at, kept));
+    resp_parser_free(parser);
+    if (!whole || !resp_parser_keep(parser, buffer_span(request)))
+        connection_break(connection);
+    buffer_free(request);
+}
+
+void handover_withdraw_wait(struct connection *connection)
+{
+    const struct wait *wait = connection->wait;
+    struct buffer request = {.heap = connection->front->heap};
+    int64_t left_ms = (wait->deadline_ns - connection->front->now_ns) / NS_PER_MS + 1;
+    front_print(&request, "%s", wait->with_local ? "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n" : "*3\r\n$4\r\nWAIT\r\n");
+    put_integer(&request, wait->target);
+    put_integer(&request, wait->deadline_ns == INT64_MAX ? 0 : left_ms);
+    ask_again(connection, &request);
+    (void)front_wait_unblock(connection, false);
+}
+
+/* ---- waiting for keys; the service has found these commands faultless ---- */
+
+static void put_timeout(const struct connection *connection, struct span text, int64_t unit_ns, struct buffer *out)
+{
+    const double endless = 1e12, least = (double)NS_PER_MS / (double)unit_ns;
+    char digits[NUMBER_DOUBLE_SIZE_MAX];
+    double timeout;
+    if (number_parse_double(text, &timeout) && timeout > 0 && timeout < endless) {
+        double left = timeout - (double)(connection->front->now_ns - connection->held_ns) / (double)unit_ns;
+        if (unit_ns == NS_PER_MS)
+            text = span_of(digits, number_print_i64(digits, left > least ? (int64_t)left : 1));
+        else
+            text = span_of(digits, number_print_fixed(digits, left > least ? left : least, 3));
+    }
+    (void)reply_bulk(out, text);
+}
+
+/* For "$" and "+". The reader still waits, so no entry has come since it asked. */
+static void put_newest_id(const struct connection *connection, struct span key, struct buffer *out)
+{
+    struct front *front = connection->front;
+    const struct span words[] = {key, span_string("+"), span_string("-"), span_string("COUNT"), span_string("1")};
+    buffer_clear(&front->other);
+    buffer_clear(&front->value);
+    bool whole = command_begin(&front->other, OP_XREVRANGE, connection->db | KV_FLAG_NO_TOUCH, 5) == 0;
+    for (size_t i = 0; i < 5; i++)
+        whole = whole && command_argument(&front->other, words[i]);
+    if (!whole)
+        return;
+    command_end(&front->other, 0);
+    if (!node_read_local(front->node, connection->group, buffer_span(&front->other), &front->value))
+        return;
+    struct span entries = resp_elements(buffer_span(&front->value));
+    struct span entry = entries.size > 0 ? resp_elements(entries) : span_string("$1\r\n0\r\n");
+    (void)reply_append(out, resp_next(&entry));
+}
+
+static struct span copy_word(struct span *words, struct buffer *out)
+{
+    struct span word = span_string("");
+    if (argument_next(words, &word))
+        (void)reply_bulk(out, word);
+    return word;
+}
+
+static void put_stream_words(const struct connection *connection, struct span words, struct buffer *out)
+{
+    for (struct span word; words.size > 0 && !front_same(word = copy_word(&words, out), "streams");) {
+        for (int names = front_same(word, "group") ? 2 : 0; names > 0; names--)
+            copy_word(&words, out);
+        if (front_same(word, "block") && argument_next(&words, &word))
+            put_timeout(connection, word, NS_PER_MS, out);
+    }
+    struct span keys = words, key, id;
+    for (struct span pairs = words; argument_next(&pairs, &key) && argument_next(&pairs, &id);)
+        copy_word(&words, out);
+    while (argument_next(&keys, &key) && argument_next(&words, &id)) {
+        if (front_same(id, "$") || front_same(id, "+"))
+            put_newest_id(connection, key, out);
+        else
+            (void)reply_bulk(out, id);
+    }
+}
+
+static void put_request(const struct connection *connection, struct command command, struct buffer *out)
+{
+    const struct command_spec *spec = command_by_op(command.op);
+    (void)reply_array(out, command.argc + 1);
+    (void)reply_bulk(out, span_string(spec->name));
+    if ((spec->key_flags & KEYS_AFTER_STREAMS) != 0) {
+        put_stream_words(connection, command.arguments, out);
+        return;
+    }
+    uint32_t timeout_place = command.op == OP_BLMPOP || command.op == OP_BZMPOP ? 0 : command.argc - 1;
+    struct span word;
+    for (uint32_t place = 0; argument_next(&command.arguments, &word); place++) {
+        if (place == timeout_place)
+            put_timeout(connection, word, NS_PER_S, out);
+        else
+            (void)reply_bulk(out, word);
+    }
+}
+
+void handover_withdraw(struct connection *connection)
+{
+    struct command command;
+    if (command_open(buffer_span(&connection->blocking), &command))
+        put_request(connection, command, &connection->withdrawn);
+    connection_slot(connection, connection->tail - 1)->meaning = MEANING_WITHDRAWN;
+    front_untie(connection);
+    connection->front->handed_in = true;
+}
+
+void handover_withdrawn(struct connection *connection, const struct answer *answer)
+{
+    if (answer->kind == ANSWER_REFUSED) {
+        ask_again(connection, &connection->withdrawn);
+        connection->asks_again = true;
+    } else if (answer->kind == ANSWER_VALUE) {
+        connection->last_write_group = connection->group;
+        connection->last_write_index = answer->index;
+    }
+}

@@ -1,0 +1,42 @@
+/* A front comes to rest (handover.h). */
+#include "front/front_internal.h"
+#include "front/handover/handover.h"
+
+void handover_leave(struct front *front)
+{
+    front->handover.leaves = true;
+}
+
+bool handover_rests(const struct front *front)
+{
+    return front->handover.rests;
+}
+
+static bool bring_to_rest(struct connection *connection)
+{
+    if (connection->wait != NULL) {
+        handover_withdraw_wait(connection);
+    } else if (connection->may_get_pushes && connection->tie != 0) {
+        /* What a service knows of it under GROUP.ASK ends with this start, and cannot be told again. */
+        connection->front->handed_in |= connection->held;
+        connection_end(connection);
+    } else if (connection->held && connection->blocks && connection->tie != 0) {
+        handover_withdraw(connection);
+    }
+    return connection_unanswered(connection) == 0 && connection->errand == NULL;
+}
+
+void handover_leave_turn(struct front *front)
+{
+    if (front->handover.rests)
+        return;
+    bool rests = true;
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        struct connection *connection = front->places[place].connection;
+        if (connection != NULL && !connection->broken)
+            rests &= bring_to_rest(connection);
+    }
+    front->handover.rests = rests;
+    if (rests) /* nobody keeps the caches fresh until the next node runs */
+        listen_invalidate_all(front);
+}

@@ -1,0 +1,135 @@
+/* The fields of one connection (handover_format.h). */
+#include "front/handover/handover_format.h"
+
+static bool reads(const struct packing *packing)
+{
+    return packing->out == NULL;
+}
+
+/* What it holds from `from` on. */
+static void packing_buffer(struct packing *packing, struct buffer *buffer, size_t from)
+{
+    struct span bytes = buffer->size > from ? span_of(buffer->data + from, buffer->size - from) : (struct span){0};
+    bytes = packing_bytes(packing, bytes);
+    if (reads(packing) && bytes.size > 0)
+        packing->failed |= !buffer_append(buffer, bytes.data, bytes.size);
+}
+
+static void packing_name(struct packing *packing, struct connection *connection, char **name)
+{
+    struct span text = packing_bytes(packing, span_string(*name != NULL ? *name : ""));
+    if (reads(packing))
+        packing->failed |= !front_client_set_text(connection, name, text);
+}
+
+static void packing_modes(struct packing *packing, struct connection *connection)
+{
+    bool *const flags[] = {&connection->resp3,    &connection->no_touch, &connection->no_evict,
+                           &connection->readonly, &connection->silent,   &connection->ending, &connection->asks_again};
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
+        *flags[i] = packing_flag(packing, *flags[i]);
+    if (packing_flag(packing, (connection->lacks & LACKS_DATABASE) != 0))
+        connection->lacks |= LACKS_DATABASE;
+    connection->db = (uint8_t)packing_number(packing, connection->db, KV_FLAG_DATABASE);
+    connection->silent_next = (uint8_t)packing_number(packing, connection->silent_next, UINT8_MAX);
+    connection->last_write_group = (uint32_t)packing_number(packing, connection->last_write_group, UINT32_MAX);
+    connection->last_write_index = packing_number(packing, connection->last_write_index, UINT64_MAX);
+}
+
+/* ---- MULTI and WATCH. Versions of keys are the group's, so a change between the two processes is noticed. ---- */
+
+static bool watched_is_whole(struct span rest)
+{
+    for (struct span key; rest.size >= sizeof(uint64_t);) {
+        rest = span_of(rest.data + sizeof(uint64_t), rest.size - sizeof(uint64_t));
+        if (!argument_next(&rest, &key))
+            return false;
+    }
+    return rest.size == 0;
+}
+
+/* False: this build cannot execute it. */
+static bool count_queued(struct transaction *transaction, const struct command *command)
+{
+    const struct command_spec *spec = command_by_op(command->op);
+    bool local = (command->flags & TRANSACTION_LOCAL) != 0;
+    transaction->count++;
+    transaction->local_count += local;
+    transaction->part_count += command->op == OP_CONFIGURE;
+    if (spec == NULL)
+        return command->op == OP_CONFIGURE && !local;
+    transaction->grows |= (spec->flags & CMD_DENYOOM) != 0;
+    transaction->subscribes |= front_op_subscribes(spec->op);
+    return local == (spec->kind == COMMAND_FRONT) && (spec->flags & CMD_NO_MULTI) == 0 &&
+           (!local || (command_arity_suits(spec, command->argc) && spec->op != OP_RESET));
+}
+
+static bool queued_is_known(struct transaction *transaction)
+{
+    struct span rest = buffer_span(&transaction->queued);
+    for (struct command command; command_next(&rest, &command);)
+        if (!transaction->open || !command_open(command.whole, &command) || !count_queued(transaction, &command))
+            return false;
+    return rest.size == 0;
+}
+
+static void packing_transaction(struct packing *packing, struct connection *connection)
+{
+    struct transaction *transaction = front_transaction_of(connection);
+    if (transaction == NULL) {
+        packing->failed = true;
+        return;
+    }
+    transaction->open = packing_flag(packing, transaction->open);
+    transaction->failed = packing_flag(packing, transaction->failed);
+    transaction->db = (uint8_t)packing_number(packing, transaction->db, KV_FLAG_DATABASE);
+    transaction->group = (uint32_t)packing_number(packing, transaction->group, UINT32_MAX);
+    packing_buffer(packing, &transaction->watched, 0);
+    packing_buffer(packing, &transaction->queued, 0);
+    if (reads(packing) && !(watched_is_whole(buffer_span(&transaction->watched)) && queued_is_known(transaction))) {
+        front_multi_free(connection);
+        packing->failed = true;
+    }
+}
+
+/* ---- listening. Tracked keys were invalidated. ---- */
+
+static void packing_roster(struct packing *packing, struct connection *connection, unsigned kind)
+{
+    uint64_t count = packing_number(packing, listener_count(connection, kind), kind > ROSTER_PREFIXES ? 1 : UINT32_MAX);
+    for (uint32_t place = 0; place < count && !packing->failed; place++) {
+        struct span name = span_string("");
+        if (kind <= ROSTER_PREFIXES)
+            name = packing_bytes(packing, reads(packing) ? name : listener_name(connection, kind, place));
+        if (reads(packing) && !listener_join(connection, kind, name))
+            packing->failed = true;
+    }
+}
+
+static void packing_listener(struct packing *packing, struct connection *connection)
+{
+    for (unsigned kind = 0; kind < ROSTER_KINDS; kind++)
+        packing_roster(packing, connection, kind);
+    if (listener_count(connection, ROSTER_TRACKERS) == 0)
+        return;
+    struct tracking *tracking = &connection->listener->tracking;
+    tracking->flags = (unsigned)packing_number(packing, tracking->flags, 2 * TRACKING_BROKEN - 1) | TRACKING_ON;
+    tracking->redirect_id = packing_number(packing, tracking->redirect_id, INT64_MAX);
+    tracking->stamp = ++connection->front->listening.stamps;
+}
+
+void packing_connection(struct packing *packing, struct connection *connection)
+{
+    connection->id = packing_number(packing, connection->id, INT64_MAX);
+    connection->created_ns = packing_time(packing, connection->created_ns);
+    packing_name(packing, connection, &connection->name);
+    packing_name(packing, connection, &connection->library_name);
+    packing_name(packing, connection, &connection->library_version);
+    packing_modes(packing, connection);
+    packing_buffer(packing, &connection->parser.rest, connection->parser.rest_at);
+    packing_buffer(packing, &connection->output, connection->output_sent);
+    if (packing_flag(packing, connection->transaction != NULL))
+        packing_transaction(packing, connection);
+    if (packing_flag(packing, connection->listener != NULL))
+        packing_listener(packing, connection);
+}
