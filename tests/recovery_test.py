@@ -122,7 +122,7 @@ class Rounds:
             node.start()
 
     def harm(self, node: Node) -> None:
-        name = self.random.choice(sorted(set(os.listdir(node.data)) - {"lock"}))
+        name = self.random.choice(sorted(set(os.listdir(node.data)) - {"lock", ".handover"}))
         how = self.random.choice(list(HARM))
         self.say(f"{name} is {how}")
         HARM[how](os.path.join(node.data, name), self.random)

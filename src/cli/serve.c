@@ -13,6 +13,8 @@
 #include "cli/cli.h"
 #include "cli/serve.h"
 #include "cli/systemd.h"
+#include "cli/takeover.h"
+#include "front/handover/handover.h"
 #include "host/real/host.h"
 
 /* Each client takes a descriptor, and CONFIG SET maxclients may ask for more of them later. */
@@ -27,44 +29,162 @@ static void raise_descriptor_limit(void)
 
 /* CLI_AGAIN: the node is to be made again. */
 enum { CLI_AGAIN = -1 };
+enum { TICK_MS = 100, RELEASE_US = 50000, RELEASE_TRIES = 200 };
 
-/* A node whose disk is full does not end, and so it does not end at its start either: it waits for room. */
-static int create(const char *command, const struct host_options *options, struct real_host **host, char *why,
-                  size_t why_size)
+/* A process, which may make its node several times. */
+struct serving {
+    const char *command;
+    struct host_options options;
+    struct parcel parcel;
+    struct real_host *host;
+    int predecessor; /* the connection to one that stands by until this one serves; negative: none */
+    struct takeover_door door;
+    uv_timer_t tick;
+    char why[1024];
+};
+
+static int create_once(struct serving *serving)
 {
-    int status = real_host_create(host, options, why, why_size);
-    if (status == ERROR_NO_SPACE)
-        fprintf(stderr, "lockstep %s: there is no room on the disk of %s: %s. It starts as soon as there is some\n",
-                command, options->data, why);
+    return real_host_create(&serving->host, &serving->options, serving->why, sizeof serving->why);
+}
+
+/* A node whose disk is full does not end, and so it does not end at its start either: it waits for room. Its clients
+ * are better off elsewhere. */
+static int create(struct serving *serving)
+{
+    int status = create_once(serving);
+    if (status != ERROR_NO_SPACE || serving->predecessor >= 0)
+        return status;
+    fprintf(stderr, "lockstep %s: there is no room on the disk of %s: %s. It starts as soon as there is some\n",
+            serving->command, serving->options.data, serving->why);
+    parcel_close(&serving->parcel);
+    systemd_forget();
     while (status == ERROR_NO_SPACE) {
         systemd_starting("waits for room on the disk");
         sleep(1);
-        status = real_host_create(host, options, why, why_size);
+        status = create_once(serving);
     }
     return status;
 }
 
-static int run(const char *command, const struct config *config)
+/* Until the successor serves; or the node is made here again, which succeeds only while that has not the directory. */
+static int stand_by(struct serving *serving)
 {
-    char why[1024] = "";
-    struct real_host *host;
-    struct host_options options = *config_host_options(config);
-    options.build = cli_build();
-    options.commit = cli_commit();
-    options.release = cli_release();
-    options.starting = systemd_starting;
-    int status = create(command, &options, &host, why, sizeof why);
-    if (status != OK) {
-        fprintf(stderr, "lockstep %s: %s\n", command, why[0] != '\0' ? why : error_text(status));
-        return CLI_FAILED;
+    int successor = serving->door.successor, status = ERROR_BUSY;
+    for (int tries = 0; status == ERROR_BUSY && tries < RELEASE_TRIES;) {
+        int heard = takeover_wait(successor, &serving->parcel);
+        if (heard == OK)
+            return OK;
+        tries += heard == ERROR_CLOSED;
+        usleep(RELEASE_US); /* a process that dies closes its files one by one */
+        status = create(serving);
     }
+    close(successor);
+    serving->door.successor = -1;
+    if (status == OK)
+        report(real_host_report(serving->host), REPORT_WARNING, "node %u goes on here: its new process did not come up",
+               serving->options.id);
+    return status;
+}
+
+static void release_predecessor(struct serving *serving)
+{
+    if (serving->predecessor >= 0)
+        takeover_serving(serving->predecessor);
+    serving->predecessor = -1;
+}
+
+static void on_tick(uv_timer_t *tick)
+{
+    struct serving *serving = tick->data;
+    if (!handover_arrives(real_host_front(serving->host)))
+        release_predecessor(serving);
+    if (systemd_is_there())
+        systemd_status(real_host_node(serving->host));
+    else if (serving->predecessor < 0)
+        uv_timer_stop(tick);
+}
+
+/* Nothing that can fail comes after this: from here on the connections are this process' alone. */
+static void begin(struct serving *serving)
+{
+    struct real_host *host = serving->host;
     if (real_host_handle_signals(host) != 0)
-        fprintf(stderr, "lockstep %s: warning: SIGTERM cannot be handled, so it will end the node at once\n", command);
+        fprintf(stderr, "lockstep %s: warning: SIGTERM cannot be handled, so it will end the node at once\n",
+                serving->command);
+    real_host_unpack(host);
+    systemd_forget();
+    if (serving->predecessor >= 0)
+        takeover_taken(serving->predecessor);
+    if (systemd_is_there()) /* it does not say whether a stop is a restart */
+        (void)real_host_hand_over(host);
+    takeover_open(&serving->door, host, serving->options.data);
+    uv_timer_init(real_host_loop(host), &serving->tick);
+    serving->tick.data = serving;
+    uv_timer_start(&serving->tick, on_tick, TICK_MS, TICK_MS);
     systemd_ready(real_host_node(host));
-    int result = real_host_run(host) == 0 ? CLI_OK : real_host_begins_anew(host) ? CLI_AGAIN : CLI_FAILED;
+}
+
+/* Destroys the host, and passes on what it leaves. */
+static int end(struct serving *serving, int result)
+{
+    bool signalled = real_host_signalled(serving->host);
     if (result != CLI_AGAIN)
         systemd_stopping();
-    real_host_destroy(host);
+    if (result == CLI_OK)
+        release_predecessor(serving);
+    takeover_close(&serving->door);
+    uv_close((uv_handle_t *)&serving->tick, NULL);
+    real_host_destroy(serving->host);
+    serving->host = NULL;
+    if (serving->door.successor < 0) {
+        systemd_store(&serving->parcel);
+        return result;
+    }
+    takeover_send(serving->door.successor, &serving->parcel);
+    return result == CLI_OK && !signalled ? CLI_AGAIN : result;
+}
+
+static int run(struct serving *serving)
+{
+    int status = serving->door.successor >= 0 ? stand_by(serving) : create(serving);
+    if (status != OK) {
+        fprintf(stderr, "lockstep %s: %s\n", serving->command,
+                serving->why[0] != '\0' ? serving->why : error_text(status));
+        return CLI_FAILED;
+    }
+    struct real_host *host = serving->host;
+    if (host == NULL)
+        return CLI_OK;
+    begin(serving);
+    return end(serving, real_host_run(host) == 0 ? CLI_OK : real_host_begins_anew(host) ? CLI_AGAIN : CLI_FAILED);
+}
+
+static bool inherit(struct serving *serving)
+{
+    systemd_fetch(&serving->parcel);
+    if (!serving->options.take_over || serving->options.data == NULL)
+        return true;
+    serving->predecessor = takeover_ask(&serving->options, serving->why, sizeof serving->why);
+    if (serving->predecessor >= 0 || serving->predecessor == ERROR_NOT_FOUND)
+        return true;
+    fprintf(stderr, "lockstep %s: cannot take over from the process that has %s: %s\n", serving->command,
+            serving->options.data, serving->why);
+    return false;
+}
+
+static int run_until_done(const char *command, const struct config *config)
+{
+    struct serving serving = {command, *config_host_options(config), .predecessor = -1, .door.successor = -1};
+    serving.options.build = cli_build();
+    serving.options.commit = cli_commit();
+    serving.options.release = cli_release();
+    serving.options.starting = systemd_starting;
+    serving.options.parcel = &serving.parcel;
+    int result = inherit(&serving) ? CLI_AGAIN : CLI_FAILED;
+    while (result == CLI_AGAIN)
+        result = run(&serving);
+    parcel_close(&serving.parcel);
     return result;
 }
 
@@ -104,9 +224,7 @@ int serve(const struct subcommand *command, int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow (ulimit -f) is one without room */
     raise_descriptor_limit();
-    int result = CLI_AGAIN;
-    while (result == CLI_AGAIN)
-        result = run(command->name, config);
+    int result = run_until_done(command->name, config);
     config_free(config);
     return result;
 }

@@ -7,7 +7,10 @@
 
 #include <systemd/sd-daemon.h>
 
-enum { STATUS_SIZE = 512, PATIENCE_US = 60000000 };
+/* The names of all descriptors come back in one variable, and no process starts with one of more than 128 KiB. */
+#define STORED_NAME "c"
+enum { STORED_MAX = 60000, BATCH_MAX = 250 };
+enum { STATUS_SIZE = 512, PATIENCE_US = 60000000, BARRIER_US = 5000000 };
 
 bool systemd_is_there(void)
 {
@@ -41,4 +44,28 @@ void systemd_ready(const struct node *node)
 void systemd_stopping(void)
 {
     (void)sd_notify(0, "STOPPING=1\nSTATUS=");
+}
+
+void systemd_store(const struct parcel *parcel)
+{
+    for (size_t at = 0; at < parcel->count && at < STORED_MAX;) {
+        int fds[BATCH_MAX];
+        unsigned count = 0;
+        while (count < BATCH_MAX && at < parcel->count)
+            fds[count++] = parcel->items[at++].fd;
+        (void)sd_pid_notify_with_fds(0, 0, "FDSTORE=1\nFDNAME=" STORED_NAME, fds, count);
+    }
+    /* It would not know whose the messages of a process are that has ended. */
+    (void)sd_notify_barrier(0, BARRIER_US);
+}
+
+void systemd_fetch(struct parcel *parcel)
+{
+    for (int i = 0, count = sd_listen_fds(1); i < count; i++)
+        (void)parcel_add(parcel, SD_LISTEN_FDS_START + i);
+}
+
+void systemd_forget(void)
+{
+    (void)sd_notify(0, "FDSTOREREMOVE=1\nFDNAME=" STORED_NAME);
 }

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 
+#include "host/real/parcel.h"
 #include "node/node.h"
 
 bool systemd_is_there(void);
@@ -17,5 +18,11 @@ void systemd_ready(const struct node *node);
 /* For `systemctl status`; says only what has changed. */
 void systemd_status(const struct node *node);
 void systemd_stopping(void);
+
+/* Its store of descriptors, which it keeps over a restart and closes when the unit stops or fails for good. */
+void systemd_store(const struct parcel *parcel);
+void systemd_fetch(struct parcel *parcel);
+/* Until then a start that fails leaves them to the next; after it, a connection that this process closes is closed. */
+void systemd_forget(void);
 
 #endif

@@ -71,7 +71,7 @@ static struct client_port *port_get(struct client_ports *ports, uint16_t number,
     struct socket_address address = ports->host;
     socket_address_set_port(&address, number);
     socket_address_print(&address, text, sizeof text);
-    int fd = socket_listen(&address);
+    int fd = parcel_listen(ports->parcel, &address);
     struct client_port *port = fd >= 0 ? port_make(ports, fd, number) : NULL;
     if (port == NULL && errno == EADDRINUSE)
         snprintf(why, why_size, "port %u of %s is in use; stop the process that has it, or choose another %s", number,
@@ -121,6 +121,14 @@ int client_ports_open(struct client_ports *ports, const char *listen, char *why,
     int status = socket_address_resolve(listen, &ports->host, why, why_size);
     ports->spare_fd = status == OK ? open("/dev/null", O_RDONLY | O_CLOEXEC) : -1;
     return status;
+}
+
+void client_ports_pack(struct client_ports *ports)
+{
+    if (ports->plain != NULL)
+        (void)parcel_add(ports->parcel, fcntl(ports->plain->fd, F_DUPFD_CLOEXEC, 0));
+    if (ports->tls != NULL)
+        (void)parcel_add(ports->parcel, fcntl(ports->tls->fd, F_DUPFD_CLOEXEC, 0));
 }
 
 void client_ports_close(struct client_ports *ports)

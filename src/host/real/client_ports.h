@@ -4,6 +4,7 @@
 
 #include <uv.h>
 
+#include "host/real/parcel.h"
 #include "host/real/socket.h"
 
 struct client_port {
@@ -18,6 +19,7 @@ struct client_ports {
     void *context;
     void (*accepted)(void *context, int fd, const struct socket_address *from, bool tls);
     void (*complain)(void *context, const char *sentence);
+    struct parcel *parcel; /* sockets come from it and go into it; may be NULL */
 
     struct socket_address host;
     struct client_port *plain, *tls; /* NULL: closed */
@@ -28,6 +30,8 @@ struct client_ports {
 int client_ports_open(struct client_ports *ports, const char *listen, char *why, size_t why_size);
 /* Two different numbers; 0 closes. After an error all is as it was. */
 int client_ports_set(struct client_ports *ports, uint16_t plain, uint16_t tls, char *why, size_t why_size);
+/* They go on listening in the parcel: who connects waits there for the next process. */
+void client_ports_pack(struct client_ports *ports);
 void client_ports_close(struct client_ports *ports);
 
 #endif

@@ -6,12 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
+
+#include <linux/sockios.h>
 
 #include "base/error.h"
 #include "base/panic.h"
 #include "front/front_tls.h"
-#include "host/real/client_ports.h"
 #include "host/real/clock.h"
 #include "host/real/process.h"
 #include "host/real/socket.h"
@@ -77,7 +79,8 @@ static void client_close(struct client *client)
     uv_poll_stop(&client->poll);
     uv_close((uv_handle_t *)&client->poll, on_closed);
     tls_stream_close(client->tls);
-    close(client->fd);
+    if (client->fd >= 0)
+        close(client->fd);
 }
 
 /* ---- events ---- */
@@ -356,7 +359,8 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
     clients->front = front;
     clients->report = report;
     clients->protected = protected;
-    clients->ports = (struct client_ports){.loop = loop, .context = clients, .accepted = accepted, .complain = complain};
+    clients->ports =
+        (struct client_ports){.loop = loop, .context = clients, .accepted = accepted, .complain = complain};
     int status = client_ports_open(&clients->ports, listen, why, why_size);
     if (status != OK) {
         free(clients);
@@ -367,6 +371,41 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
     tls_lobby_open(&clients->lobby, loop);
     *out = clients;
     return OK;
+}
+
+/* ---- from one process to the next ---- */
+
+struct client_ports *clients_ports(struct clients *clients)
+{
+    return &clients->ports;
+}
+
+int clients_give(struct connection *connection)
+{
+    struct client *client = client_of(connection_host_data(connection));
+    int fd = client->fd;
+    if (client->tls != NULL)
+        return -1;
+    uv_poll_stop(&client->poll);
+    client->fd = -1;
+    return fd;
+}
+
+struct connection *clients_adopt(struct clients *clients, int fd)
+{
+    struct socket_address from = {.size = sizeof from.storage};
+    const struct client *before = clients->first;
+    /* No error is sent: it might land in the middle of an answer. */
+    if (clients->ports.plain == NULL || getpeername(fd, (struct sockaddr *)&from.storage, &from.size) != 0 ||
+        is_stranger(clients, &from)) {
+        close(fd);
+        return NULL;
+    }
+    welcome(clients, fd, &from, NULL);
+    if (clients->first == before)
+        return NULL;
+    clients->first->heard = true;
+    return clients->first->connection;
 }
 
 /* ---- the end ---- */
@@ -382,11 +421,18 @@ void clients_stop(struct clients *clients)
         client_poll(client);
 }
 
+/* A socket that is closed with unread requests is reset, and what the kernel has not sent by then is lost. */
+static bool would_lose_answers(const struct client *client)
+{
+    int unsent = 0;
+    return client->tls != NULL && ioctl(client->fd, SIOCOUTQNSD, &unsent) == 0 && unsent > 0;
+}
+
 uint32_t clients_unsent(const struct clients *clients)
 {
     uint32_t count = 0;
     for (const struct client *client = clients->first; client != NULL; client = client->next)
-        count += client->blocked;
+        count += client->blocked || would_lose_answers(client);
     return count;
 }
 

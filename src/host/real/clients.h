@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "front/front.h"
+#include "host/real/client_ports.h"
 #include "host/real/report.h"
 #include "host/real/tls/tls_lobby.h"
 
@@ -29,6 +30,11 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
  * all is as it was. */
 int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size);
 const struct tls_lobby *clients_lobby(const struct clients *clients);
+struct client_ports *clients_ports(struct clients *clients);
+/* The socket of a client, which is the caller's from now on; -1 for TLS, whose state cannot leave the process. */
+int clients_give(struct connection *connection);
+/* Takes a plain socket that another process has accepted. NULL: it is closed, as this one would not let it in. */
+struct connection *clients_adopt(struct clients *clients, int fd);
 /* Sends what is ready and reads again what was refused: once a turn. */
 void clients_flush(struct front *front);
 /* Takes no new connections and reads no more from the present ones. */

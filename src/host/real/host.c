@@ -338,8 +338,10 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK && host->options.listen != NULL)
         status = clients_create(&host->clients, &host->loop, host->node, host->front, &host->report,
                                 host->options.listen, host->options.protected_mode, why, why_size);
-    if (status == OK && host->clients != NULL)
+    if (status == OK && host->clients != NULL) {
+        clients_ports(host->clients)->parcel = host->options.parcel;
         status = clients_listen(host->clients, host->tls, why, why_size);
+    }
     if (status == OK)
         host_tls_spread(host);
     if (status == OK && loop_open(host) != 0)
@@ -395,6 +397,8 @@ int real_host_create(struct real_host **out, const struct host_options *options,
 
 void real_host_destroy(struct real_host *host)
 {
+    if (host->hands_over && host->stopping > STOP_LEAD)
+        host_pack(host);
     if (host->clients != NULL)
         clients_close(host->clients);
     if (host->transport != NULL)
@@ -450,6 +454,11 @@ struct node *real_host_node(const struct real_host *host)
 struct front *real_host_front(const struct real_host *host)
 {
     return host->front;
+}
+
+struct report *real_host_report(struct real_host *host)
+{
+    return &host->report;
 }
 
 uv_loop_t *real_host_loop(const struct real_host *host)

@@ -13,6 +13,7 @@
 
 #include "front/front.h"
 #include "host/real/clients.h"
+#include "host/real/parcel.h"
 #include "host/real/report.h"
 #include "node/node.h"
 
@@ -40,6 +41,8 @@ struct host_options {
     const char *build;        /* what a recording calls this program; NULL: nothing; borrowed */
     const char *release;      /* what the log calls it; the same */
     const char *commit;       /* for LOCKSTEP STATUS; the same */
+    bool take_over;           /* for the program: from the process that has the directory */
+    struct parcel *parcel;    /* what the last process left, and later what this one does; borrowed; NULL: neither */
     bool hold_level;          /* node_options.holds_level */
     bool init;                /* the node may begin a new cluster with the others, if none of them ever had one */
     const char *init_without; /* "3,4": nodes that need not answer for that; NULL or "": all must */
@@ -101,6 +104,13 @@ bool real_host_run_once(struct real_host *host, int timeout_ms);
 int real_host_descriptor(struct real_host *host);
 /* Stops cleanly: no new connections and requests, answers of the present ones are waited for, for up to a second. */
 void real_host_stop(struct real_host *host);
+/* With options.parcel and `listen`. Before the first turn: serves the connections in the parcel, and empties it. */
+void real_host_unpack(struct real_host *host);
+/* When it stops, answers are waited for until their deadline, and real_host_destroy fills the parcel. False: it is
+ * stopping already. */
+bool real_host_hand_over(struct real_host *host);
+/* Has it got SIGINT or SIGTERM? */
+bool real_host_signalled(const struct real_host *host);
 /* Handles SIGINT and SIGTERM by real_host_stop, and SIGHUP by reading certificates again. */
 int real_host_handle_signals(struct real_host *host);
 /* It stopped only to begin anew on its directory: make it again with the same options. */
@@ -114,6 +124,7 @@ void real_host_wake(struct real_host *host);
 
 struct node *real_host_node(const struct real_host *host);
 struct front *real_host_front(const struct real_host *host);
+struct report *real_host_report(struct real_host *host);
 uv_loop_t *real_host_loop(const struct real_host *host);
 
 #endif

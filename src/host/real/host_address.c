@@ -50,9 +50,10 @@ static bool is_given_out(int port)
 
 /* A taken port is found out before the directory gets an identity: else a new node that fails here would have to be
  * told to forget what it was. */
-static int check_port(const struct socket_address *where, const char *option, char *why, size_t why_size)
+static int check_port(const struct real_host *host, const struct socket_address *where, const char *option, char *why,
+                      size_t why_size)
 {
-    int probe = socket_listen(where), port = socket_address_port(where);
+    int probe = parcel_listen(host->options.parcel, where), port = socket_address_port(where);
     if (probe < 0 && errno == EADDRINUSE) {
         char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
         socket_address_print(where, text, sizeof text);
@@ -69,11 +70,12 @@ static int check_port(const struct socket_address *where, const char *option, ch
     return OK; /* what else may be wrong is told when the port is opened to stay */
 }
 
-static int check_client_ports(const struct tls_settings *tls, struct socket_address where, char *why, size_t why_size)
+static int check_client_ports(const struct real_host *host, struct socket_address where, char *why, size_t why_size)
 {
-    int status = tls->plain_port != 0 ? check_port(&where, "--listen", why, why_size) : OK;
+    const struct tls_settings *tls = host->tls;
+    int status = tls->plain_port != 0 ? check_port(host, &where, "--listen", why, why_size) : OK;
     socket_address_set_port(&where, tls->port);
-    return status == OK && tls->port != 0 ? check_port(&where, "tls-port", why, why_size) : status;
+    return status == OK && tls->port != 0 ? check_port(host, &where, "tls-port", why, why_size) : status;
 }
 
 /* With certificates and no password, the plain port serves this machine alone (clients.c). */
@@ -96,7 +98,8 @@ static int check_address(const struct real_host *host, const char *address, cons
     }
     bool clients = strcmp(option, "--listen") == 0, guarded = is_guarded(host, clients);
     if (!host->options.protected_mode || guarded || socket_address_is_loopback(&where))
-        return clients ? check_client_ports(host->tls, where, why, why_size) : check_port(&where, option, why, why_size);
+        return clients ? check_client_ports(host, where, why, why_size)
+                       : check_port(host, &where, option, why, why_size);
     snprintf(
         why, why_size,
         "%s %s is reachable from other machines, and connections are neither encrypted nor authenticated: whoever "

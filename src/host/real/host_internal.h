@@ -77,7 +77,8 @@ struct real_host {
 
     int64_t timer_at_ns; /* what `timer` is set to; INT64_MAX: it is not running */
     int64_t stop_by_ns;
-    bool stopping, stopped, failed;
+    enum stop_step { STOP_NONE, STOP_LEAD, STOP_ANSWERS, STOP_OUTPUT } stopping;
+    bool hands_over, signalled, stopped, failed;
 };
 
 /* ---- host_address.c ---- */
@@ -114,6 +115,12 @@ extern const struct front_tls_door host_tls_door;
 int loop_open(struct real_host *host);
 /* Closes the loop's own handles, runs it until all handles are closed, and closes it. */
 void loop_close(struct real_host *host);
+
+/* ---- host_stop.c ---- */
+
+/* After each turn while it is stopping. */
+void host_stop_turn(struct real_host *host);
+void host_pack(struct real_host *host);
 
 /* ---- complaints.c ---- */
 

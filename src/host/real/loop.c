@@ -56,20 +56,6 @@ static bool round_run(struct real_host *host)
     return written == 1 || node_wants_turn(host->node);
 }
 
-/* Stopped cleanly once nothing is on the way any more, or the time is over. */
-static void stop_if_done(struct real_host *host)
-{
-    struct node_group_status status;
-    bool busy = node_group_status(host->node, host->spec.group, &status) &&
-                status.pending_updates + status.pending_reads > 0;
-    if (host->clients != NULL && clients_unsent(host->clients) > 0)
-        busy = true;
-    if (busy && clock_monotone_ns() < host->stop_by_ns)
-        return;
-    host->stopped = true;
-    uv_stop(&host->loop);
-}
-
 static void on_idle(uv_idle_t *idle)
 {
     (void)idle; /* its being active is all that it is for */
@@ -88,8 +74,8 @@ static void on_check(uv_check_t *check)
     else
         uv_idle_stop(&host->idle);
     host_complain(host);
-    if (host->stopping)
-        stop_if_done(host);
+    if (host->stopping != STOP_NONE)
+        host_stop_turn(host);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -104,7 +90,7 @@ static void set_timer(struct real_host *host)
     int64_t node_ns = node_next_timer_ns(host->node);
     int64_t front_ns = front_next_timer_ns(host->front);
     int64_t at_ns = node_ns < front_ns ? node_ns : front_ns;
-    if (host->stopping && host->stop_by_ns < at_ns)
+    if (host->stopping != STOP_NONE && host->stop_by_ns < at_ns)
         at_ns = host->stop_by_ns;
     if (at_ns == host->timer_at_ns)
         return;
@@ -135,6 +121,7 @@ static void on_signal(uv_signal_t *signal, int number)
     struct real_host *host = signal->data;
     report(&host->report, REPORT_NOTICE, "node %u stops: it got %s", host->options.id,
            number == SIGINT ? "SIGINT" : "SIGTERM");
+    host->signalled = true;
     real_host_stop(host);
 }
 
@@ -219,15 +206,9 @@ void real_host_wake(struct real_host *host)
     descriptor_ring(&host->descriptor);
 }
 
-void real_host_stop(struct real_host *host)
+bool real_host_signalled(const struct real_host *host)
 {
-    if (host->stopping)
-        return;
-    host->stopping = true;
-    host->stop_by_ns = clock_monotone_ns() + NS_PER_S;
-    if (host->clients != NULL)
-        clients_stop(host->clients);
-    real_host_wake(host);
+    return host->signalled;
 }
 
 void loop_close(struct real_host *host)

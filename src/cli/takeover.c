@@ -1,0 +1,259 @@
+/* Taking a node over (takeover.h). A message is one packet, whose first byte is its kind. Kinds keep their meaning
+ * between releases; ASK may grow at its end. */
+#define _GNU_SOURCE /* accept4, struct ucred, O_PATH */
+#include "cli/takeover.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "cli/systemd.h"
+#include "front/handover/handover.h"
+
+#define SOCKET_NAME ".handover" /* with a dot, no build takes it for data */
+
+enum kind { ASK = 'A', REFUSED = 'R', DESCRIPTORS = 'D', ALL = 'E', TAKEN = 'T', SERVING = 'S' };
+enum { ASK_ID_AT = 1, ASK_LEVEL_AT = 5, ASK_FORMAT_MIN_AT = 9, ASK_FORMAT_MAX_AT = 13, ASK_SIZE = 17 };
+enum { MESSAGE_SIZE_MAX = 512, BATCH_MAX = 250, ASK_MS = 100, ASK_TRIES = 20, SILENCE_MS = 5000, STOP_MS = 60000 };
+
+union control {
+    size_t alignment;
+    char bytes[CMSG_SPACE(BATCH_MAX * sizeof(int))];
+};
+
+/* By way of the directory's descriptor: its path may be longer than that of a socket can be. */
+static struct sockaddr_un address_in(int directory)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" SOCKET_NAME, directory);
+    return address;
+}
+
+static struct ucred other_side(int fd)
+{
+    struct ucred who = {.uid = (uid_t)-1};
+    (void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &(socklen_t){sizeof who});
+    return who;
+}
+
+static bool becomes(int fd, short events, int timeout_ms)
+{
+    int count;
+    while ((count = poll(&(struct pollfd){.fd = fd, .events = events}, 1, timeout_ms)) < 0 && errno == EINTR)
+        continue;
+    return count > 0;
+}
+
+static bool say(int fd, char kind, const struct parcel_item *items, size_t count)
+{
+    union control control = {.bytes = {0}};
+    struct msghdr message = {.msg_iov = &(struct iovec){&kind, 1}, .msg_iovlen = 1};
+    if (count > 0) {
+        message.msg_control = control.bytes;
+        message.msg_controllen = CMSG_SPACE(count * sizeof(int));
+        struct cmsghdr *head = message.msg_control;
+        *head = (struct cmsghdr){
+            .cmsg_len = CMSG_LEN(count * sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+        for (size_t i = 0; i < count; i++)
+            memcpy(CMSG_DATA(head) + i * sizeof(int), &items[i].fd, sizeof(int));
+    }
+    return becomes(fd, POLLOUT, SILENCE_MS) && sendmsg(fd, &message, MSG_NOSIGNAL) == 1;
+}
+
+/* The size of the next message, which gets a zero behind it, or ERROR_TIMEOUT or ERROR_CLOSED; ERROR_TOO_LARGE: its
+ * descriptors found no room. Without a parcel there is none. */
+static int hear(int fd, int timeout_ms, uint8_t out[MESSAGE_SIZE_MAX], struct parcel *parcel)
+{
+    union control control;
+    struct msghdr message = {.msg_iov = &(struct iovec){out, MESSAGE_SIZE_MAX - 1},
+                             .msg_iovlen = 1,
+                             .msg_control = control.bytes,
+                             .msg_controllen = parcel != NULL ? sizeof control.bytes : 0};
+    if (!becomes(fd, POLLIN, timeout_ms))
+        return ERROR_TIMEOUT;
+    ssize_t size = recvmsg(fd, &message, MSG_CMSG_CLOEXEC);
+    if (size <= 0)
+        return ERROR_CLOSED;
+    out[size] = '\0';
+    struct cmsghdr *head = CMSG_FIRSTHDR(&message);
+    for (size_t at = 0; head != NULL && head->cmsg_type == SCM_RIGHTS && CMSG_LEN(at) < head->cmsg_len;
+         at += sizeof(int)) {
+        int received;
+        memcpy(&received, CMSG_DATA(head) + at, sizeof received);
+        (void)parcel_add(parcel, received);
+    }
+    return (message.msg_flags & MSG_CTRUNC) != 0 ? ERROR_TOO_LARGE : (int)size;
+}
+
+/* ---- the predecessor ---- */
+
+static bool fits(struct real_host *host, const uint8_t *ask, char *why, size_t why_size)
+{
+    uint32_t id = node_id(real_host_node(host)), level = node_levels(real_host_node(host)).agreed;
+    if (load_u32(ask + ASK_ID_AT) != id)
+        snprintf(why, why_size, "it is node %u; give the right --data or --id", id);
+    else if (load_u32(ask + ASK_LEVEL_AT) < level)
+        snprintf(why, why_size, "the cluster is at level %u, which the new program does not speak", level);
+    else if (load_u32(ask + ASK_FORMAT_MIN_AT) > HANDOVER_FORMAT || load_u32(ask + ASK_FORMAT_MAX_AT) < HANDOVER_FORMAT)
+        snprintf(why, why_size, "the new program does not read connections in format %d; stop the node and start it",
+                 HANDOVER_FORMAT);
+    else if (systemd_is_there())
+        snprintf(why, why_size, "systemd runs it; `systemctl restart` keeps the connections too");
+    else if (!real_host_hand_over(host))
+        snprintf(why, why_size, "it is stopping already");
+    else
+        return true;
+    return false;
+}
+
+static bool admit(struct real_host *host, int fd)
+{
+    uint8_t ask[MESSAGE_SIZE_MAX];
+    char refusal[MESSAGE_SIZE_MAX] = {REFUSED};
+    struct ucred who = other_side(fd);
+    /* The node stands still for this, so only briefly, and only for its own user; who was too slow comes again. */
+    if (who.uid != geteuid() || hear(fd, ASK_MS, ask, NULL) < ASK_SIZE || ask[0] != ASK || becomes(fd, POLLRDHUP, 0))
+        return false;
+    if (!fits(host, ask, refusal + 1, sizeof refusal - 1)) {
+        (void)send(fd, refusal, strlen(refusal), MSG_NOSIGNAL);
+        return false;
+    }
+    report(real_host_report(host), REPORT_NOTICE, "node %u stops: process %d takes it over",
+           node_id(real_host_node(host)), (int)who.pid);
+    real_host_stop(host);
+    return true;
+}
+
+static void on_knock(uv_poll_t *poll, int status, int events)
+{
+    (void)status;
+    (void)events;
+    struct takeover_door *door = poll->data;
+    int fd = accept4(door->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd >= 0 && admit(door->host, fd))
+        door->successor = fd;
+    else if (fd >= 0)
+        close(fd);
+}
+
+void takeover_open(struct takeover_door *door, struct real_host *host, const char *data)
+{
+    int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct sockaddr_un address = address_in(directory);
+    *door = (struct takeover_door){.host = host, .directory = directory, .listener = fd, .successor = -1};
+    (void)unlinkat(directory, SOCKET_NAME, 0);
+    if (fchmod(fd, 0600) == 0 && bind(fd, (struct sockaddr *)&address, sizeof address) == 0 && listen(fd, 8) == 0 &&
+        uv_poll_init(real_host_loop(host), &door->poll, fd) == 0) {
+        door->poll.data = door;
+        uv_poll_start(&door->poll, UV_READABLE, on_knock);
+        return;
+    }
+    report(real_host_report(host), REPORT_NOTICE, "--take-over will not work: cannot make the socket %s/%s: %s", data,
+           SOCKET_NAME, strerror(errno));
+    close(fd);
+    close(directory);
+    door->listener = door->directory = -1;
+}
+
+void takeover_close(struct takeover_door *door)
+{
+    if (door->listener < 0)
+        return;
+    (void)unlinkat(door->directory, SOCKET_NAME, 0);
+    uv_close((uv_handle_t *)&door->poll, NULL);
+    close(door->listener);
+    close(door->directory);
+    door->listener = door->directory = -1;
+}
+
+void takeover_send(int successor, const struct parcel *parcel)
+{
+    bool sent = true;
+    for (size_t at = 0; sent && at < parcel->count; at += BATCH_MAX)
+        sent = say(successor, DESCRIPTORS, parcel->items + at,
+                   parcel->count - at < BATCH_MAX ? parcel->count - at : BATCH_MAX);
+    if (!sent || !say(successor, ALL, NULL, 0))
+        (void)shutdown(successor, SHUT_RDWR); /* each side finds the other gone */
+}
+
+int takeover_wait(int successor, struct parcel *parcel)
+{
+    uint8_t message[MESSAGE_SIZE_MAX];
+    int size;
+    while ((size = hear(successor, SILENCE_MS, message, NULL)) > 0 && message[0] != SERVING)
+        if (message[0] == TAKEN)
+            parcel_close(parcel);
+    return size > 0 ? OK : size == ERROR_TIMEOUT ? ERROR_TIMEOUT : ERROR_CLOSED;
+}
+
+/* ---- the successor ---- */
+
+static int knock(const char *data, char *why, size_t why_size)
+{
+    int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return ERROR_NOT_FOUND;
+    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct sockaddr_un address = address_in(directory);
+    int error = connect(fd, (struct sockaddr *)&address, sizeof address) != 0 ? errno : 0;
+    close(directory);
+    /* Nor root: the node's own user could not open the files that it would make. */
+    if (error == 0 && other_side(fd).uid == geteuid())
+        return fd;
+    close(fd);
+    snprintf(why, why_size, "%s",
+             error == 0 || error == EACCES ? "it runs as another user; start this one as the same" : strerror(error));
+    return error == ENOENT || error == ECONNREFUSED ? ERROR_NOT_FOUND : ERROR_PERMISSION;
+}
+
+static int receive(int fd, const struct host_options *options, char *why, size_t why_size)
+{
+    uint8_t message[MESSAGE_SIZE_MAX] = {ASK};
+    store_u32(message + ASK_ID_AT, options->id);
+    store_u32(message + ASK_LEVEL_AT, LEVEL_NEWEST);
+    store_u32(message + ASK_FORMAT_MIN_AT, HANDOVER_FORMAT);
+    store_u32(message + ASK_FORMAT_MAX_AT, HANDOVER_FORMAT);
+    (void)send(fd, message, ASK_SIZE, MSG_NOSIGNAL);
+    int size;
+    while ((size = hear(fd, STOP_MS, message, options->parcel)) > 0 && message[0] == DESCRIPTORS)
+        continue;
+    if (size > 0 && message[0] == ALL)
+        return OK;
+    snprintf(why, why_size, "%s",
+             size > 0                  ? (const char *)message + 1
+             : size == ERROR_TOO_LARGE ? "it has more connections than this one may have open files (ulimit -n)"
+             : size == ERROR_TIMEOUT   ? "it has not stopped within 60 s"
+                                       : "it hangs up");
+    return size > 0 ? ERROR_PERMISSION : size;
+}
+
+int takeover_ask(const struct host_options *options, char *why, size_t why_size)
+{
+    int status = ERROR_CLOSED; /* if it has died, the next try finds nobody */
+    for (int try = 0; try < ASK_TRIES && status == ERROR_CLOSED; try++) {
+        int fd = knock(options->data, why, why_size);
+        if (fd < 0 || (status = receive(fd, options, why, why_size)) == OK)
+            return fd;
+        close(fd);
+        parcel_close(options->parcel);
+        usleep(ASK_MS * 1000);
+    }
+    return status;
+}
+
+void takeover_taken(int predecessor)
+{
+    (void)say(predecessor, TAKEN, NULL, 0);
+}
+
+void takeover_serving(int predecessor)
+{
+    (void)say(predecessor, SERVING, NULL, 0);
+    close(predecessor);
+}
