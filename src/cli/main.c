@@ -10,6 +10,7 @@ static const struct subcommand *const commands[] = {
     &cli_server,
     &cli_gateway,
     &cli_keys,
+    &cli_certificates,
     &cli_up,
     &cli_status,
     &cli_level,
@@ -44,7 +45,7 @@ static void print_commands(FILE *out)
     fputs("usage: lockstep SUBCOMMAND [OPTION]...\n\n", out);
     for (size_t i = 0; i < COMMAND_COUNT; i++)
         if (commands[i]->summary != NULL)
-            fprintf(out, "  %-10s %s\n", commands[i]->name, commands[i]->summary);
+            fprintf(out, "  %-12s %s\n", commands[i]->name, commands[i]->summary);
     fputs("\nTo begin: `lockstep up` runs three nodes here, then `redis-cli -p 7001` talks to them.\n", out);
 }
 

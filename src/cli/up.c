@@ -15,6 +15,7 @@
 #include "cli/serve.h"
 #include "cli/up_data.h"
 #include "cli/up_nodes.h"
+#include "cli/up_tls.h"
 #include "contract/protocol.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
@@ -214,7 +215,9 @@ static int watch(struct up *up, const sigset_t *signals)
             if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, false))
                 fprintf(stderr, "lockstep up: cannot write in %s: %s\n", up->cluster.data, strerror(errno));
             up->cluster.init = false;
-            printf("ready: redis-cli -p %d\n", up->cluster.port);
+            printf("ready: redis-cli -p %d", up->cluster.port);
+            up_tls_print_options(&up->cluster);
+            putchar('\n');
             if (up->cluster.gateway)
                 printf("a gateway, which compares what nodes 1 to %d at ports %d to %d answer\n", up->cluster.count,
                        up_node_port(&up->cluster, 0), up_node_port(&up->cluster, up->cluster.count - 1));
@@ -243,7 +246,8 @@ static int run(struct up *up)
     sigaddset(&signals, SIGCHLD);
     /* They are waited for, so none is lost between two looks. */
     sigprocmask(SIG_BLOCK, &signals, NULL);
-    int result = up_data_prepare(&up->cluster, up->fresh) && start_all(up) ? watch(up, &signals) : CLI_FAILED;
+    bool prepared = up_data_prepare(&up->cluster, up->fresh) && up_tls_prepare(&up->cluster);
+    int result = prepared && start_all(up) ? watch(up, &signals) : CLI_FAILED;
     up_nodes_stop(&up->cluster);
     return result;
 }
@@ -287,6 +291,8 @@ static const struct option options[] = {
      .help = "prove messages by signatures rather than MACs, under pbft"},
     {"log-size", 0, OPTION_TEXT, "SIZE", AT(cluster.log_size), 1,
      .help = "that each node's log takes on the disk, for little data (default: 256mb, or a quarter of the disk)"},
+    {"tls", 0, OPTION_ON, NULL, AT(cluster.tls),
+     .help = "clients and nodes connect with TLS only; certificates are made in DIR/tls, and stay there"},
     {"fresh", 0, OPTION_ON, NULL, AT(fresh), .help = "begin with empty data: removes the nodes' directories below DIR first"},
     {"no-restart", 0, OPTION_OFF, NULL, AT(cluster.restart), .help = "a node that ends stays down"},
     {0}};

@@ -14,13 +14,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/up_tls.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
 
 enum {
     PATH_SIZE_MAX = 4096,
     PEERS_SIZE_MAX = 512,
-    WORDS_MAX = 24,
+    WORDS_MAX = 36,
     STOP_S = 5,
     LOG_TAIL_SIZE = 2000,
     EARLY_S = 2, /* a node that ends sooner than that after its start did not come up */
@@ -56,6 +57,7 @@ static void log_path(const struct up_cluster *cluster, const struct up_node *nod
 /* The command line of a child. */
 struct command_line {
     char id[16], listen[32], data[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX], client[16];
+    struct up_tls_paths tls;
     const char *words[WORDS_MAX + 1];
     int count;
 };
@@ -73,6 +75,17 @@ static void peers_print(const struct up_cluster *cluster, char *out, size_t size
     for (int i = 0; i < cluster->count; i++)
         length += (size_t)snprintf(out + length, size - length, "%s%d=127.0.0.1:%d", i > 0 ? "," : "", i + 1,
                                    real_host_peer_port(up_node_port(cluster, i)));
+}
+
+static void add_tls(const struct up_cluster *cluster, const struct up_node *node, struct command_line *out)
+{
+    up_tls_paths(cluster, node, &out->tls);
+    add(out, "--port", "0");
+    add(out, "--tls-port", strchr(out->listen, ':') + 1);
+    add(out, "--tls-cluster", "yes");
+    add(out, "--tls-ca-cert-file", out->tls.ca);
+    add(out, "--tls-cert-file", out->tls.certificate);
+    add(out, "--tls-key-file", out->tls.key);
 }
 
 static void command_fill(const struct up_cluster *cluster, const struct up_node *node, struct command_line *out)
@@ -98,6 +111,8 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
         add(out, "--keys", out->keys);
     if (cluster->gateway && !gateway)
         add(out, "--gateways", out->client);
+    if (cluster->tls)
+        add_tls(cluster, node, out);
     if (cluster->signatures)
         add(out, "--signatures", NULL);
     if (cluster->log_size != NULL && !gateway)

@@ -26,6 +26,7 @@ struct up_cluster {
     int port;         /* of the gateway, else of the first node */
     bool init;        /* the data root is new */
     bool restart;
+    bool tls;
     const char *data; /* root */
     bool signatures;  /* rather than MACs */
     const char *log_size; /* of each node, as text; NULL: the nodes choose */

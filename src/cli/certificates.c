@@ -1,0 +1,90 @@
+/* lockstep certificates: a CA, and certificates of nodes and clients. */
+#include <stdio.h>
+
+#include "cli/authority.h"
+#include "cli/cli.h"
+
+struct wish {
+    const char *directory, *hosts;
+    uint32_t days;
+    bool renew;
+    const char *const *names;
+    int count;
+};
+
+static void check(const struct wish *wish)
+{
+    bool any_node = false;
+    for (int i = 0; i < wish->count; i++) {
+        if (!authority_is_name(wish->names[i]))
+            subcommand_refuse(&cli_certificates,
+                              "'%s' is no name for a certificate: up to %d letters, digits, - _ and "
+                              "inner dots, and not `ca`",
+                              wish->names[i], AUTHORITY_NAME_SIZE_MAX);
+        any_node = any_node || authority_is_node(wish->names[i]);
+    }
+    if (wish->hosts != NULL && !authority_are_hosts(wish->hosts))
+        subcommand_refuse(&cli_certificates, "--hosts takes DNS names and IP addresses without ports, not '%s'",
+                          wish->hosts);
+    if (wish->hosts != NULL && !any_node)
+        subcommand_refuse(&cli_certificates, "--hosts is for names such as node-4 or gateway-101; others are clients");
+}
+
+static bool issue_all(struct authority *authority, const struct wish *wish)
+{
+    if (authority->is_new)
+        printf("%s/ca.crt: a new CA, for all nodes and clients; ca.key stays here\n", wish->directory);
+    for (int i = 0; i < wish->count; i++) {
+        if (authority_has(authority, wish->names[i]) == wish->renew)
+            continue;
+        snprintf(authority->why, sizeof authority->why, "%s/%s.crt %s", wish->directory, wish->names[i],
+                 wish->renew ? "is not there to be renewed; check --dir"
+                             : "is there already; give another name, or replace it with --renew");
+        return false;
+    }
+    for (int i = 0; i < wish->count; i++) {
+        const char *name = wish->names[i];
+        if (!authority_issue(authority, name, wish->hosts, wish->days))
+            return false;
+        printf("%s/%s.crt, %s.key: for a %s, %u days\n", wish->directory, name, name,
+               authority_is_node(name) ? "node or gateway" : "client", wish->days);
+    }
+    return true;
+}
+
+static int certificates(int argc, char **argv)
+{
+    static const char *const usual[] = {"node-1", "node-2", "node-3", "client"};
+    struct wish wish = {.directory = "tls", .days = AUTHORITY_USUAL_DAYS};
+    int count = subcommand_read(&cli_certificates, &wish, argc, argv);
+    wish.names = count > 0 ? (const char *const *)argv + 1 : usual;
+    wish.count = count > 0 ? count : (int)(sizeof usual / sizeof usual[0]);
+    check(&wish);
+    struct authority authority;
+    bool done = authority_open(&authority, wish.directory) && issue_all(&authority, &wish);
+    if (!done)
+        fprintf(stderr, "lockstep certificates: %s\n", authority.why);
+    authority_close(&authority);
+    return done ? CLI_OK : CLI_FAILED;
+}
+
+#define AT(field) OPTION_AT(struct wish, field)
+
+static const struct option options[] = {
+    {"dir", 0, OPTION_TEXT, "DIR", AT(directory), 1, .help = "of the set"},
+    {"hosts", 0, OPTION_LIST, "HOST,...", AT(hosts), 1,
+     .help = "names and addresses at which clients reach these nodes, beside loopback"},
+    {"days", 0, OPTION_NUMBER, "N", AT(days), 1, AUTHORITY_OWN_DAYS, .help = "for which they are valid"},
+    {"renew", 0, OPTION_ON, NULL, AT(renew), .help = "replace certificates; keys stay, and hosts unless --hosts is given"},
+    {0}};
+
+const struct subcommand cli_certificates = {
+    "certificates",
+    "make certificates for TLS",
+    certificates,
+    "[NAME]...",
+    .options = options,
+    .about =
+        "Makes NAME.crt and NAME.key for each name; without any, for node-1, node-2, node-3 and client. Names such as\n"
+        "node-4 and gateway-101 get a certificate that the cluster takes for one of its own, all others a client's.\n"
+        "The CA in DIR signs them; if there is none, ca.crt and ca.key are made first, for ten years."};
