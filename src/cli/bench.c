@@ -120,6 +120,7 @@ static const struct option options[] = {
      .help = "increment through every port at once, whatever fails meanwhile, and report the longest time without a success"},
     {"seed", 0, OPTION_NUMBER, "N", AT(seed), 1, 4000000000, .help = "of the choice of keys"},
     {NULL, 'q', OPTION_ON, NULL, AT(quiet), .help = "print one line: name=value pairs, times in microseconds"},
+    REACH_OPTIONS,
     {0}};
 
 const struct subcommand cli_bench = {

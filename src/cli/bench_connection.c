@@ -1,20 +1,21 @@
 /* Connections of lockstep bench, and a scanner of replies that looks at as few bytes as it can: the generator shares
  * the machine with what it measures. */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/error.h"
 #include "base/time.h"
 #include "cli/bench_internal.h"
 #include "cli/resp_client.h"
 
-enum { LOGIN_MS = 1000 };
+enum { LOGIN_MS = 10000, LOGIN_FAILOVER_MS = 1000 };
 
 uint64_t bench_now_ns(void)
 {
@@ -23,26 +24,10 @@ uint64_t bench_now_ns(void)
     return (uint64_t)now.tv_sec * (uint64_t)NS_PER_S + (uint64_t)now.tv_nsec;
 }
 
-/* Logs in and waits for that; what goes wrong is told by the first request. */
-static void log_in(int fd, const char *password)
-{
-    char command[1100], answer[256];
-    int size = snprintf(command, sizeof command, "*2\r\n$4\r\nAUTH\r\n$%zu\r\n%.1024s\r\n", strlen(password), password);
-    struct pollfd ready = {.fd = fd, .events = POLLOUT};
-    if (poll(&ready, 1, LOGIN_MS) != 1 || send(fd, command, (size_t)size, MSG_NOSIGNAL) != size)
-        return;
-    ready.events = POLLIN;
-    ssize_t got = 0;
-    for (size_t at = 0; got >= 0 && (at == 0 || answer[at - 1] != '\n') && at < sizeof answer; at += (size_t)got) {
-        got = poll(&ready, 1, LOGIN_MS) == 1 ? recv(fd, answer + at, sizeof answer - at, 0) : -1;
-        if (got <= 0)
-            return;
-    }
-}
-
-int bench_connect(const struct bench_options *options, uint16_t port)
+static int dial(const struct bench_options *options, uint16_t port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
+    errno = EINVAL;
     if (inet_pton(AF_INET, options->host, &address.sin_addr) != 1)
         return -1;
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -52,9 +37,37 @@ int bench_connect(const struct bench_options *options, uint16_t port)
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     /* An immediate refusal is told by the poll as well. */
     (void)!connect(fd, (const struct sockaddr *)&address, sizeof address);
-    if (resp_client_password() != NULL)
-        log_in(fd, resp_client_password());
     return fd;
+}
+
+bool bench_connect(const struct bench_options *options, uint16_t port, struct bench_wire *out,
+                   char why[BENCH_ERROR_SIZE])
+{
+    const struct reach *reach = reach_of_process();
+    *out = (struct bench_wire){.fd = -1};
+    if (!reach_has_tls(reach) && reach->user == NULL && resp_client_password() == NULL) {
+        out->fd = dial(options, port);
+        if (out->fd < 0)
+            snprintf(why, BENCH_ERROR_SIZE, "connecting failed: %s", strerror(errno));
+        return out->fd >= 0;
+    }
+    char address[300];
+    snprintf(address, sizeof address, "%s:%u", options->host, port);
+    int timeout_ms = options->failover ? LOGIN_FAILOVER_MS : LOGIN_MS;
+    if (resp_client_open(&out->client, address, timeout_ms, why, BENCH_ERROR_SIZE) != OK)
+        return false;
+    out->fd = resp_client_descriptor(out->client);
+    out->tls = resp_client_tls(out->client);
+    return true;
+}
+
+void bench_close(struct bench_wire *wire)
+{
+    if (wire->client != NULL)
+        resp_client_close(wire->client);
+    else
+        close(wire->fd);
+    *wire = (struct bench_wire){.fd = -1};
 }
 
 /* The bytes of a line, from where the reader stands in it to its end or to that of the bytes. */

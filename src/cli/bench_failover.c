@@ -19,7 +19,7 @@ enum {
 };
 
 struct writer {
-    int fd; /* -1: closed */
+    struct bench_wire wire;
     uint16_t port;
     bool waiting;
     uint64_t sent_ns, retry_ns;
@@ -37,11 +37,10 @@ struct failover {
 
 static void writer_close(struct failover *run, struct writer *writer, uint64_t now_ns)
 {
-    if (writer->fd >= 0) {
-        close(writer->fd);
+    if (writer->wire.fd >= 0) {
+        bench_close(&writer->wire);
         run->result->lost++;
     }
-    writer->fd = -1;
     writer->waiting = false;
     writer->retry_ns = now_ns + RETRY_NS;
     writer->reader = (struct bench_reader){.skip = 0};
@@ -49,11 +48,16 @@ static void writer_close(struct failover *run, struct writer *writer, uint64_t n
 
 static void writer_send(struct failover *run, struct writer *writer, uint64_t now_ns)
 {
-    if (writer->fd < 0)
-        writer->fd = bench_connect(run->options, writer->port);
-    if (writer->fd < 0)
+    char why[BENCH_ERROR_SIZE] = "";
+    if (writer->wire.fd < 0 && !bench_connect(run->options, writer->port, &writer->wire, why)) {
+        if (run->result->error[0] == '\0')
+            memcpy(run->result->error, why, sizeof why);
+        /* The others have waited meanwhile, so a server that hangs is asked seldom. */
+        uint64_t taken_ns = bench_now_ns() - now_ns;
+        writer->retry_ns = now_ns + RETRY_NS + 10 * taken_ns;
         return;
-    ssize_t sent = send(writer->fd, writer->request, writer->request_size, MSG_NOSIGNAL);
+    }
+    ssize_t sent = wire_send(writer->wire.fd, writer->wire.tls, writer->request, writer->request_size);
     if (sent < 0 && (errno == EAGAIN || errno == ENOTCONN)) {
         writer->retry_ns = now_ns + RETRY_NS;
         return;
@@ -79,8 +83,8 @@ static void success(struct failover *run, uint64_t now_ns)
 
 static void writer_read(struct failover *run, struct writer *writer, uint64_t now_ns)
 {
-    char bytes[512];
-    ssize_t size = recv(writer->fd, bytes, sizeof bytes, 0);
+    char bytes[2 * TLS_RECORD_SIZE];
+    ssize_t size = wire_receive(writer->wire.fd, writer->wire.tls, bytes, sizeof bytes);
     if (size < 0 && errno == EAGAIN)
         return;
     if (size <= 0) {
@@ -119,7 +123,7 @@ static void turn(struct failover *run)
             writer_close(run, writer, now_ns);
         if (!writer->waiting && now_ns >= writer->retry_ns)
             writer_send(run, writer, now_ns);
-        polls[at] = (struct pollfd){.fd = writer->waiting ? writer->fd : -1, .events = POLLIN};
+        polls[at] = (struct pollfd){.fd = writer->waiting ? writer->wire.fd : -1, .events = POLLIN};
     }
     if (poll(polls, count, WAIT_MS) <= 0)
         return;
@@ -136,7 +140,7 @@ bool bench_failover_run(const struct bench_options *options, struct bench_result
         struct writer *writer = &run.writers[at];
         char key[24];
         int key_size = snprintf(key, sizeof key, "failover:%u", (unsigned)at);
-        writer->fd = -1;
+        writer->wire.fd = -1;
         writer->port = options->ports[at];
         writer->request_size = (size_t)snprintf(writer->request, REQUEST_SIZE, "*2\r\n$4\r\nINCR\r\n$%d\r\n%s\r\n",
                                                 key_size, key);
@@ -148,8 +152,8 @@ bool bench_failover_run(const struct bench_options *options, struct bench_result
     success(&run, bench_now_ns()); /* a gap that lasts to the end counts */
     result->seconds = options->seconds;
     for (uint32_t at = 0; at < options->port_count; at++)
-        if (run.writers[at].fd >= 0)
-            close(run.writers[at].fd);
+        if (run.writers[at].wire.fd >= 0)
+            bench_close(&run.writers[at].wire);
     if (result->latencies.count == 0 && result->error[0] == '\0')
         snprintf(result->error, BENCH_ERROR_SIZE, "nothing answered");
     return result->latencies.count > 0;

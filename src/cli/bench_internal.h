@@ -7,8 +7,9 @@
 #include <stdint.h>
 
 #include "cli/bench_histogram.h"
+#include "cli/resp_client.h"
 
-enum { BENCH_PORTS_MAX = 16, BENCH_ERROR_SIZE = 120 };
+enum { BENCH_PORTS_MAX = 16, BENCH_ERROR_SIZE = 256 };
 
 enum bench_load { BENCH_SET, BENCH_GET, BENCH_INCR, BENCH_MIXED, BENCH_FILL };
 
@@ -42,8 +43,16 @@ bool bench_failover_run(const struct bench_options *options, struct bench_result
 
 uint64_t bench_now_ns(void);
 
-/* Starts a connection; returns the descriptor, which does not block and may still be connecting, or -1. */
-int bench_connect(const struct bench_options *options, uint16_t port);
+struct bench_wire {
+    int fd;                     /* does not block; -1: closed */
+    struct tls_stream *tls;     /* NULL: plain */
+    struct resp_client *client; /* owns both, where it took a handshake or a login; else NULL */
+};
+
+/* Starts a connection, which may still be connecting unless it needs a handshake or a login. False with a sentence. */
+bool bench_connect(const struct bench_options *options, uint16_t port, struct bench_wire *out,
+                   char why[BENCH_ERROR_SIZE]);
+void bench_close(struct bench_wire *wire);
 
 /* Where a connection's replies stand. Zero is the beginning. */
 struct bench_reader {

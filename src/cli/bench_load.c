@@ -28,7 +28,7 @@ struct template {
 };
 
 struct connection {
-    int fd;
+    struct bench_wire wire;
     char *out;
     size_t out_size, out_sent;
     uint32_t waiting; /* replies */
@@ -112,13 +112,12 @@ static void want_out(struct load *load, struct connection *connection, bool want
         return;
     connection->wants_out = wants;
     struct epoll_event event = {.events = EPOLLIN | (wants ? (uint32_t)EPOLLOUT : 0), .data.ptr = connection};
-    epoll_ctl(load->epoll, EPOLL_CTL_MOD, connection->fd, &event);
+    epoll_ctl(load->epoll, EPOLL_CTL_MOD, connection->wire.fd, &event);
 }
 
 static void drop(struct load *load, struct connection *connection, const char *why)
 {
-    close(connection->fd);
-    connection->fd = -1;
+    bench_close(&connection->wire);
     load->open_count--;
     load->result->lost++;
     if (load->result->error[0] == '\0')
@@ -128,8 +127,8 @@ static void drop(struct load *load, struct connection *connection, const char *w
 static void flush(struct load *load, struct connection *connection)
 {
     while (connection->out_sent < connection->out_size) {
-        ssize_t sent = send(connection->fd, connection->out + connection->out_sent,
-                            connection->out_size - connection->out_sent, MSG_NOSIGNAL);
+        ssize_t sent = wire_send(connection->wire.fd, connection->wire.tls, connection->out + connection->out_sent,
+                                 connection->out_size - connection->out_sent);
         if (sent < 0 && (errno == EAGAIN || errno == ENOTCONN)) {
             want_out(load, connection, true);
             return;
@@ -185,7 +184,7 @@ static void take(struct load *load, struct connection *connection, const struct 
 
 static void read_ready(struct load *load, struct connection *connection)
 {
-    ssize_t size = recv(connection->fd, load->in, READ_SIZE, 0);
+    ssize_t size = wire_receive(connection->wire.fd, connection->wire.tls, load->in, READ_SIZE);
     if (size < 0 && errno == EAGAIN)
         return;
     if (size <= 0) {
@@ -208,11 +207,11 @@ static bool connections_open(struct load *load)
         request_size = load->templates[1].size;
     for (uint32_t at = 0; at < options->connections; at++) {
         struct connection *connection = &load->connections[at];
-        connection->fd = bench_connect(options, options->ports[at % options->port_count]);
+        if (!bench_connect(options, options->ports[at % options->port_count], &connection->wire, load->result->error))
+            return false;
         connection->out = malloc(request_size * options->pipeline);
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = connection};
-        if (connection->fd < 0 || connection->out == NULL ||
-            epoll_ctl(load->epoll, EPOLL_CTL_ADD, connection->fd, &event) != 0)
+        if (connection->out == NULL || epoll_ctl(load->epoll, EPOLL_CTL_ADD, connection->wire.fd, &event) != 0)
             return false;
         load->open_count++;
     }
@@ -225,7 +224,7 @@ static bool finished(const struct load *load, uint64_t now_ns)
     if (!all)
         return load->open_count == 0 || now_ns >= load->end_ns;
     for (uint32_t at = 0; at < load->options->connections; at++)
-        if (load->connections[at].fd >= 0 && load->connections[at].waiting > 0)
+        if (load->connections[at].wire.fd >= 0 && load->connections[at].waiting > 0)
             return now_ns >= load->end_ns;
     return true;
 }
@@ -240,9 +239,9 @@ static void loop(struct load *load)
         int count = epoll_wait(load->epoll, events, EVENTS_MAX, WAIT_MS);
         for (int at = 0; at < count; at++) {
             struct connection *connection = events[at].data.ptr;
-            if (connection->fd >= 0 && events[at].events & EPOLLOUT)
+            if (connection->wire.fd >= 0 && events[at].events & EPOLLOUT)
                 flush(load, connection);
-            if (connection->fd >= 0 && events[at].events & ~(uint32_t)EPOLLOUT)
+            if (connection->wire.fd >= 0 && events[at].events & ~(uint32_t)EPOLLOUT)
                 read_ready(load, connection);
         }
         now_ns = bench_now_ns();
@@ -255,8 +254,8 @@ static void load_free(struct load *load)
 {
     for (uint32_t at = 0; load->connections != NULL && at < load->options->connections; at++) {
         free(load->connections[at].out);
-        if (load->connections[at].fd > 0)
-            close(load->connections[at].fd);
+        if (load->connections[at].wire.fd > 0)
+            bench_close(&load->connections[at].wire);
     }
     if (load->epoll > 0)
         close(load->epoll);
@@ -276,7 +275,7 @@ bool bench_load_run(const struct bench_options *options, struct bench_result *re
         load.warm_ns = load.begin_ns + (uint64_t)(options->warm_seconds * (double)NS_PER_S);
         load.end_ns = load.warm_ns + (uint64_t)(options->seconds * (double)NS_PER_S);
         loop(&load);
-    } else {
+    } else if (result->error[0] == '\0') {
         snprintf(result->error, BENCH_ERROR_SIZE, "connecting failed: %s", strerror(errno));
     }
     bool any = ready && load.open_count > 0;

@@ -83,8 +83,12 @@ int reach_secure(struct reach *reach, int fd, const char *address, int timeout_m
         return OK;
     }
     bool distrust = strstr(failure, "certificate") != NULL;
-    snprintf(why, why_size, "no TLS with %s: %s; check %s", address, failure,
-             distrust ? "--cacert and --sni" : "that this is its tls-port");
+    if (distrust)
+        snprintf(why, why_size, "no TLS with %s: %s; check --%scacert and --%ssni", address, failure, reach->prefix,
+                 reach->prefix);
+    else
+        snprintf(why, why_size, "no TLS with %s: %s; check that this is its tls-port, and --%scert", address, failure,
+                 reach->prefix);
     tls_stream_close(stream);
     return distrust ? ERROR_PERMISSION : ERROR_IO;
 }

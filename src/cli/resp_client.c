@@ -31,6 +31,7 @@ struct bytes {
 struct resp_client {
     int fd;
     struct tls_stream *tls;
+    const struct reach *reach;
     int timeout_ms;
     struct bytes out;
     struct bytes in;
@@ -94,19 +95,22 @@ static int introduce(struct resp_client *client, int count, const char *const *w
     struct resp_value answer;
     int status = resp_client_command(client, count, words, &answer);
     bool wrong = resp_value_is_error(&answer) && strncmp(answer.text, "WRONGPASS", 9) == 0;
+    bool plain = resp_value_is_error(&answer) && strstr(answer.text, "takes TLS only") != NULL;
     resp_value_free(&answer);
     if (status == ERROR_CLOSED && client->tls != NULL)
         (void)tls_stream_receive(client->tls, (char[256]){0}, 256); /* the alert that says why */
     const char *failure = tls_stream_failure(client->tls);
     if (failure != NULL)
-        snprintf(why, why_size, "no TLS with %s: %s; check --cert and --key", address, failure);
+        snprintf(why, why_size, "no TLS with %s: %s; check --%scert", address, failure, client->reach->prefix);
     else if (status != OK)
         snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
+    else if (plain)
+        snprintf(why, why_size, "%s takes TLS only; connect with --tls", address);
     else if (wrong && count == 3)
         snprintf(why, why_size, "%s has no enabled user %s with the password in REDISCLI_AUTH", address, words[1]);
     else if (wrong)
         snprintf(why, why_size, "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says", address);
-    return wrong || failure != NULL ? ERROR_PERMISSION : status;
+    return wrong || plain || failure != NULL ? ERROR_PERMISSION : status;
 }
 
 static int log_in(struct resp_client *client, const char *address, char *why, size_t why_size)
@@ -135,6 +139,7 @@ int resp_client_connect(struct resp_client **out, struct reach *reach, const cha
     if (client == NULL)
         return ERROR_NO_MEMORY;
     client->timeout_ms = timeout_ms;
+    client->reach = reach;
     status = connect_finish(client, &where);
     if (status != 0) {
         snprintf(why, why_size, "cannot connect to %s: %s", address, strerror(-status));

@@ -11,6 +11,7 @@
 struct wish {
     struct remote remote;
     const char *from;
+    struct reach from_reach;
     bool replace;
 };
 
@@ -91,7 +92,7 @@ static void import_file(struct wish *wish, const char *path)
 static void import_source(struct wish *wish)
 {
     struct import import = {0};
-    struct source source = {.patience_ns = wish->remote.patience_ns};
+    struct source source = {.reach = &wish->from_reach, .patience_ns = wish->remote.patience_ns};
     struct rdb_file file;
     const char *wrong = source_parse_url(&source, wish->from);
     if (wrong != NULL)
@@ -125,7 +126,7 @@ static void import_source(struct wish *wish)
 
 static int run(int argc, char **argv)
 {
-    struct wish wish = {.remote = REMOTE_USUAL};
+    struct wish wish = {.remote = REMOTE_USUAL, .from_reach.prefix = "from-"};
     int count = subcommand_read(&cli_import, &wish, argc, argv);
     if (count != (wish.from == NULL ? 1 : 0))
         subcommand_refuse(&cli_import, "name one RDB file, or a running Redis with --from");
@@ -143,7 +144,16 @@ static int run(int argc, char **argv)
 
 static const struct option options[] = {
     {"from", 0, OPTION_TEXT, "URL", OPTION_AT(struct wish, from), 1,
-     .help = "redis://[[USER]:PASSWORD@]HOST[:PORT] of a Redis to copy and follow; the password may be in IMPORT_AUTH"},
+     .help = "redis://[[USER]:PASSWORD@]HOST[:PORT] of a Redis to copy and follow, rediss:// with TLS; the password "
+             "may be in IMPORT_AUTH"},
+    {"from-cacert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.cacert), 1,
+     .help = "as --cacert, for that Redis"},
+    {"from-cert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.cert), 1,
+     .help = "as --cert, for that Redis"},
+    {"from-key", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.key), 1,
+     .help = "as --key, for that Redis"},
+    {"from-sni", 0, OPTION_TEXT, "NAME", OPTION_AT(struct wish, from_reach.sni), 1,
+     .help = "as --sni, for that Redis"},
     {"replace", 0, OPTION_ON, NULL, OPTION_AT(struct wish, replace), .help = "delete all keys and functions of the cluster first"},
     REMOTE_OPTIONS(struct wish),
     {0}};

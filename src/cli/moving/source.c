@@ -48,7 +48,7 @@ static struct resp_client *log_in(const struct source *source, char *why)
     struct resp_client *client = NULL;
     bool named = source->user[0] != '\0';
     const char *words[] = {"AUTH", named ? source->user : source->password, source->password};
-    if (resp_client_connect(&client, &(struct reach){0}, source->address, ANSWER_MS, why, SOURCE_WHY_SIZE) == OK &&
+    if (resp_client_connect(&client, source->reach, source->address, ANSWER_MS, why, SOURCE_WHY_SIZE) == OK &&
         ((!named && source->password[0] == '\0') || ask(client, 2 + named, words, NULL, why)))
         return client;
     resp_client_close(client);
@@ -87,13 +87,13 @@ bool source_state(const struct source *source, struct source_state *out, char wh
 static ssize_t receive(const struct source *source, void *to, size_t size, int timeout_ms)
 {
     struct pollfd link = {.fd = resp_client_descriptor(source->link), .events = POLLIN};
-    int ready;
-    while ((ready = poll(&link, 1, timeout_ms)) < 0 && errno == EINTR)
-        ;
-    if (ready == 0)
-        return 0;
-    ssize_t count = read(link.fd, to, size);
-    return count > 0 ? count : -1;
+    for (;;) { /* reading comes first: TLS may hold bytes of which the poll knows nothing */
+        ssize_t count = wire_receive(link.fd, resp_client_tls(source->link), to, size);
+        if (count >= 0 || (errno != EAGAIN && errno != EINTR))
+            return count > 0 ? count : -1;
+        if (poll(&link, 1, timeout_ms) == 0)
+            return 0;
+    }
 }
 
 /* Passes over the empty lines by which Redis shows that it lives while it prepares a snapshot. */

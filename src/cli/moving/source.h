@@ -16,6 +16,7 @@ enum { SOURCE_WHY_SIZE = 1024 };
 
 struct source {
     char address[256], user[256], password[1024];
+    struct reach *reach;
     int64_t patience_ns;
 
     int64_t first_offset;

@@ -36,11 +36,12 @@ static bool begins(const char *text, const char *beginning)
 
 const char *source_parse_url(struct source *source, const char *url)
 {
-    if (begins(url, "rediss://") || begins(url, "valkeys://"))
-        return "does not speak TLS: use a tunnel, or a file from `redis-cli --tls --rdb`";
+    bool tls = source->reach->tls = begins(url, "rediss://") || begins(url, "valkeys://");
+    if (!tls && reach_has_tls(source->reach))
+        return "must begin with rediss:// where certificates are named for it";
     const char *host = strstr(url, "://"), *at = strrchr(url, '@'), *password = getenv("IMPORT_AUTH");
-    if (host != NULL && !begins(url, "redis://") && !begins(url, "valkey://"))
-        return "takes redis://[[USER]:PASSWORD@]HOST[:PORT]";
+    if (host != NULL && !tls && !begins(url, "redis://") && !begins(url, "valkey://"))
+        return "takes redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS";
     host = host != NULL ? host + strlen("://") : url;
     if (at != NULL && !parse_login(source, host, at))
         return "has a user or password that is too long, or a % that should be %25";
