@@ -390,7 +390,7 @@ struct node {
     bool arriving;            /* no member has started: node_arrive.c */
     int64_t arrive_again_ns;
     struct node_ports ports;
-    bool ports_due; /* to be told */
+    bool ports_due;         /* to be told */
     int64_t level_again_ns; /* to note a level that could not be written */
     int64_t lives_again_ns; /* to note a life */
     bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */

@@ -79,8 +79,10 @@ static bool may_follow(const struct real_host *host, const struct tls_settings *
     if (next->fingerprint != host->tls->fingerprint && untimely(next) != NULL)
         snprintf(why, why_size, "the certificate %s or its CA %s", next->texts[TLS_CERT_FILE], untimely(next));
     else if (opens && host->options.protected_mode && is_remote(host->peer_listen[0]))
-        snprintf(why, why_size, "only tls-cluster yes guards %s from other machines; a start with --protected-mode no "
-                 "accepts less", host->peer_listen[0]);
+        snprintf(why, why_size,
+                 "only tls-cluster yes guards %s from other machines; a start with --protected-mode no "
+                 "accepts less",
+                 host->peer_listen[0]);
     else
         return true;
     return false;

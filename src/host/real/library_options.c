@@ -64,8 +64,9 @@ static int apply_tls(struct host_options *out, const char *const *pair, char *wh
         while (setting < TLS_SETTINGS && strcmp(tls_setting_name(setting), pair[0]) != 0)
             setting++;
         if (setting == TLS_SETTINGS || pair[1] == NULL) {
-            snprintf(why, why_size, "options.tls: '%.100s' %s; it lists names such as tls-cert-file, each with its value",
-                     pair[0], setting == TLS_SETTINGS ? "is no setting of TLS" : "has no value");
+            snprintf(why, why_size,
+                     "options.tls: '%.100s' %s; it lists names such as tls-cert-file, each with its value", pair[0],
+                     setting == TLS_SETTINGS ? "is no setting of TLS" : "has no value");
             return LOCKSTEP_ERROR_INVALID;
         }
         out->tls[setting] = pair[1];

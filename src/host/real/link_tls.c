@@ -70,15 +70,16 @@ static const char *objection(const struct link *link)
     const struct tls_settings *settings = link->transport->tls;
     if (link->tls == NULL)
         return settings->cluster == TLS_YES ? "it is not encrypted, and tls-cluster is yes now" : NULL;
-    if (settings->cluster == TLS_NO || tls_stream_is_node(link->tls, settings->accepting, settings->texts[TLS_NODE_NAME]))
+    if (settings->cluster == TLS_NO ||
+        tls_stream_is_node(link->tls, settings->accepting, settings->texts[TLS_NODE_NAME]))
         return NULL;
     return "its certificate is not trusted any more";
 }
 
 void transport_secure(struct transport *transport, const struct tls_settings *settings)
 {
+    transport->tls_changed = transport->tls != NULL;
     transport->tls = settings;
-    transport->tls_changed = true;
 }
 
 void transport_follow_tls(struct transport *transport)

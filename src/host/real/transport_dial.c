@@ -9,7 +9,8 @@
  * alone, and when the other has moved only that one can dial. It does so once it has had no connection for
  * TRANSPORT_TURN_MS. If both come to dial at a time, the one with the higher id refuses as long as its own connection,
  * or an attempt that was answered, is younger than that: the other must have begun before it heard of it. An older one
- * is dead or stale, or it would not dial. A build that speaks level 1 takes no such connection, and is seldom asked again. */
+ * is dead or stale, or it would not dial. A build that speaks level 1 takes no such connection, and is seldom asked
+ * again. */
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>

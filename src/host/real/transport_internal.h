@@ -43,7 +43,7 @@ struct peer {
     char known[SOCKET_ADDRESS_TEXT_SIZE_MAX]; /* the address at which it answered last; empty: none */
     uv_getaddrinfo_t resolve;
     bool resolving;
-    bool tried_tls; /* the latest attempt did, and it is not up */
+    bool tried_tls;    /* the latest attempt did, and it is not up */
     uint32_t attempts; /* which of the addresses of a name comes next */
     int64_t dial_at_ns;
     int64_t backoff_ms;

@@ -85,8 +85,8 @@ SSL_CTX *tls_context_load(const struct tls_files *files, char *why, size_t why_s
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(context, 0);
-    SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-                                  SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set_mode(context,
+                     SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
     struct tls_files asked = *files;
     SSL_CTX_set_default_passwd_cb(context, give_passphrase);
     SSL_CTX_set_default_passwd_cb_userdata(context, &asked);
@@ -105,8 +105,8 @@ bool tls_demand_node_name(X509_VERIFY_PARAM *checks, const char *name)
     return tls_given(name) && X509_VERIFY_PARAM_set1_host(checks, name, 0) == 1;
 }
 
-int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) *between, const char *name, int purpose,
-                           STACK_OF(X509) **chain)
+int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) * between, const char *name, int purpose,
+                           STACK_OF(X509) * *chain)
 {
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     int verdict = X509_V_ERR_UNSPECIFIED;

@@ -26,8 +26,8 @@ SSL_CTX *tls_context_load(const struct tls_files *files, char *why, size_t why_s
 
 /* Would the context's authorities take that certificate for a node's, whatever the date? X509_V_OK, or why not.
  * `purpose` is one of X509_PURPOSE_*. `chain`, unless NULL, gets as much of the way to a root as was found. */
-int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) *between, const char *name, int purpose,
-                           STACK_OF(X509) **chain);
+int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) * between, const char *name, int purpose,
+                           STACK_OF(X509) * *chain);
 /* Lets checks ask for exactly that alternative name. */
 bool tls_demand_node_name(X509_VERIFY_PARAM *checks, const char *name);
 

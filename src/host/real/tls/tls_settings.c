@@ -185,7 +185,7 @@ static int64_t seconds_of(const ASN1_TIME *time)
     return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
 }
 
-static void note_validity(struct tls_settings *settings, STACK_OF(X509) *chain)
+static void note_validity(struct tls_settings *settings, STACK_OF(X509) * chain)
 {
     for (int i = 0; i < sk_X509_num(chain); i++) {
         const X509 *certificate = sk_X509_value(chain, i);

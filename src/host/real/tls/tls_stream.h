@@ -1,7 +1,8 @@
 /* TLS on a socket that does not block, used as send() and recv() are.
  *
  * What is decrypted but not handed out no poll would announce. So a stream takes from its socket only as much as will
- * fit: with room for more than TLS_RECORD_SIZE bytes nothing stays behind, and its caller may rely on the poll alone. */
+ * fit: with room for more than TLS_RECORD_SIZE bytes nothing stays behind, and its caller may rely on the poll alone.
+ */
 #ifndef LOCKSTEP_HOST_REAL_TLS_TLS_STREAM_H
 #define LOCKSTEP_HOST_REAL_TLS_TLS_STREAM_H
 
