@@ -4,12 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <systemd/sd-daemon.h>
 
-/* The names of all descriptors come back in one variable, and no process starts with one of more than 128 KiB. */
-#define STORED_NAME "c"
-enum { STORED_MAX = 60000, BATCH_MAX = 250 };
+#define STORED_NAME "clients"
 enum { STATUS_SIZE = 512, PATIENCE_US = 60000000, BARRIER_US = 5000000 };
 
 bool systemd_is_there(void)
@@ -46,23 +45,30 @@ void systemd_stopping(void)
     (void)sd_notify(0, "STOPPING=1\nSTATUS=");
 }
 
+/* systemd compares each descriptor with all that it has, which takes seconds for thousands. So it gets *envelopes*:
+ * sockets in which a message with many descriptors lies unread. */
 void systemd_store(const struct parcel *parcel)
 {
-    for (size_t at = 0; at < parcel->count && at < STORED_MAX;) {
-        int fds[BATCH_MAX];
-        unsigned count = 0;
-        while (count < BATCH_MAX && at < parcel->count)
-            fds[count++] = parcel->items[at++].fd;
-        (void)sd_pid_notify_with_fds(0, 0, "FDSTORE=1\nFDNAME=" STORED_NAME, fds, count);
+    int pair[2];
+    for (size_t at = 0; at < parcel->count && socketpair(AF_UNIX, SOCK_DGRAM, 0, pair) == 0; at += PARCEL_BATCH) {
+        if (parcel_send(parcel, at, pair[0], 0))
+            (void)sd_pid_notify_with_fds(0, 0, "FDSTORE=1\nFDNAME=" STORED_NAME, &pair[1], 1);
+        close(pair[0]);
+        close(pair[1]);
     }
     /* It would not know whose the messages of a process are that has ended. */
-    (void)sd_notify_barrier(0, BARRIER_US);
+    if (parcel->count > 0)
+        (void)sd_notify_barrier(0, BARRIER_US);
 }
 
 void systemd_fetch(struct parcel *parcel)
 {
-    for (int i = 0, count = sd_listen_fds(1); i < count; i++)
-        (void)parcel_add(parcel, SD_LISTEN_FDS_START + i);
+    for (int fd = SD_LISTEN_FDS_START, end = fd + sd_listen_fds(1); fd < end; fd++) {
+        if (sd_is_socket_unix(fd, SOCK_DGRAM, -1, NULL, 0) <= 0)
+            continue;
+        (void)parcel_receive(parcel, fd, &(char){0}, 1, MSG_PEEK); /* it stays there, should this start fail */
+        close(fd);
+    }
 }
 
 void systemd_forget(void)

@@ -1,7 +1,6 @@
 /* What systemd is told (sd_notify(3)). Where it has not started this process, nothing here does anything.
  *
- * A unit wants Type=notify and, for connections to outlive a restart, a FileDescriptorStoreMax= and a LimitNOFILE= some
- * hundred above --max-connections, with AF_UNIX and memfd_create allowed. */
+ * docs/upgrading.md says what a unit needs. */
 #ifndef LOCKSTEP_CLI_SYSTEMD_H
 #define LOCKSTEP_CLI_SYSTEMD_H
 

@@ -19,12 +19,7 @@
 
 enum kind { ASK = 'A', REFUSED = 'R', DESCRIPTORS = 'D', ALL = 'E', TAKEN = 'T', SERVING = 'S' };
 enum { ASK_ID_AT = 1, ASK_LEVEL_AT = 5, ASK_FORMAT_MIN_AT = 9, ASK_FORMAT_MAX_AT = 13, ASK_SIZE = 17 };
-enum { MESSAGE_SIZE_MAX = 512, BATCH_MAX = 250, ASK_MS = 100, ASK_TRIES = 20, SILENCE_MS = 5000, STOP_MS = 60000 };
-
-union control {
-    size_t alignment;
-    char bytes[CMSG_SPACE(BATCH_MAX * sizeof(int))];
-};
+enum { MESSAGE_SIZE_MAX = 512, ASK_MS = 100, ASK_TRIES = 20, SILENCE_MS = 5000, STOP_MS = 60000 };
 
 /* By way of the directory's descriptor: its path may be longer than that of a socket can be. */
 static struct sockaddr_un address_in(int directory)
@@ -49,45 +44,22 @@ static bool becomes(int fd, short events, int timeout_ms)
     return count > 0;
 }
 
-static bool say(int fd, char kind, const struct parcel_item *items, size_t count)
+static bool say(int fd, char kind)
 {
-    union control control = {.bytes = {0}};
-    struct msghdr message = {.msg_iov = &(struct iovec){&kind, 1}, .msg_iovlen = 1};
-    if (count > 0) {
-        message.msg_control = control.bytes;
-        message.msg_controllen = CMSG_SPACE(count * sizeof(int));
-        struct cmsghdr *head = message.msg_control;
-        *head = (struct cmsghdr){
-            .cmsg_len = CMSG_LEN(count * sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-        for (size_t i = 0; i < count; i++)
-            memcpy(CMSG_DATA(head) + i * sizeof(int), &items[i].fd, sizeof(int));
-    }
-    return becomes(fd, POLLOUT, SILENCE_MS) && sendmsg(fd, &message, MSG_NOSIGNAL) == 1;
+    return becomes(fd, POLLOUT, SILENCE_MS) && send(fd, &kind, 1, MSG_NOSIGNAL) == 1;
 }
 
 /* The size of the next message, which gets a zero behind it, or ERROR_TIMEOUT or ERROR_CLOSED; ERROR_TOO_LARGE: its
- * descriptors found no room. Without a parcel there is none. */
+ * descriptors found no room. */
 static int hear(int fd, int timeout_ms, uint8_t out[MESSAGE_SIZE_MAX], struct parcel *parcel)
 {
-    union control control;
-    struct msghdr message = {.msg_iov = &(struct iovec){out, MESSAGE_SIZE_MAX - 1},
-                             .msg_iovlen = 1,
-                             .msg_control = control.bytes,
-                             .msg_controllen = parcel != NULL ? sizeof control.bytes : 0};
     if (!becomes(fd, POLLIN, timeout_ms))
         return ERROR_TIMEOUT;
-    ssize_t size = recvmsg(fd, &message, MSG_CMSG_CLOEXEC);
+    ssize_t size = parcel_receive(parcel, fd, out, MESSAGE_SIZE_MAX - 1, 0);
     if (size <= 0)
-        return ERROR_CLOSED;
+        return size < 0 && errno == EMFILE ? ERROR_TOO_LARGE : ERROR_CLOSED;
     out[size] = '\0';
-    struct cmsghdr *head = CMSG_FIRSTHDR(&message);
-    for (size_t at = 0; head != NULL && head->cmsg_type == SCM_RIGHTS && CMSG_LEN(at) < head->cmsg_len;
-         at += sizeof(int)) {
-        int received;
-        memcpy(&received, CMSG_DATA(head) + at, sizeof received);
-        (void)parcel_add(parcel, received);
-    }
-    return (message.msg_flags & MSG_CTRUNC) != 0 ? ERROR_TOO_LARGE : (int)size;
+    return (int)size;
 }
 
 /* ---- the predecessor ---- */
@@ -175,10 +147,9 @@ void takeover_close(struct takeover_door *door)
 void takeover_send(int successor, const struct parcel *parcel)
 {
     bool sent = true;
-    for (size_t at = 0; sent && at < parcel->count; at += BATCH_MAX)
-        sent = say(successor, DESCRIPTORS, parcel->items + at,
-                   parcel->count - at < BATCH_MAX ? parcel->count - at : BATCH_MAX);
-    if (!sent || !say(successor, ALL, NULL, 0))
+    for (size_t at = 0; sent && at < parcel->count; at += PARCEL_BATCH)
+        sent = becomes(successor, POLLOUT, SILENCE_MS) && parcel_send(parcel, at, successor, DESCRIPTORS);
+    if (!sent || !say(successor, ALL))
         (void)shutdown(successor, SHUT_RDWR); /* each side finds the other gone */
 }
 
@@ -249,11 +220,11 @@ int takeover_ask(const struct host_options *options, char *why, size_t why_size)
 
 void takeover_taken(int predecessor)
 {
-    (void)say(predecessor, TAKEN, NULL, 0);
+    (void)say(predecessor, TAKEN);
 }
 
 void takeover_serving(int predecessor)
 {
-    (void)say(predecessor, SERVING, NULL, 0);
+    (void)say(predecessor, SERVING);
     close(predecessor);
 }

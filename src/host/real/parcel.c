@@ -81,6 +81,47 @@ size_t parcel_connection_count(const struct parcel *parcel)
     return count;
 }
 
+union control {
+    size_t alignment;
+    char bytes[CMSG_SPACE(PARCEL_BATCH * sizeof(int))];
+};
+
+bool parcel_send(const struct parcel *parcel, size_t first, int fd, char byte)
+{
+    size_t count = parcel->count - first < PARCEL_BATCH ? parcel->count - first : PARCEL_BATCH;
+    union control control = {.bytes = {0}};
+    struct cmsghdr head = {.cmsg_len = CMSG_LEN(count * sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy(control.bytes, &head, sizeof head);
+    for (size_t i = 0; i < count; i++)
+        memcpy(control.bytes + CMSG_LEN(i * sizeof fd), &parcel->items[first + i].fd, sizeof fd);
+    struct msghdr message = {.msg_iov = &(struct iovec){&byte, 1},
+                             .msg_iovlen = 1,
+                             .msg_control = control.bytes,
+                             .msg_controllen = CMSG_SPACE(count * sizeof fd)};
+    return sendmsg(fd, &message, MSG_NOSIGNAL) == 1;
+}
+
+ssize_t parcel_receive(struct parcel *parcel, int fd, void *out, size_t size, int flags)
+{
+    union control control = {.bytes = {0}};
+    struct msghdr message = {.msg_iov = &(struct iovec){out, size},
+                             .msg_iovlen = 1,
+                             .msg_control = control.bytes,
+                             .msg_controllen = parcel != NULL ? sizeof control.bytes : 0};
+    ssize_t got = recvmsg(fd, &message, flags | MSG_CMSG_CLOEXEC | MSG_DONTWAIT);
+    struct cmsghdr head;
+    memcpy(&head, control.bytes, sizeof head);
+    for (size_t at = CMSG_LEN(0); head.cmsg_type == SCM_RIGHTS && at < head.cmsg_len; at += sizeof fd) {
+        int received;
+        memcpy(&received, control.bytes + at, sizeof received);
+        (void)parcel_add(parcel, received);
+    }
+    if ((message.msg_flags & MSG_CTRUNC) == 0)
+        return got;
+    errno = EMFILE;
+    return -1;
+}
+
 int parcel_listen(const struct parcel *parcel, const struct socket_address *address)
 {
     int rival = -1; /* has the port at another address, such as 0.0.0.0 */

@@ -27,6 +27,12 @@ bool parcel_add_state(struct parcel *parcel, struct span state);
 void parcel_sort(struct parcel *parcel);
 size_t parcel_connection_count(const struct parcel *parcel);
 
+/* One message through a Unix socket: that byte, and up to PARCEL_BATCH of the descriptors from a place on. */
+enum { PARCEL_BATCH = 250 };
+bool parcel_send(const struct parcel *parcel, size_t first, int fd, char byte);
+/* recv, which adds the message's descriptors; EMFILE if they find no room, as they do without a parcel. */
+ssize_t parcel_receive(struct parcel *parcel, int fd, void *out, size_t size, int flags);
+
 /* socket_listen, or a copy of the socket that listens there already. The parcel may be NULL. */
 int parcel_listen(const struct parcel *parcel, const struct socket_address *address);
 /* The state, from malloc, which nobody gets again; NULL: there is none, or it is spent. */
