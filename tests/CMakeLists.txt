@@ -91,6 +91,10 @@ if(TARGET lockstep)
     SKIP_RETURN_CODE 77 TIMEOUT 900)
 endif()
 
+if(TARGET lockstep)
+  script_test(handover_test.py)
+endif()
+
 # The network between real nodes is cut: as root, with iproute2 and nftables.
 if(TARGET lockstep)
   script_test(cut_test.py --protocol raft)

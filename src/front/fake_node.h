@@ -317,7 +317,7 @@ const struct directory *node_directory(const struct node *node)
 
 bool node_hosts(const struct node *node, uint32_t group)
 {
-    return group == 0 || (node->hosted >> group & 1) != 0;
+    return group == 0 || (group < 32 && (node->hosted >> group & 1) != 0);
 }
 
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
