@@ -51,6 +51,8 @@ struct front_host {
     /* The monotone clock, now; else the time of the turn stands for it. */
     int64_t (*clock_ns)(void *context);
     void (*look)(void *context, struct front_process *out);
+    /* Appends members to the JSON object of LOCKSTEP STATUS, each behind a comma. */
+    void (*figures)(void *context, struct buffer *out);
     /* What is wrong with the connection to that node; of node 0, what strangers did. "": nothing. */
     const char *(*trouble)(void *context, uint32_t node);
     /* How many of `wanted` clients it could serve. */

@@ -331,6 +331,12 @@ static bool wanted(const struct front_call *call, const char *name, bool usual)
     return false;
 }
 
+void front_print_info(struct front *front, struct buffer *out)
+{
+    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
+        sections[i].print(front, out);
+}
+
 void front_info(struct front_call *call, struct buffer *reply)
 {
     struct buffer *text = &call->front->text;

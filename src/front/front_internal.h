@@ -43,6 +43,7 @@
 #include "front/front.h"
 #include "front/front_tls.h"
 #include "front/handover/handover_state.h"
+#include "front/front_figures.h"
 #include "front/listen/listening.h"
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
@@ -148,6 +149,8 @@ struct front {
     uint32_t sweep_place;
     uint64_t next_client_id;
     uint64_t ties; /* that were made so far */
+    front_journal *journal;
+    void *journal_context;
     struct connection_queue queues[LIST_COUNT];
 
     uint16_t memory_flags;     /* enum kv_flag */
@@ -482,7 +485,7 @@ front_plain front_client_no_touch;
 bool front_client_set_text(struct connection *connection, char **field, struct span text);
 
 /* front_info.c, front_status.c, front_command.c, front_config.c */
-front_plain front_info, front_role, front_time, front_lockstep_status, front_lockstep_help;
+front_plain front_info, front_role, front_time, front_lockstep_status, front_lockstep_journal, front_lockstep_help;
 front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
     front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;

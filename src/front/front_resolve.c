@@ -73,6 +73,7 @@ static const struct {
     {OP_CLUSTER_NODES, front_cluster_nodes},
     {OP_CLUSTER_HELP, front_cluster_help},
     {OP_LOCKSTEP_STATUS, front_lockstep_status},
+    {OP_LOCKSTEP_JOURNAL, front_lockstep_journal},
     {OP_LOCKSTEP_HELP, front_lockstep_help},
     {OP_LOCKSTEP_RAISE, front_lockstep_raise},
     {OP_UNWATCH, front_unwatch},

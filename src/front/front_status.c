@@ -54,6 +54,29 @@ static void name_boolean(struct buffer *out, const char *name, bool value)
     front_print(out, ",\"%s\":%s", name, value ? "true" : "false");
 }
 
+void front_print_durations(struct buffer *out, const char *name, const struct durations *durations, int64_t now_ns)
+{
+    front_print(out, ",\"%s\":{\"buckets\":[", name);
+    for (uint32_t i = 0; i < DURATIONS_BUCKETS; i++)
+        front_print(out, "%s%llu", i > 0 ? "," : "", (unsigned long long)durations->buckets[i]);
+    front_print(out, "],\"age_ms\":%lld", durations->count > 0 ? (now_ns - durations->noted_ns) / NS_PER_MS : -1LL);
+    name_number(out, "count", durations->count);
+    name_number(out, "sum_us", (uint64_t)(durations->sum_ns / NS_PER_US));
+    name_number(out, "usual_us", (uint64_t)(durations_usual_ns(durations) / NS_PER_US));
+    name_number(out, "worst_us", (uint64_t)(durations_worst_ns(durations, now_ns) / NS_PER_US));
+    front_print(out, "}");
+}
+
+static void contact_json(const struct node_contact *contact, int64_t now_ns, struct buffer *out)
+{
+    bool flapping = true;
+    for (size_t i = 0; i < sizeof contact->lost_ns / sizeof contact->lost_ns[0]; i++)
+        flapping = flapping && i < contact->losses && now_ns - contact->lost_ns[i] < 60 * NS_PER_S;
+    front_print_durations(out, "round_trips", &contact->round_trips, now_ns);
+    name_number(out, "losses", contact->losses);
+    name_boolean(out, "flapping", flapping);
+}
+
 static void group_json(const struct front *front, uint32_t group, const struct node_group_status *status,
                        struct buffer *out)
 {
@@ -84,6 +107,9 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     name_number(out, "pending_reads", status->pending_reads);
     name_number(out, "level", status->level);
     name_boolean(out, "voter", member->voter);
+    name_boolean(out, "doubts", member->doubts);
+    name_boolean(out, "ordered", status->spec->protocol->order == ORDER_TOTAL && status->spec->served_by == NULL);
+    name_boolean(out, "checkpoint_failed", status->saving.failed);
     name_boolean(out, "checkpointing", status->checkpointing);
     name_boolean(out, "adopting", status->adopting);
     front_print(out, ",\"members\":%u,\"progress\":[", status->spec->member_count);
@@ -113,7 +139,8 @@ static void name_address(const struct front_call *call, struct span address, str
     struct span host, port;
     buffer_init(&text, call->front->heap);
     front_split_address(address, &host, &port);
-    host = front_host_for(call->connection, host);
+    if (call->connection != NULL)
+        host = front_host_for(call->connection, host);
     if (port.size > 0 && host.size > 0)
         front_print(&text, memchr(host.data, ':', host.size) != NULL ? "[%.*s]:%.*s" : "%.*s:%.*s", (int)host.size,
                     (const char *)host.data, (int)port.size, (const char *)port.data);
@@ -132,7 +159,7 @@ static void peers_json(const struct front_call *call, struct buffer *out)
         front_print(out, "%s{\"node\":%u,\"connected\":%s,", place > 0 ? "," : "", peer.node,
                     peer.connected ? "true" : "false");
         /* Rather a port of the other kind than none: who tries it is told what is wrong. */
-        bool tls = peer.tls_address.size > 0 && (call->connection->tls || peer.plain_closed);
+        bool tls = peer.tls_address.size > 0 && ((call->connection != NULL && call->connection->tls) || peer.plain_closed);
         name_address(call, tls ? peer.tls_address : peer.client_address, out);
         name_number(out, "incarnation", peer.incarnation);
         name_number(out, "suspicion", peer.suspicion);
@@ -144,6 +171,9 @@ static void peers_json(const struct front_call *call, struct buffer *out)
         name_number(out, "output_bytes", peer.output_bytes);
         name_number(out, "dropped", peer.dropped);
         front_print(out, ",\"clock_error_ms\":%lld", clock_error_ms(front, peer.node));
+        name_boolean(out, "gateway", peer.client);
+        if (peer.contact != NULL)
+            contact_json(peer.contact, front->now_ns, out);
         name_trouble(front, peer.node, out);
         front_print(out, "}");
     }
@@ -202,11 +232,9 @@ static void front_counters_json(const struct front_counters *counters, struct bu
     front_print(out, "}");
 }
 
-void front_lockstep_status(struct front_call *call, struct buffer *reply)
+static void status_json(const struct front_call *call, struct buffer *out)
 {
     struct front *front = call->front;
-    struct buffer *out = &front->text;
-    buffer_clear(out);
     front_print(out, "{\"node\":%u", node_id(front->node));
     front_print(out, ",\"pid\":%u,\"version\":\"" LOCKSTEP_VERSION "\",", front->options.process_id);
     levels_json(front, out);
@@ -231,8 +259,40 @@ void front_lockstep_status(struct front_call *call, struct buffer *reply)
     peers_json(call, out);
     node_counters_json(node_counters(front->node), out);
     front_counters_json(&front->counters, out);
+    if (front->options.host.figures != NULL)
+        front->options.host.figures(front->options.host.context, out);
     front_print(out, "}");
-    (void)reply_bulk(reply, buffer_span(out));
+}
+
+void front_print_status(struct front *front, struct buffer *out)
+{
+    status_json(&(struct front_call){.front = front}, out);
+}
+
+void front_lockstep_status(struct front_call *call, struct buffer *reply)
+{
+    struct buffer *text = &call->front->text;
+    buffer_clear(text);
+    status_json(call, text);
+    (void)reply_bulk(reply, buffer_span(text));
+}
+
+void front_set_journal(struct front *front, front_journal *journal, void *context)
+{
+    front->journal = journal;
+    front->journal_context = context;
+}
+
+void front_lockstep_journal(struct front_call *call, struct buffer *reply)
+{
+    uint64_t group, seconds;
+    if (!front_number(call_argument(call, 2), &group) || !front_number(call_argument(call, 3), &seconds) ||
+        group > INT32_MAX || seconds > INT32_MAX)
+        (void)reply_error(reply, "ERR LOCKSTEP JOURNAL takes the number of a group and a number of seconds");
+    else if (call->front->journal == NULL)
+        (void)reply_error(reply, "ERR this node keeps no journal; those of `lockstep server` do");
+    else
+        call->front->journal(call->front->journal_context, (uint32_t)group, (uint32_t)seconds, reply);
 }
 
 void front_lockstep_help(struct front_call *call, struct buffer *reply)
@@ -243,6 +303,8 @@ void front_lockstep_help(struct front_call *call, struct buffer *reply)
         "    State of this node, its groups and its peers, as JSON.",
         "RAISE",
         "    Proposes the newest level that all nodes speak, although it is held back.",
+        "JOURNAL <group> <seconds>",
+        "    What the member of that group did lately, packed for the dashboard's diagram.",
         "HELP",
         "    Prints this help.",
     };

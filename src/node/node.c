@@ -161,6 +161,11 @@ void node_set_door(struct node *node, const struct node_door *door)
 
 void node_set_observer(struct node *node, const struct node_observer *observer) { node->observer = *observer; }
 
+struct node_observer node_observer_of(const struct node *node)
+{
+    return node->observer;
+}
+
 bool node_set_tamper(struct node *node, const struct node_tamper *tamper)
 {
     if (!node->options->allow_ablations) return false;

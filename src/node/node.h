@@ -21,6 +21,7 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "base/durations.h"
 #include "base/heap.h"
 #include "contract/effect.h"
 #include "contract/event.h"
@@ -219,6 +220,7 @@ void node_set_door(struct node *node, const struct node_door *door);
  * those behind it are noticed. False: some of those will not be. */
 bool node_notices_behind(struct node *node, uint32_t group, uint64_t index);
 void node_set_observer(struct node *node, const struct node_observer *observer);
+struct node_observer node_observer_of(const struct node *node);
 /* False, and nothing is done, unless the options allow ablations: production cannot be tampered with. */
 bool node_set_tamper(struct node *node, const struct node_tamper *tamper);
 /* Closes files. Unanswered requests get no answer (the host is going). */
@@ -397,6 +399,13 @@ bool node_hosts(const struct node *node, uint32_t group);
 /* The number of the place-th group that is hosted here, ascending; false behind the last. */
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group);
 
+/* How well a peer is reached. */
+struct node_contact {
+    struct durations round_trips; /* of the question for its clock: through the network and both nodes' loops */
+    uint64_t losses;              /* of the connection */
+    int64_t lost_ns[3];           /* the latest of them, in no order */
+};
+
 struct node_peer_status {
     uint32_t node;
     bool client;
@@ -409,6 +418,7 @@ struct node_peer_status {
     uint64_t output_bytes, dropped;
     uint64_t unproven;  /* messages in its name whose proof is not its */
     uint32_t suspicion; /* the highest that a member of this node has of it */
+    const struct node_contact *contact; /* until the next turn */
 };
 bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_status *out);
 

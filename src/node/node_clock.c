@@ -79,6 +79,7 @@ void node_clock_told(struct node *node, struct peer *from, const struct node_clo
     int64_t took_ns = node->now_ns - answer->sent_ns;
     if (took_ns < 0)
         return;
+    durations_note(&from->contact.round_trips, took_ns, node->now_ns);
     node_late(node, false, took_ns);
     if (took_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
         return;

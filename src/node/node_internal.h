@@ -362,6 +362,7 @@ struct peer {
     uint64_t assembling_stream, assembling_have, assembling_size;
     uint64_t dropped;
     uint64_t unproven; /* messages whose proof is not its */
+    struct node_contact contact;
     uint32_t suspicion;
 };
 

@@ -140,6 +140,8 @@ void node_peer_lost(struct node *node, uint32_t id)
 {
     struct peer *peer = node_peer_of(node, id);
     if (peer == NULL || !peer->connected) return;
+    struct node_contact *contact = &peer->contact;
+    contact->lost_ns[contact->losses++ % (sizeof contact->lost_ns / sizeof contact->lost_ns[0])] = node->now_ns;
     node_peer_forget(node, peer);
     tell_members(node, id, PEER_LOST);
 }
@@ -363,6 +365,7 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
                                      .output_bytes = peer->out.size - peer->out_sent + peer->large_bytes,
                                      .dropped = peer->dropped,
                                      .unproven = peer->unproven,
+                                     .contact = &peer->contact,
                                      .suspicion = peer->suspicion};
     return true;
 }

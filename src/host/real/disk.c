@@ -7,12 +7,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/error.h"
@@ -211,6 +213,7 @@ static void measure(struct real_disk *disk, const struct disk_job *job)
         return;
     struct real_disk_counters *counters = &disk->counters;
     counters->average_ns += (job->elapsed_ns - counters->average_ns) >> AVERAGE_SHIFT;
+    durations_note(&counters->writes, job->elapsed_ns, clock_monotone_ns());
     if (job->elapsed_ns > counters->max_ns)
         counters->max_ns = job->elapsed_ns;
 }
@@ -262,7 +265,8 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
         disk->files[job->handle].pending++;
     disk->pending++;
     if (job->op == DISK_WRITE_DURABLE) {
-        disk->log_pending++;
+        if (disk->log_pending++ == 0)
+            disk->counters.awaited_ns = clock_monotone_ns();
         disk->counters.writes_threaded++;
         disk_worker_give(disk->log_worker, job);
     } else {
@@ -288,7 +292,7 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
     if (disk_op_creates(job->op) || job->op == DISK_REMOVE)
         disk->room_read_ns = 0;
     if (job->op == DISK_WRITE_DURABLE)
-        disk->log_pending--;
+        disk->counters.awaited_ns = --disk->log_pending > 0 ? clock_monotone_ns() : 0;
     if (job->fd >= 0) {
         struct file *file = &disk->files[job->handle];
         file->pending--;
@@ -398,6 +402,15 @@ uint64_t real_disk_total(const struct real_disk *disk)
 {
     struct statvfs stat;
     return fstatvfs(disk->home.directory, &stat) == 0 ? (uint64_t)stat.f_blocks * stat.f_frsize : 0;
+}
+
+struct real_disk_space real_disk_space(const struct real_disk *disk)
+{
+    struct statfs stat;
+    if (fstatfs(disk->home.directory, &stat) != 0)
+        return (struct real_disk_space){0};
+    return (struct real_disk_space){.free_bytes = (uint64_t)stat.f_bavail * (uint64_t)stat.f_frsize,
+                                    .in_memory = stat.f_type == TMPFS_MAGIC};
 }
 
 uint32_t real_disk_pending(const struct real_disk *disk)

@@ -12,6 +12,7 @@
 
 #include <uv.h>
 
+#include "base/durations.h"
 #include "storage/disk.h"
 
 struct real_disk;
@@ -34,6 +35,8 @@ struct real_disk_counters {
     uint64_t writes_inline, writes_threaded;
     int64_t average_ns; /* of a durable write, moving */
     int64_t max_ns;
+    struct durations writes;
+    int64_t awaited_ns; /* since when the thread is at its present durable write; 0: at none */
 };
 
 /* Opens the directory and locks it. 0, or a negative error with a sentence in `why` (ERROR_BUSY: another process has
@@ -46,6 +49,11 @@ const struct real_disk_counters *real_disk_counters(const struct real_disk *disk
 const char *real_disk_caution(const struct real_disk *disk);
 /* Bytes of the whole file system; 0 if it does not say. */
 uint64_t real_disk_total(const struct real_disk *disk);
+struct real_disk_space {
+    uint64_t free_bytes;
+    bool in_memory; /* nothing on it survives a boot */
+};
+struct real_disk_space real_disk_space(const struct real_disk *disk);
 /* Operations submitted and not yet complete. */
 uint32_t real_disk_pending(const struct real_disk *disk);
 /* From now on every durable write goes to the thread: who calls from its own event loop must not wait for a disk. */

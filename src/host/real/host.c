@@ -265,6 +265,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
                                      .clock_ns = front_clock,
                                      .tls = &host_tls_door,
                                      .look = front_look,
+                                     .figures = host_print_figures,
                                      .trouble = front_trouble,
                                      .ignored = front_ignored,
                                      .clients = front_clients};

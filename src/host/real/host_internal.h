@@ -110,6 +110,11 @@ int host_tls_handle_signal(struct real_host *host);
 void host_tls_close(struct real_host *host);
 extern const struct front_tls_door host_tls_door;
 
+/* ---- host_figures.c ---- */
+
+/* For front_host.figures. */
+void host_print_figures(void *context, struct buffer *out);
+
 /* ---- loop.c ---- */
 
 int loop_open(struct real_host *host);

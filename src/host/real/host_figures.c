@@ -1,0 +1,35 @@
+/* What LOCKSTEP STATUS says that only the host knows: its disk, and how it was set up. */
+#include <inttypes.h>
+
+#include "front/front_figures.h"
+#include "front/front_text.h"
+#include "host/real/clock.h"
+#include "host/real/host_internal.h"
+
+static void print_disk(const struct real_host *host, struct buffer *out)
+{
+    const struct real_disk_counters *counters = real_disk_counters(host->disk);
+    struct real_disk_space space = real_disk_space(host->disk);
+    int64_t now_ns = clock_monotone_ns();
+    front_print(out, ",\"disk\":{\"directory\":");
+    front_print_json(out, span_string(host->options.data));
+    front_print(out, ",\"bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"in_memory\":%s,\"full\":%s",
+                real_disk_total(host->disk), space.free_bytes, space.in_memory ? "true" : "false",
+                host->full_told ? "true" : "false");
+    front_print(out, ",\"written_bytes\":%" PRIu64 ",\"waiting_us\":%" PRId64, node_wal_counters(host->node)->bytes,
+                counters->awaited_ns != 0 ? (now_ns - counters->awaited_ns) / NS_PER_US : 0);
+    front_print_durations(out, "writes", &counters->writes, now_ns);
+    front_print(out, "}");
+}
+
+void host_print_figures(void *context, struct buffer *out)
+{
+    const struct real_host *host = context;
+    const struct host_options *options = &host->options;
+    print_disk(host, out);
+    front_print(out,
+                ",\"log_lines_dropped\":%" PRIu64 ",\"settings\":{\"heartbeat_us\":%" PRId64
+                ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s}",
+                host->report.dropped, options->heartbeat_ns / NS_PER_US, options->election_timeout_ns / NS_PER_US,
+                options->request_timeout_ns / NS_PER_US, host->record.file >= 0 ? "true" : "false");
+}
