@@ -69,7 +69,8 @@ const MARKS_LISTED = 400;
 function makeMarks() {
   const list = document.getElementById("marks"),
     found = [];
-  for (let i = 0; i < trace.count; i++) if (isMark(i) && !["client", "lost", "note"].includes(markOf(i))) found.push(i);
+  const listed = (i) => !["client", "lost", "note"].includes(markOf(i)) || string(trace.text[i]).startsWith("» ");
+  for (let i = 0; i < trace.count; i++) if (isMark(i) && listed(i)) found.push(i);
   found.sort((a, b) => (markOf(b) === "violation") - (markOf(a) === "violation") || a - b);
   document.getElementById("mark-count").textContent = found.length.toLocaleString("en");
   for (const i of found.slice(0, MARKS_LISTED)) {
