@@ -100,6 +100,7 @@ if(NOT LOCKSTEP_LIBRARY_ONLY)
   include(cmake/viewer.cmake)
   lockstep_program(lockstep DIR src/cli DEPENDS lab host_world host_real host_replay)
   include(cmake/plugins.cmake)
+  include(cmake/dashboard.cmake)
   target_link_libraries(lockstep PRIVATE PkgConfig::SYSTEMD)
   set(commit_header ${PROJECT_BINARY_DIR}/commit.h)
   add_custom_target(lockstep_commit BYPRODUCTS ${commit_header} VERBATIM COMMAND ${CMAKE_COMMAND} -DOUT=${commit_header}

@@ -16,5 +16,6 @@ extern const struct subcommand cli_server, cli_gateway, cli_keys, cli_up, cli_st
     cli_explore, cli_mutants, cli_check, cli_plan, cli_diagram, cli_replay, cli_bench, cli_import, cli_export,
     cli_version;
 extern const struct subcommand cli_level;
+extern const struct subcommand cli_doctor, cli_top;
 
 #endif

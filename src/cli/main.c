@@ -13,6 +13,8 @@ static const struct subcommand *const commands[] = {
     &cli_certificates,
     &cli_up,
     &cli_status,
+    &cli_doctor,
+    &cli_top,
     &cli_level,
     &cli_import,
     &cli_export,

@@ -14,6 +14,7 @@
 #include "cli/serve.h"
 #include "cli/systemd.h"
 #include "cli/takeover.h"
+#include "cli/watch/watch.h"
 #include "front/handover/handover.h"
 #include "host/real/host.h"
 
@@ -40,12 +41,26 @@ struct serving {
     int predecessor; /* the connection to one that stands by until this one serves; negative: none */
     struct takeover_door door;
     uv_timer_t tick;
+    struct watch watch;
     char why[1024];
 };
 
+static void destroy(struct serving *serving)
+{
+    watch_detach(&serving->watch);
+    real_host_destroy(serving->host);
+    serving->host = NULL;
+}
+
 static int create_once(struct serving *serving)
 {
-    return real_host_create(&serving->host, &serving->options, serving->why, sizeof serving->why);
+    int status = real_host_create(&serving->host, &serving->options, serving->why, sizeof serving->why);
+    if (status != OK)
+        return status;
+    status = watch_attach(&serving->watch, serving->host, serving->why, sizeof serving->why);
+    if (status != OK)
+        destroy(serving);
+    return status;
 }
 
 /* A node whose disk is full does not end, and so it does not end at its start either: it waits for room. Its clients
@@ -135,8 +150,7 @@ static int end(struct serving *serving, int result)
         release_predecessor(serving);
     takeover_close(&serving->door);
     uv_close((uv_handle_t *)&serving->tick, NULL);
-    real_host_destroy(serving->host);
-    serving->host = NULL;
+    destroy(serving);
     if (serving->door.successor < 0) {
         systemd_store(&serving->parcel);
         return result;
@@ -147,7 +161,10 @@ static int end(struct serving *serving, int result)
 
 static int run(struct serving *serving)
 {
-    int status = serving->door.successor >= 0 ? stand_by(serving) : create(serving);
+    bool stands_by = serving->door.successor >= 0;
+    int status = watch_open(&serving->watch, &serving->options, !stands_by, serving->why, sizeof serving->why);
+    if (status == OK)
+        status = stands_by ? stand_by(serving) : create(serving);
     if (status != OK) {
         fprintf(stderr, "lockstep %s: %s\n", serving->command,
                 serving->why[0] != '\0' ? serving->why : error_text(status));
@@ -182,8 +199,10 @@ static int run_until_done(const char *command, const struct config *config)
     serving.options.starting = systemd_starting;
     serving.options.parcel = &serving.parcel;
     int result = inherit(&serving) ? CLI_AGAIN : CLI_FAILED;
-    while (result == CLI_AGAIN)
+    while (result == CLI_AGAIN) {
         result = run(&serving);
+        watch_close(&serving.watch);
+    }
     parcel_close(&serving.parcel);
     return result;
 }

@@ -28,11 +28,13 @@ enum {
     ASK_TIMEOUT_MS = 400,
     PATH_SIZE = 4096,
     LINE_SIZE = 256,
+    HTTP_PORT_ABOVE = 1080, /* no round number: those are where a second cluster is put */
 };
 
 struct up {
     struct up_cluster cluster;
     bool fresh;
+    bool no_http;
     bool terminal;
     bool ready;
     char line[LINE_SIZE];   /* the status shown last */
@@ -195,6 +197,17 @@ static void say_stopping(const struct up *up, const siginfo_t *info)
         fprintf(stderr, "%sstopping: %s\n", begin, strsignal(info->si_signo));
 }
 
+static void say_dashboard(const struct up_cluster *cluster)
+{
+    for (int i = 0; i < up_process_count(cluster); i++)
+        if (cluster->nodes[i].http_port != 0) {
+            printf("dashboard: http://127.0.0.1:%d/\n", cluster->nodes[i].http_port);
+            return;
+        }
+    if (cluster->http_port != 0)
+        printf("no dashboard: the ports from %d on are not free; --http-port names others\n", cluster->http_port);
+}
+
 static int watch(struct up *up, const sigset_t *signals)
 {
     for (;;) {
@@ -221,6 +234,7 @@ static int watch(struct up *up, const sigset_t *signals)
             if (up->cluster.gateway)
                 printf("a gateway, which compares what nodes 1 to %d at ports %d to %d answer\n", up->cluster.count,
                        up_node_port(&up->cluster, 0), up_node_port(&up->cluster, up->cluster.count - 1));
+            say_dashboard(&up->cluster);
             fflush(stdout);
         }
         if (up->ready && number != SIGCHLD)
@@ -274,6 +288,8 @@ static int up_run(int argc, char **argv)
                     .terminal = isatty(STDOUT_FILENO) == 1};
     subcommand_read(&cli_up, &up, argc, argv);
     check(&up.cluster);
+    if (up.no_http || up.cluster.http_port == 0)
+        up.cluster.http_port = up.no_http ? 0 : up.cluster.port + HTTP_PORT_ABOVE;
     return run(&up);
 }
 
@@ -284,6 +300,9 @@ static const struct option options[] = {
     {"port", 0, OPTION_NUMBER, "PORT", AT(cluster.port), 1, 65526,
      .help = "of the first node, or the gateway; the next ones follow; each node has one more for the others, 10000 "
              "above, or below where that may be taken by outgoing connections"},
+    {"http-port", 0, OPTION_NUMBER, "PORT", AT(cluster.http_port), 1, 65526,
+     .help = "the same for the dashboard, probes and metrics, where it is free (default: 1080 above, so 8081)"},
+    {"no-http", 0, OPTION_ON, NULL, AT(no_http), .help = "open no such ports"},
     {"data", 0, OPTION_TEXT, "DIR", AT(cluster.data), 1, .help = "root of the nodes' data directories, keys and logs"},
     {"protocol", 0, OPTION_TEXT, "raft|paxos|pbft", AT(cluster.protocol), 1,
      .help = "by which the nodes agree (default: raft)"},

@@ -14,14 +14,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/error.h"
 #include "cli/up_tls.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
+#include "host/real/socket.h"
 
 enum {
     PATH_SIZE_MAX = 4096,
     PEERS_SIZE_MAX = 512,
-    WORDS_MAX = 36,
+    WORDS_MAX = 38,
     STOP_S = 5,
     LOG_TAIL_SIZE = 2000,
     EARLY_S = 2, /* a node that ends sooner than that after its start did not come up */
@@ -56,7 +58,7 @@ static void log_path(const struct up_cluster *cluster, const struct up_node *nod
 
 /* The command line of a child. */
 struct command_line {
-    char id[16], listen[32], data[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX], client[16];
+    char id[16], listen[32], data[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX], client[16], http_port[16];
     struct up_tls_paths tls;
     const char *words[WORDS_MAX + 1];
     int count;
@@ -101,6 +103,8 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
     add(out, "--id", out->id);
     add(out, "--listen", out->listen);
     add(out, "--data", out->data);
+    snprintf(out->http_port, sizeof out->http_port, "%d", node->http_port);
+    add(out, "--http-port", out->http_port);
     if (cluster->count > 1)
         add(out, "--peers", out->peers);
     if (cluster->init && !gateway)
@@ -137,6 +141,31 @@ static _Noreturn void become(const struct up_cluster *cluster, const struct up_n
     _exit(127);
 }
 
+static bool is_port_of_cluster(const struct up_cluster *cluster, int port)
+{
+    for (int own = cluster->port; own < cluster->port + up_process_count(cluster); own++)
+        if (port == own || port == real_host_peer_port(own))
+            return true;
+    return false;
+}
+
+/* 0 where it is taken: a node does without, rather than not start. */
+static int free_http_port(const struct up_cluster *cluster, const struct up_node *node)
+{
+    int port = cluster->http_port + node->port - cluster->port;
+    char text[32], why[256];
+    struct socket_address address;
+    snprintf(text, sizeof text, "127.0.0.1:%d", port);
+    if (cluster->http_port == 0 || is_port_of_cluster(cluster, port) ||
+        socket_address_parse(text, &address, why, sizeof why) != OK)
+        return 0;
+    int listener = socket_listen(&address);
+    if (listener < 0)
+        return 0;
+    close(listener);
+    return port;
+}
+
 bool up_node_start(struct up_cluster *cluster, struct up_node *node, char *why, size_t why_size)
 {
     char path[PATH_SIZE_MAX];
@@ -146,6 +175,7 @@ bool up_node_start(struct up_cluster *cluster, struct up_node *node, char *why, 
         snprintf(why, why_size, "cannot write %s: %s", path, strerror(errno));
         return false;
     }
+    node->http_port = free_http_port(cluster, node);
     pid_t parent = getpid();
     pid_t pid = fork();
     if (pid == 0)

@@ -12,6 +12,7 @@ enum { UP_NODES_MAX = 9 };
 struct up_node {
     uint32_t id;
     int port;
+    int http_port;          /* 0: none */
     pid_t pid;              /* 0: not running */
     int64_t started_ns;
     int64_t restart_at_ns;  /* not running: when to start it again */
@@ -24,6 +25,7 @@ struct up_cluster {
     int count;        /* of nodes */
     bool gateway;
     int port;         /* of the gateway, else of the first node */
+    int http_port;    /* the same for HTTP; 0: none */
     bool init;        /* the data root is new */
     bool restart;
     bool tls;

@@ -159,7 +159,8 @@ static void peers_json(const struct front_call *call, struct buffer *out)
         front_print(out, "%s{\"node\":%u,\"connected\":%s,", place > 0 ? "," : "", peer.node,
                     peer.connected ? "true" : "false");
         /* Rather a port of the other kind than none: who tries it is told what is wrong. */
-        bool tls = peer.tls_address.size > 0 && ((call->connection != NULL && call->connection->tls) || peer.plain_closed);
+        bool tls = peer.tls_address.size > 0 &&
+                   ((call->connection != NULL && call->connection->tls) || peer.plain_closed);
         name_address(call, tls ? peer.tls_address : peer.client_address, out);
         name_number(out, "incarnation", peer.incarnation);
         name_number(out, "suspicion", peer.suspicion);
@@ -241,7 +242,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     name_text(out, "cluster", front->options.cluster_name);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
-    name_address(call, front_own_address(call->connection), out);
+    name_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""), out);
     front_print(out, ",\"uptime_ms\":%lld,", (long long)((front->now_ns - front->started_ns) / NS_PER_MS));
     front_print(out, "\"clock_error_ms\":%lld,", clock_error_ms(front, node_id(front->node)));
     char waits[512];

@@ -462,6 +462,11 @@ struct report *real_host_report(struct real_host *host)
     return &host->report;
 }
 
+const struct tls_settings *real_host_tls(const struct real_host *host)
+{
+    return host->tls;
+}
+
 uv_loop_t *real_host_loop(const struct real_host *host)
 {
     return (uv_loop_t *)&host->loop;

@@ -127,6 +127,8 @@ void real_host_wake(struct real_host *host);
 struct node *real_host_node(const struct real_host *host);
 struct front *real_host_front(const struct real_host *host);
 struct report *real_host_report(struct real_host *host);
+/* Until the next turn. */
+const struct tls_settings *real_host_tls(const struct real_host *host);
 uv_loop_t *real_host_loop(const struct real_host *host);
 
 #endif

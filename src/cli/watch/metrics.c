@@ -1,0 +1,191 @@
+/* Metrics (metrics.h). A new one is a line of the table. They are served without a password, so no label holds what a
+ * client has stored or made up. */
+#include "cli/watch/metrics.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "base/durations.h"
+#include "cli/watch/findings.h"
+
+enum scope { NODE, GROUP, PEER, FAMILY };
+enum unit { PLAIN, MS, US, TRUTH, DURATIONS };
+
+/* One whose name ends in _total is a counter. One whose figure is missing is left out. */
+static const struct metric {
+    const char *name;
+    enum scope scope;
+    enum unit unit;
+    const char *path, *help;
+    /* A family: all fields of the object at `path` that begin with `prefix`; the rest of their names is the label. */
+    const char *prefix, *label, *inner;
+} metrics[] = {
+    /* clang-format off */
+    {"has_leader", GROUP, TRUTH, "leader", .help = "Whether this node knows who orders the group"},
+    {"leader", GROUP, PLAIN, "leader", .help = "The node that orders the group; 0: none is known"},
+    {"term", GROUP, PLAIN, "term", .help = "Term, ballot or view"},
+    {"members", GROUP, PLAIN, "members", .help = "Members of the group"},
+    {"voter", GROUP, PLAIN, "voter", .help = "Whether this member counts"},
+    {"level", GROUP, PLAIN, "level", .help = "Level that the group has agreed on"},
+    {"commit_index", GROUP, PLAIN, "commit", .help = "Highest index known to be committed"},
+    {"applied_index", GROUP, PLAIN, "applied", .help = "Highest index executed here"},
+    {"checkpoint_index", GROUP, PLAIN, "checkpoint_index", .help = "Index of the latest durable checkpoint"},
+    {"pending_updates", GROUP, PLAIN, "pending_updates", .help = "Writes not yet answered"},
+    {"pending_reads", GROUP, PLAIN, "pending_reads", .help = "Reads not yet answered"},
+    {"keys", GROUP, PLAIN, "items", .help = "Keys of the group"},
+    {"data_bytes", GROUP, PLAIN, "bytes", .help = "Memory that the group's data takes"},
+
+    {"peer_connected", PEER, PLAIN, "connected", .help = "Whether there is a connection to the peer"},
+    {"peer_round_trip_seconds", PEER, DURATIONS, "round_trips", .help = "Round trips through the network and both nodes"},
+    {"peer_connections_lost_total", PEER, PLAIN, "losses", .help = "Connections to the peer that ended"},
+    {"peer_unsent_bytes", PEER, PLAIN, "output_bytes", .help = "Bytes that wait to be sent to the peer"},
+    {"peer_dropped_messages_total", PEER, PLAIN, "dropped", .help = "Messages that the peer could not be sent"},
+    {"peer_wrong_answers_total", PEER, PLAIN, "wrong_answers", .help = "Answers that this gateway outvoted"},
+    {"peer_received_bytes_total", NODE, PLAIN, "counters.bytes_in", .help = "Bytes from other nodes"},
+    {"peer_sent_bytes_total", NODE, PLAIN, "counters.bytes_out", .help = "Bytes to other nodes"},
+    {"rejected_messages_total", FAMILY, PLAIN, "counters.rejected", "Messages that were not taken", "", "reason", NULL},
+
+    {"wal_fsync_duration_seconds", NODE, DURATIONS, "disk.writes", .help = "Durable writes"},
+    {"wal_waiting_seconds", NODE, US, "disk.waiting_us", .help = "Age of the durable write under way"},
+    {"wal_written_bytes_total", NODE, PLAIN, "disk.written_bytes", .help = "Bytes written to the log"},
+    {"disk_size_bytes", NODE, PLAIN, "disk.bytes", .help = "Size of the data directory's file system"},
+    {"disk_free_bytes", NODE, PLAIN, "disk.free_bytes", .help = "Room on the data directory's file system"},
+    {"checkpoints_total", NODE, PLAIN, "counters.checkpoints", .help = "Checkpoints written"},
+    {"checkpoints_failed_total", NODE, PLAIN, "counters.checkpoints_failed", .help = "Checkpoints given up"},
+    {"checkpoints_adopted_total", NODE, PLAIN, "counters.adoptions", .help = "Checkpoints taken from other nodes"},
+
+    {"commands_total", FAMILY, PLAIN, "info", "Commands answered", "cmdstat_", "command", "calls"},
+    {"commands_failed_total", FAMILY, PLAIN, "info", "Commands that failed", "cmdstat_", "command", "failed_calls"},
+    {"command_seconds_total", FAMILY, US, "info", "Time that clients waited", "cmdstat_", "command", "usec"},
+    {"error_replies_total", NODE, PLAIN, "info.total_error_replies", .help = "Answers that were errors"},
+    {"requests_refused_total", NODE, PLAIN, "counters.refused", .help = "Requests that certainly were not executed"},
+    {"requests_indeterminate_total", NODE, PLAIN, "counters.indeterminate", .help = "Requests of unknown outcome"},
+    {"clients", NODE, PLAIN, "info.connected_clients", .help = "Connected clients"},
+    {"clients_max", NODE, PLAIN, "info.maxclients", .help = "The setting maxclients"},
+    {"clients_blocked", NODE, PLAIN, "info.blocked_clients", .help = "Clients that wait in a blocking command"},
+    {"connections_total", NODE, PLAIN, "clients.connections", .help = "Connections of clients accepted"},
+    {"connections_refused_total", NODE, PLAIN, "clients.refused", .help = "Connections of clients refused"},
+    {"client_received_bytes_total", NODE, PLAIN, "clients.bytes_in", .help = "Bytes from clients"},
+    {"client_sent_bytes_total", NODE, PLAIN, "clients.bytes_out", .help = "Bytes to clients"},
+    {"limit_refused_total", FAMILY, PLAIN, "info", "Refusals over a limit", "limit_refused_", "limit", NULL},
+    {"acl_access_denied_total", FAMILY, PLAIN, "info", "Refusals for lack of rights", "acl_access_denied_", "reason", NULL},
+    {"keyspace_hits_total", NODE, PLAIN, "info.keyspace_hits", .help = "Keys that were found"},
+    {"keyspace_misses_total", NODE, PLAIN, "info.keyspace_misses", .help = "Keys that were not found"},
+    {"expired_keys_total", NODE, PLAIN, "info.expired_keys", .help = "Keys that expired"},
+    {"evicted_keys_total", NODE, PLAIN, "info.evicted_keys", .help = "Keys that gave way at maxmemory"},
+
+    {"uptime_seconds", NODE, MS, "uptime_ms", .help = "Time since the node started"},
+    {"clock_error_seconds", NODE, MS, "clock_error_ms", .help = "Lead over the clocks of a majority; 0 within a second"},
+    {"resident_memory_bytes", NODE, PLAIN, "info.used_memory_rss", .help = "Memory of the process"},
+    {"maxmemory_bytes", NODE, PLAIN, "info.maxmemory", .help = "The setting maxmemory; 0: no limit"},
+    {"cpu_user_seconds_total", NODE, PLAIN, "info.used_cpu_user", .help = "Processor time in the program"},
+    {"cpu_system_seconds_total", NODE, PLAIN, "info.used_cpu_sys", .help = "Processor time in the kernel"},
+    {"log_lines_dropped_total", NODE, PLAIN, "log_lines_dropped", .help = "Lines that standard error did not take"},
+    {"tls_certificate_expires_in_seconds", NODE, PLAIN, "info.tls_certificate_expires_in_seconds",
+     .help = "Time until the node's certificate expires"},
+    /* clang-format on */
+};
+
+/* Names and values in turn, up to a NULL. */
+#define LABELS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static void write_sample(FILE *out, const char *name, const char *suffix, const char *const *labels, double value)
+{
+    fprintf(out, "lockstep_%s%s", name, suffix);
+    for (const char *const *label = labels; *label != NULL; label += 2) {
+        fprintf(out, "%c%s=\"", label == labels ? '{' : ',', label[0]);
+        for (const char *at = label[1]; *at != '\0'; at++) {
+            if (strchr("\\\"\n", *at) != NULL)
+                putc('\\', out);
+            putc(*at == '\n' ? 'n' : *at, out);
+        }
+        fputs(label[2] == NULL ? "\"}" : "\"", out);
+    }
+    fprintf(out, " %.15g\n", value);
+}
+
+static void write_head(FILE *out, const char *name, const char *type, const char *help)
+{
+    fprintf(out, "# HELP lockstep_%s %s.\n# TYPE lockstep_%s %s\n", name, help, name, type);
+}
+
+/* With one label at most. */
+static void write_histogram(FILE *out, const char *name, const char *const *labels, const json_t *durations)
+{
+    double count = 0;
+    for (unsigned i = 0; i < DURATIONS_BUCKETS; i++) {
+        char bound[32] = "+Inf";
+        if (i < DURATIONS_BUCKETS - 1)
+            snprintf(bound, sizeof bound, "%g", DURATIONS_FIRST_NS / 1e9 * (1u << i));
+        count += json_number_value(json_array_get(figure_at(durations, "buckets"), i));
+        write_sample(out, name, "_bucket", LABELS("le", bound, labels[0], labels[1]), count);
+    }
+    write_sample(out, name, "_sum", labels, figure(durations, "sum_us") / 1e6);
+    write_sample(out, name, "_count", labels, count);
+}
+
+static void write_figure(FILE *out, const struct metric *metric, const json_t *object, const char *path,
+                         const char *const *labels)
+{
+    double value = figure(object, path) / (metric->unit == MS ? 1e3 : metric->unit == US ? 1e6 : 1);
+    if (metric->unit == DURATIONS && figure_at(object, path) != NULL)
+        write_histogram(out, metric->name, labels, figure_at(object, path));
+    else if (!isnan(value))
+        write_sample(out, metric->name, "", labels, metric->unit == TRUTH ? value != 0 : value);
+}
+
+static void write_family(FILE *out, const struct metric *metric, json_t *fields)
+{
+    size_t skipped = strlen(metric->prefix);
+    for (void *at = json_object_iter(fields); at != NULL; at = json_object_iter_next(fields, at)) {
+        const char *name = json_object_iter_key(at);
+        if (strncmp(name, metric->prefix, skipped) == 0)
+            write_figure(out, metric, metric->inner != NULL ? json_object_iter_value(at) : fields,
+                         metric->inner != NULL ? metric->inner : name, LABELS(metric->label, name + skipped));
+    }
+}
+
+static void write_metric(FILE *out, const struct metric *metric, const json_t *figures)
+{
+    const char *type = strstr(metric->name, "_total") != NULL ? "counter" : "gauge";
+    write_head(out, metric->name, metric->unit == DURATIONS ? "histogram" : type, metric->help);
+    switch (metric->scope) {
+    case NODE:
+        write_figure(out, metric, figures, metric->path, LABELS(NULL));
+        break;
+    case GROUP:
+        FOR_EACH (group, figure_at(figures, "groups"))
+            write_figure(out, metric, group, metric->path,
+                         LABELS("group", figure_text(group, "name"), "protocol", figure_text(group, "protocol")));
+        break;
+    case PEER:
+        FOR_EACH (peer, figure_at(figures, "peers")) {
+            struct amount id = amount_of_count(figure(peer, "node"));
+            write_figure(out, metric, peer, metric->path, LABELS("peer", id.text));
+        }
+        break;
+    case FAMILY:
+        write_family(out, metric, figure_at(figures, metric->path));
+        break;
+    }
+}
+
+void metrics_write(FILE *out, const json_t *figures, const json_t *findings)
+{
+    struct amount id = amount_of_count(figure(figures, "node"));
+    write_head(out, "node_info", "gauge", "Which node this is");
+    write_sample(
+        out, "node_info", "",
+        LABELS("node", id.text, "cluster", figure_text(figures, "cluster"), "version", figure_text(figures, "version")),
+        1);
+    write_head(out, "findings", "gauge", "What lockstep doctor finds by this node's figures alone");
+    for (enum finding kind = 0; kind < FINDING_COUNT; kind++) {
+        unsigned count = 0;
+        FOR_EACH (finding, findings)
+            count += strcmp(figure_text(finding, "kind"), finding_name(kind)) == 0;
+        write_sample(out, "findings", "", LABELS("kind", finding_name(kind), "severity", finding_severity(kind)),
+                     count);
+    }
+    for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++)
+        write_metric(out, &metrics[i], figures);
+}

@@ -1,0 +1,164 @@
+/* The dashboard. It has no rights of its own: it asks all nodes, its own too, as a client that logs in with what the
+ * browser gave. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/resource.h>
+
+#include "base/error.h"
+#include "cli/watch/dashboard_files.h"
+#include "cli/watch/overview.h"
+#include "cli/watch/pages.h"
+#include "cli/watch/recent_diagram.h"
+#include "front/front_text.h"
+#include "lab/trace/trace_journal.h"
+
+enum { TIMEOUT_MS = 1500, DIAGRAM_SECONDS = 180, DIAGRAM_NICENESS = 10 };
+
+static const char HTML[] = "text/html; charset=utf-8";
+
+/* ---- who may see it ---- */
+
+static bool comes_from_this_machine(const struct page *page)
+{
+    const struct sockaddr *from =
+        MHD_get_connection_info(page->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    struct socket_address address = {.size = from->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6)
+                                                                         : sizeof(struct sockaddr_in)};
+    memcpy(&address.storage, from, address.size);
+    return socket_address_is_loopback(&address);
+}
+
+/* Any web site can let its own name stand for this machine, and read the answers through its visitor's browser. */
+static bool uses_foreign_name(const struct page *page)
+{
+    const char *host = MHD_lookup_connection_value(page->connection, MHD_HEADER_KIND, "Host");
+    if (host == NULL || host[0] == '[')
+        return false;
+    size_t size = strcspn(host, ":");
+    return strspn(host, "0123456789.") != size && !front_same(span_of(host, size), "localhost");
+}
+
+/* The node sees this process as its client, so what it would hold against the browser is looked at here. */
+static const char *objection(const struct page *page)
+{
+    const struct entrance *entrance = &page->look.entrance;
+    bool near = comes_from_this_machine(page);
+    if (entrance->reach.tls && !near)
+        return "this node takes clients by TLS only, and its dashboard is not encrypted: reach it on 127.0.0.1, through "
+               "an SSH tunnel or a proxy that adds TLS, or use `lockstep top`";
+    if (entrance->wants_password)
+        return NULL;
+    if (entrance->wants_certificate)
+        return "this node knows its clients by certificates, which the dashboard cannot check: set a password, or use "
+               "`lockstep top`";
+    if (page->watch->options->protected_mode && (!near || uses_foreign_name(page)))
+        return "this node is in protected mode and has no password, so its dashboard is shown only on its own machine, "
+               "as localhost or 127.0.0.1: set a password, or start it with --protected-mode no";
+    return NULL;
+}
+
+static unsigned refuse_for(struct page *page, int error, const char *why)
+{
+    if (error != ERROR_PERMISSION)
+        return page_refuse(page, error == ERROR_NOT_FOUND ? MHD_HTTP_NOT_FOUND : MHD_HTTP_SERVICE_UNAVAILABLE, why);
+    fputs("log in as a user of the server; with requirepass that is `default`\n", page->out);
+    return page_refuse(page, MHD_HTTP_UNAUTHORIZED, why);
+}
+
+typedef unsigned survey_writer(struct page *page, const struct surveyor *surveyor, const json_t *nodes);
+
+static unsigned with_survey(struct page *page, survey_writer *write)
+{
+    if (page_unseen(page) != NULL)
+        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
+    if (objection(page) != NULL)
+        return page_refuse(page, MHD_HTTP_FORBIDDEN, objection(page));
+    char why[SURVEY_WHY_SIZE], *password = NULL;
+    char *user = MHD_basic_auth_get_username_password(page->connection, &password);
+    struct entrance *entrance = &page->look.entrance;
+    entrance->reach.sni = entrance->node_name[0] != '\0' ? entrance->node_name : NULL;
+    struct surveyor surveyor = {&entrance->reach, user, password, TIMEOUT_MS};
+    json_t *nodes;
+    int error = survey_cluster(&surveyor, entrance->address, &nodes, why);
+    unsigned status = error == OK ? write(page, &surveyor, nodes) : refuse_for(page, error, why);
+    json_decref(nodes);
+    if (password != NULL)
+        explicit_bzero(password, strlen(password));
+    MHD_free(user);
+    MHD_free(password);
+    return status;
+}
+
+/* ---- the pages ---- */
+
+static unsigned write_file(struct page *page, const char *type, const unsigned char *bytes, size_t size)
+{
+    page->type = type;
+    fwrite(bytes, 1, size, page->out);
+    return MHD_HTTP_OK;
+}
+
+unsigned page_style(struct page *page)
+{
+    return write_file(page, "text/css; charset=utf-8", dashboard_style, dashboard_style_size);
+}
+
+unsigned page_script(struct page *page)
+{
+    return write_file(page, "text/javascript; charset=utf-8", dashboard_script, dashboard_script_size);
+}
+
+static unsigned write_frame(struct page *page, const struct surveyor *surveyor, const json_t *nodes)
+{
+    (void)surveyor, (void)nodes;
+    return write_file(page, HTML, dashboard_page, dashboard_page_size);
+}
+
+/* It holds no data, but here the browser asks for the password, once for all pages. */
+unsigned page_dashboard(struct page *page)
+{
+    return with_survey(page, write_frame);
+}
+
+static unsigned write_overview(struct page *page, const struct surveyor *surveyor, const json_t *nodes)
+{
+    (void)surveyor;
+    json_t *overview = overview_of(nodes);
+    page->type = "application/json";
+    json_dumpf(overview, page->out, JSON_COMPACT);
+    json_decref(overview);
+    return MHD_HTTP_OK;
+}
+
+unsigned page_overview(struct page *page)
+{
+    return with_survey(page, write_overview);
+}
+
+static unsigned write_diagram(struct page *page, const struct surveyor *surveyor, const json_t *nodes)
+{
+    const char *group = MHD_lookup_connection_value(page->connection, MHD_GET_ARGUMENT_KIND, "group");
+    const char *span = MHD_lookup_connection_value(page->connection, MHD_GET_ARGUMENT_KIND, "seconds");
+    char why[SURVEY_WHY_SIZE];
+    uint64_t seconds = DIAGRAM_SECONDS;
+    if (span != NULL && (!front_number(span_string(span), &seconds) || seconds == 0 || seconds > JOURNAL_SECONDS_MAX)) {
+        snprintf(why, sizeof why, "seconds takes a number from 1 to %d", JOURNAL_SECONDS_MAX);
+        return page_refuse(page, MHD_HTTP_BAD_REQUEST, why);
+    }
+    if (atomic_exchange(&page->watch->drawing, true))
+        return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "a node draws one diagram at a time: reload in a moment");
+    (void)setpriority(PRIO_PROCESS, 0, DIAGRAM_NICENESS); /* under Linux, of this thread alone */
+    int error = recent_diagram_write(page->out, surveyor, nodes, group != NULL ? group : "default", (uint32_t)seconds,
+                                     why);
+    atomic_store(&page->watch->drawing, false);
+    if (error != OK)
+        return refuse_for(page, error, why);
+    page->type = HTML;
+    return MHD_HTTP_OK;
+}
+
+unsigned page_diagram(struct page *page)
+{
+    return with_survey(page, write_diagram);
+}

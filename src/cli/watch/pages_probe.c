@@ -1,0 +1,79 @@
+/* /livez, /readyz and /metrics. */
+#include <string.h>
+
+#include "cli/watch/findings.h"
+#include "cli/watch/metrics.h"
+#include "cli/watch/pages.h"
+
+struct check {
+    const char *name;
+    const char *failure; /* NULL: it holds */
+};
+
+/* In the form that Kubernetes and etcd have: each check is listed with ?verbose, or when one fails. */
+static unsigned write_checks(struct page *page, const struct check *checks, size_t count)
+{
+    bool good = true, verbose = MHD_lookup_connection_value_n(page->connection, MHD_GET_ARGUMENT_KIND, "verbose",
+                                                              strlen("verbose"), NULL, NULL) == MHD_YES;
+    for (size_t i = 0; i < count; i++)
+        good = good && checks[i].failure == NULL;
+    for (size_t i = 0; i < count && (verbose || !good); i++) {
+        if (checks[i].failure == NULL)
+            fprintf(page->out, "[+]%s ok\n", checks[i].name);
+        else
+            fprintf(page->out, "[-]%s failed: %s\n", checks[i].name, checks[i].failure);
+    }
+    fputs(good ? "ok\n" : "failed\n", page->out);
+    return good ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+}
+
+static json_t *own_findings(const struct page *page)
+{
+    json_t *nodes = json_pack("[O]", page->look.figures), *findings = findings_of(nodes);
+    json_decref(nodes);
+    return findings;
+}
+
+static const char *found(const json_t *findings, enum finding kind)
+{
+    FOR_EACH (finding, findings)
+        if (strcmp(figure_text(finding, "kind"), finding_name(kind)) == 0)
+            return figure_text(finding, "what");
+    return NULL;
+}
+
+/* A node that reads its data is alive: to restart it would not help. */
+unsigned page_livez(struct page *page)
+{
+    return write_checks(page, &(struct check){"loop", page->look.outcome == LOOK_STALLED ? page_unseen(page) : NULL},
+                        1);
+}
+
+unsigned page_readyz(struct page *page)
+{
+    if (page_unseen(page) != NULL)
+        return write_checks(page, &(struct check){"loop", page_unseen(page)}, 1);
+    char why[LOOKOUT_TEXT_SIZE];
+    json_t *findings = own_findings(page);
+    const struct check checks[] = {
+        {"loop", NULL},
+        {"linearizable_read", lookout_read(page->watch->lookout, why) ? NULL : why},
+        {"disk", found(findings, FINDING_STALLED_DISK)},
+        {"log", found(findings, FINDING_FULL_DIRECTORY)},
+        {"vote", found(findings, FINDING_NO_VOTE)},
+    };
+    unsigned status = write_checks(page, checks, sizeof checks / sizeof checks[0]);
+    json_decref(findings);
+    return status;
+}
+
+unsigned page_metrics(struct page *page)
+{
+    if (page_unseen(page) != NULL)
+        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
+    json_t *findings = own_findings(page);
+    page->type = "text/plain; version=0.0.4; charset=utf-8";
+    metrics_write(page->out, page->look.figures, findings);
+    json_decref(findings);
+    return MHD_HTTP_OK;
+}

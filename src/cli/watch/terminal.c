@@ -1,0 +1,47 @@
+/* What `doctor` and `top` share (terminal.h). */
+#include "cli/watch/terminal.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/error.h"
+
+json_t *terminal_survey(const char *command, const struct terminal_wish *wish)
+{
+    struct surveyor surveyor = surveyor_of_process();
+    char local[32], why[SURVEY_WHY_SIZE];
+    json_t *nodes;
+    snprintf(local, sizeof local, "127.0.0.1:%u", wish->port);
+    const char *address = wish->address != NULL ? wish->address : local;
+    int error = survey_cluster(&surveyor, address, &nodes, why);
+    if (error == ERROR_PERMISSION)
+        fprintf(stderr, "lockstep %s: %s refuses: %s\nPut the password into REDISCLI_AUTH; --user names a user.\n",
+                command, address, why);
+    else if (error != OK)
+        fprintf(stderr, "lockstep %s: %s; is a node running at %s? -p PORT or -a HOST:PORT names another\n", command,
+                why, address);
+    return nodes;
+}
+
+bool terminal_is_screen(void)
+{
+    const char *kind = getenv("TERM");
+    return isatty(STDOUT_FILENO) == 1 && (kind == NULL || strcmp(kind, "dumb") != 0);
+}
+
+void terminal_styled(FILE *out, const char *style, const char *text)
+{
+    const char *plain = getenv("NO_COLOR");
+    if (terminal_is_screen() && (plain == NULL || plain[0] == '\0'))
+        fprintf(out, "\033[%sm%s\033[m", style, text);
+    else
+        fputs(text, out);
+}
+
+void terminal_finding(FILE *out, const json_t *finding)
+{
+    const char *severity = figure_text(finding, "severity");
+    terminal_styled(out, strcmp(severity, "critical") == 0 ? "1;31" : "1;33", severity);
+    fprintf(out, " %s: %s\n", figure_text(finding, "kind"), figure_text(finding, "what"));
+}

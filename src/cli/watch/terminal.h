@@ -1,0 +1,35 @@
+/* What `doctor` and `top` share: how they are pointed at a cluster, and how findings look as text. */
+#ifndef LOCKSTEP_CLI_WATCH_TERMINAL_H
+#define LOCKSTEP_CLI_WATCH_TERMINAL_H
+
+#include <stdio.h>
+
+#include "cli/watch/survey.h"
+
+struct terminal_wish {
+    uint32_t port;
+    const char *address; /* NULL: of the port on this machine */
+    bool json;
+};
+
+/* For a structure that begins with a terminal_wish. */
+/* clang-format off */
+#define TERMINAL_OPTIONS                                                                                               \
+    {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct terminal_wish, port), 1, 65535,                              \
+     .help = "of any node on this machine"},                                                                           \
+    {"address", 'a', OPTION_TEXT, "HOST:PORT", OPTION_AT(struct terminal_wish, address), 1, .help = "of any node"},    \
+    {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct terminal_wish, json),                                  \
+     .help = "for people or for programs"},                                                                            \
+    REACH_OPTIONS
+/* clang-format on */
+
+/* The survey; NULL, and standard error says why and what to do. */
+json_t *terminal_survey(const char *command, const struct terminal_wish *wish);
+/* Is standard output a terminal that takes escape sequences? */
+bool terminal_is_screen(void);
+/* The text in a style such as "1;31", where standard output shows styles. */
+void terminal_styled(FILE *out, const char *style, const char *text);
+/* One line, without what to do. */
+void terminal_finding(FILE *out, const json_t *finding);
+
+#endif

@@ -1,0 +1,166 @@
+/* The server of HTTP (watch.h). Each connection has a thread, so a page may wait for other nodes. */
+#include "cli/watch/watch.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "cli/watch/pages.h"
+
+enum { CONNECTIONS_MAX = 64, CONNECTIONS_OF_ONE_MAX = 32, IDLE_S = 10, STACK_BYTES = 1 << 20 };
+
+static const struct {
+    const char *path;
+    page_writer *write;
+} pages[] = {
+    {"/livez", page_livez},         {"/readyz", page_readyz},       {"/metrics", page_metrics},
+    {"/", page_dashboard},          {"/overview", page_overview},   {"/diagram", page_diagram},
+    {"/dashboard.css", page_style}, {"/dashboard.js", page_script},
+};
+
+static unsigned write_page(struct page *page, const char *method, const char *path)
+{
+    if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
+        return page_refuse(page, MHD_HTTP_METHOD_NOT_ALLOWED, "nothing can be changed here: use GET");
+    for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++) {
+        if (strcmp(pages[i].path, path) != 0)
+            continue;
+        page->look = lookout_look(page->watch->lookout);
+        unsigned status = pages[i].write(page);
+        look_free(&page->look);
+        return status;
+    }
+    return page_refuse(page, MHD_HTTP_NOT_FOUND, "there are /, /diagram, /overview, /livez, /readyz and /metrics");
+}
+
+static void add_headers(struct MHD_Response *response, const struct page *page, unsigned status)
+{
+    MHD_add_response_header(response, "Content-Type", page->type);
+    MHD_add_response_header(response, "Cache-Control", "no-store");
+    MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    MHD_add_response_header(response, "X-Frame-Options", "DENY");
+    if (status == MHD_HTTP_UNAUTHORIZED)
+        MHD_add_response_header(response, "WWW-Authenticate", "Basic realm=\"lockstep\", charset=\"UTF-8\"");
+    if (status == MHD_HTTP_METHOD_NOT_ALLOWED)
+        MHD_add_response_header(response, "Allow", "GET, HEAD");
+}
+
+/* Answers as soon as the headers are there: no body is read, and the connection, with its thread, ends afterwards. */
+static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *path,
+                                  const char *method, const char *version, const char *upload, size_t *upload_size,
+                                  void **own)
+{
+    (void)version, (void)upload, (void)upload_size, (void)own;
+    char *body = NULL;
+    size_t size = 0;
+    struct page page = {context, connection, open_memstream(&body, &size), .type = "text/plain; charset=utf-8"};
+    if (page.out == NULL)
+        return MHD_NO;
+    unsigned status = write_page(&page, method, path);
+    struct MHD_Response *response = fclose(page.out) == 0
+                                        ? MHD_create_response_from_buffer(size, body, MHD_RESPMEM_MUST_FREE)
+                                        : NULL;
+    if (response == NULL) {
+        free(body);
+        return MHD_NO;
+    }
+    add_headers(response, &page, status);
+    enum MHD_Result result = MHD_queue_response(connection, status, response);
+    MHD_destroy_response(response);
+    return result;
+}
+
+/* 0, or an errno. Signals stay with the loop's thread. */
+static int start(struct watch *watch)
+{
+    int listener = socket_listen(&watch->address);
+    if (listener < 0)
+        return errno;
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    struct MHD_OptionItem options[] = {
+        {MHD_OPTION_LISTEN_SOCKET, listener, NULL},
+        {MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL},
+        {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_OF_ONE_MAX, NULL},
+        {MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, NULL},
+        {MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, NULL},
+        {MHD_OPTION_END, 0, NULL},
+    };
+    watch->daemon = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC, 0,
+                                     NULL, NULL, on_request, watch, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return watch->daemon != NULL ? 0 : ENOMEM;
+}
+
+static int choose_address(struct watch *watch, char *why, size_t why_size)
+{
+    const struct host_options *options = watch->options;
+    const char *host = options->http_host;
+    char given[2 * SOCKET_HOST_SIZE_MAX], reason[512];
+    if (host != NULL)
+        snprintf(given, sizeof given, strchr(host, ':') != NULL && host[0] != '[' ? "[%s]:%u" : "%s:%u", host,
+                 options->http_port);
+    int status = socket_address_resolve(host != NULL ? given : options->listen, &watch->address, reason, sizeof reason);
+    if (status == OK)
+        socket_address_set_port(&watch->address, (uint16_t)options->http_port);
+    else
+        snprintf(why, why_size, "%s: %s", host != NULL ? "--http-host takes a host without a port" : "--listen",
+                 reason);
+    return status;
+}
+
+int watch_open(struct watch *watch, const struct host_options *options, bool at_once, char *why, size_t why_size)
+{
+    *watch = (struct watch){.options = options, .listener = -1};
+    if (options->http_port == 0)
+        return OK;
+    int status = choose_address(watch, why, why_size);
+    if (status != OK)
+        return status;
+    watch->lookout = lookout_create(options->listen);
+    if (watch->lookout == NULL)
+        return ERROR_NO_MEMORY;
+    if (at_once)
+        (void)start(watch); /* the process that this one takes over from may still have the port */
+    return OK;
+}
+
+int watch_attach(struct watch *watch, struct real_host *host, char *why, size_t why_size)
+{
+    node_journal_open(&watch->journal, host, watch->lookout != NULL);
+    if (watch->lookout == NULL)
+        return OK;
+    int error = watch->daemon != NULL ? 0 : start(watch);
+    if (error == 0 && lookout_attach(watch->lookout, host))
+        return OK;
+    char address[SOCKET_ADDRESS_TEXT_SIZE_MAX];
+    socket_address_print(&watch->address, address, sizeof address);
+    snprintf(why, why_size, "cannot serve HTTP on %s: %s; choose another --http-port or --http-host", address,
+             strerror(error != 0 ? error : ENOMEM));
+    return ERROR_IO;
+}
+
+void watch_detach(struct watch *watch)
+{
+    node_journal_close(&watch->journal);
+    if (watch->lookout != NULL)
+        lookout_detach(watch->lookout);
+    if (watch->daemon != NULL)
+        watch->listener = MHD_quiesce_daemon(watch->daemon);
+    if (watch->listener >= 0) /* the daemon's thread may still poll it, so it is closed later */
+        shutdown(watch->listener, SHUT_RDWR);
+}
+
+void watch_close(struct watch *watch)
+{
+    if (watch->daemon != NULL)
+        MHD_stop_daemon(watch->daemon);
+    if (watch->listener >= 0)
+        close(watch->listener);
+    if (watch->lookout != NULL)
+        lookout_free(watch->lookout);
+}

@@ -1,0 +1,200 @@
+// Shows /overview (src/cli/watch/overview.c) once a second. It judges nothing, and what it is told stays text.
+
+const INTERVAL_MS = 1000;
+const PATIENCE_MS = 10000;
+const TREND_POINTS = 120;
+
+const byId = (id) => document.getElementById(id);
+
+function element(tag, properties, ...children) {
+  const made = Object.assign(document.createElement(tag), properties);
+  made.append(...children);
+  return made;
+}
+
+function shape(tag, attributes, ...children) {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  made.append(...children);
+  return made;
+}
+
+// Changes only what differs, so that a selection, the focus or a click under way survives.
+function update(parent, children) {
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+  children.forEach((child, place) => {
+    const old = parent.childNodes[place];
+    if (!old) parent.append(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) update(old, [...child.childNodes]);
+    else old.replaceWith(child);
+  });
+}
+
+// ---- amounts ----
+
+function amount(value, step, units) {
+  if (value === undefined) return "–";
+  let unit = 0;
+  for (; value >= step && unit < units.length - 1; unit++) value /= step;
+  return `${value.toFixed(unit > 0 && value < 10 ? 1 : 0)} ${units[unit]}`;
+}
+
+const duration = (us) => amount(us, 1000, ["µs", "ms", "s"]);
+const bytes = (size) => amount(size, 1024, ["B", "KiB", "MiB", "GiB", "TiB"]);
+const count = (number) => number?.toLocaleString("en") ?? "–";
+const age = (s) => (s < 2 * 86400 ? amount(s, 60, ["s", "min", "h"]) : `${Math.floor(s / 86400)} days`);
+
+function moment(s) {
+  const date = new Date(s * 1000);
+  return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
+}
+
+// ---- parts ----
+
+const pill = (tone, text, title = "") => element("span", { className: `pill ${tone}`, title }, text);
+const empty = (text) => element("p", { className: "empty" }, text);
+
+// `columns` has a function of the row for each title.
+function table(rows, whenEmpty, columns) {
+  if (rows.length === 0) return empty(whenEmpty);
+  const line = (tag, cells) => element("tr", {}, ...cells.map((cell) => element(tag, {}, cell)));
+  const cellsOf = (row) => Object.values(columns).map((cell) => cell(row));
+  return element("table", {}, line("th", Object.keys(columns)), ...rows.map((row) => line("td", cellsOf(row))));
+}
+
+const trends = new Map();
+
+function trend(member, field, title, format) {
+  const key = `${member.node} ${field}`;
+  const value = member[field] ?? 0;
+  const values = [...(trends.get(key) ?? [value]), value].slice(-TREND_POINTS);
+  trends.set(key, values);
+  const most = Math.max(1, ...values);
+  const points = values.map((each, place) => `${place / (values.length - 1)},${1 - (0.85 * each) / most}`).join(" ");
+  const curve = [shape("polygon", { points: `0,1 ${points} 1,1` }), shape("polyline", { points })];
+  const chart = shape("svg", { viewBox: "0 0 1 1", preserveAspectRatio: "none", "aria-hidden": true }, ...curve);
+  return element("div", {}, element("small", {}, title), element("b", {}, format(member[field])), chart);
+}
+
+function memberFigures(member) {
+  const facts = Object.entries({
+    clients: count(member.clients),
+    "worst write": duration(member.write_worst_us),
+    memory: bytes(member.memory_bytes),
+    "disk free": bytes(member.free_bytes),
+    "up for": age(member.uptime_ms / 1000),
+    version: member.version,
+  }).map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value)));
+  const commands = trend(member, "commands_per_s", "commands a second", count);
+  const writes = trend(member, "write_usual_us", "durable write", duration);
+  return [element("div", { className: "trends" }, commands, writes), element("dl", {}, ...facts)];
+}
+
+function memberCard(member, { findings, groups }) {
+  const className = findings.find(({ node }) => node === member.node)?.severity ?? "";
+  const role = pill(groups[0]?.leader === member.node ? "leads" : "", member.role);
+  const head = element("h2", {}, `node ${member.node}`, element("small", {}, member.address), role);
+  return element("article", { className }, head, ...(member.silent ? [empty(member.silent)] : memberFigures(member)));
+}
+
+function findingCard({ severity, kind, what, advice }) {
+  return element("article", { className: severity }, pill(severity, kind), " ", what, element("p", {}, advice));
+}
+
+function groupTable(groups) {
+  return table(groups, "No member answers.", {
+    name: (group) => element("b", {}, group.name),
+    protocol: (group) => group.protocol,
+    leader: (group) => (group.leader ? pill("leads", `node ${group.leader}`) : "none"),
+    voting: (group) => element("span", {}, group.voting, element("small", {}, ` of ${group.members}`)),
+    term: (group) => count(group.term),
+    committed: (group) => count(group.commit),
+    keys: (group) => count(group.keys),
+    data: (group) => bytes(group.bytes),
+    "": ({ name }) => element("a", { href: `diagram?group=${encodeURIComponent(name)}`, target: "_blank" }, "diagram"),
+  });
+}
+
+function linkPill(link) {
+  if (!link) return "";
+  if (link.usual_us === undefined) return link.fault ? pill("critical", "cut", link.fault) : "–";
+  const title = link.fault || `at worst ${duration(link.worst_us)}`;
+  return pill(link.fault ? "warning" : "good", duration(link.usual_us), title);
+}
+
+function linkTable(links) {
+  const ends = (end) => [...new Set(links.map((link) => link[end]))].sort((a, b) => a - b);
+  const columns = { from: (from) => from };
+  for (const to of ends("to"))
+    columns[`to ${to}`] = (from) => linkPill(links.find((link) => link.from === from && link.to === to));
+  return table(ends("from"), "This node is alone.", columns);
+}
+
+function slowTable(commands) {
+  return table(commands, "None took longer than slowlog-log-slower-than.", {
+    when: (slow) => moment(slow.time_s),
+    node: (slow) => slow.node,
+    took: (slow) => duration(slow.took_us),
+    client: (slow) => slow.client,
+    command: (slow) => element("code", {}, slow.command),
+  });
+}
+
+function doubtTable(doubts) {
+  return table(doubts, "Nothing: every write has a known outcome.", {
+    node: (doubt) => doubt.node,
+    group: (doubt) => doubt.group ?? "any",
+    what: (doubt) => `${count(doubt.count)} ${doubt.what}`,
+  });
+}
+
+// ---- the page ----
+
+function showVerdict(tone, text) {
+  byId("verdict").className = `pill ${tone}`;
+  update(byId("verdict"), [new Text(text)]);
+  document.title = `${text} · ${byId("cluster").textContent}`;
+}
+
+function show(overview) {
+  const { findings } = overview;
+  const parts = {
+    cluster: [new Text(overview.cluster)],
+    findings: findings.map(findingCard),
+    members: overview.members.map((member) => memberCard(member, overview)),
+    groups: [groupTable(overview.groups)],
+    links: [linkTable(overview.links)],
+    slow: [slowTable(overview.slow)],
+    doubts: [doubtTable(overview.doubts)],
+  };
+  for (const [id, children] of Object.entries(parts)) update(byId(id), children);
+  if (findings.length === 0) showVerdict("good", "healthy");
+  else showVerdict(findings[0].severity, findings.length === 1 ? "1 finding" : `${findings.length} findings`);
+}
+
+function showTrouble(text) {
+  Object.assign(byId("trouble"), { hidden: !text, textContent: text });
+  document.querySelector("main").classList.toggle("stale", Boolean(text));
+  if (text) showVerdict("critical", "no answer");
+}
+
+// False: to ask again would only bring up the browser's question for the password again.
+async function look() {
+  try {
+    // Not relative to the page's address, which may hold a password: fetch refuses those.
+    const address = new URL("overview", location.origin + location.pathname);
+    const response = await fetch(address, { signal: AbortSignal.timeout(PATIENCE_MS) });
+    if (response.ok) show(await response.json());
+    showTrouble(response.ok ? "" : await response.text());
+    return response.status !== 401;
+  } catch (error) {
+    showTrouble(`This node does not answer (${error.message}), so the figures are old. Try another node's dashboard.`);
+    return true;
+  }
+}
+
+async function keepLooking() {
+  if (document.hidden || (await look())) setTimeout(keepLooking, INTERVAL_MS);
+}
+
+keepLooking();
