@@ -79,4 +79,14 @@ static inline int span_compare(struct span a, struct span b)
     return (a.size > b.size) - (a.size < b.size);
 }
 
+/* Takes `size` bytes from the front and returns where they begin; NULL, and nothing is taken, when there are fewer. */
+static inline const uint8_t *span_take(struct span *rest, size_t size)
+{
+    const uint8_t *taken = rest->data;
+    if (rest->size < size || taken == NULL)
+        return NULL;
+    *rest = (struct span){taken + size, rest->size - size};
+    return taken;
+}
+
 #endif

@@ -1,9 +1,9 @@
 /* Notes (note.h).
  *
  *   first block: 0 u32 crc of its bytes from 4 on    4 u16 version    6 u16 size    8 u64 magic "LKNOTE"
- *                16 u64 cluster    24 u32 node    28 u32 crc of the second block, 0 if there is none
+ *                16 u64 cluster    24 u32 node    28 u32 crc of the other blocks, 0 if there are none
  *                32 bytes, then zeros
- *   second block, of version 2: the rest of the bytes, then zeros
+ *   other blocks: the rest of the bytes, then zeros
  *
  * The version is the number of blocks: what fits into one is written as it has always been, and a program that knows
  * version 1 alone refuses the longer one by its version instead of reading half of it. */
@@ -18,13 +18,13 @@
 
 #define NOTE_MAGIC UINT64_C(0x000045544f4e4b4c)
 
-enum { HEAD_SIZE = 32, BLOCK_SIZE = DISK_ALIGNMENT, BLOCKS_MAX = 2 };
+enum { HEAD_SIZE = 32, BLOCK_SIZE = DISK_ALIGNMENT, BLOCKS_MAX = 15 };
 
 _Static_assert(BLOCKS_MAX * BLOCK_SIZE - HEAD_SIZE == NOTE_BYTES_MAX, "the blocks hold the longest note");
 
 static uint32_t blocks_of(size_t size)
 {
-    return size <= BLOCK_SIZE - HEAD_SIZE ? 1 : BLOCKS_MAX;
+    return (uint32_t)((HEAD_SIZE + size + BLOCK_SIZE - 1) / BLOCK_SIZE);
 }
 
 static void encode(uint64_t cluster, uint32_t node, struct span bytes, uint8_t *out)
@@ -65,8 +65,9 @@ static int read_blocks(struct disk *disk, uint32_t handle, uint64_t cluster, uin
     int result = check(blocks, cluster, node);
     if (result != OK || load_u16(blocks + 4) == 1)
         return result;
-    bool good = disk->read(disk, handle, BLOCK_SIZE, blocks + BLOCK_SIZE, BLOCK_SIZE) == OK &&
-                load_u32(blocks + 28) == crc32c(0, blocks + BLOCK_SIZE, BLOCK_SIZE);
+    size_t rest = (size_t)(load_u16(blocks + 4) - 1) * BLOCK_SIZE;
+    bool good = disk->read(disk, handle, BLOCK_SIZE, blocks + BLOCK_SIZE, rest) == OK &&
+                load_u32(blocks + 28) == crc32c(0, blocks + BLOCK_SIZE, rest);
     return good ? OK : ERROR_CORRUPT;
 }
 
