@@ -36,6 +36,7 @@ enum part_origin {
     PART_ADOPTED, /* others' that the checkpoint was taken over from, or the member's own before its disk was lost. What
                      it must not forget begins with the record at `position`, stored right before ADOPT */
     PART_UNTOLD,  /* one or the other: the file does not say */
+    PART_GIVEN,   /* others', which the member began with: all that it ever promised is in the records that follow */
 };
 
 enum start_kind {

@@ -112,6 +112,7 @@ static uint16_t origin_encode(enum part_origin origin)
     switch (origin) {
     case PART_OWN:
         return ORIGIN_OWN;
+    case PART_GIVEN:
     case PART_ADOPTED:
         return ORIGIN_ADOPTED;
     case PART_UNTOLD:

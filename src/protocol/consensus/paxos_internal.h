@@ -97,7 +97,7 @@ struct paxos {
     uint64_t adopt_slot; /* with which the checkpoint that is adopted ends */
 
     /* restart and recovery */
-    bool restore_damaged, restore_adopted, restore_part_seen, restore_begun;
+    bool restore_damaged, restore_given, restore_adopted, restore_part_seen, restore_begun;
     struct untold_part restore_untold;
     uint64_t restore_position; /* of the first record behind the part */
     uint64_t restore_commit; /* as the records tell */

@@ -31,7 +31,9 @@ static void restore_part(struct paxos *self, const struct event_restore *restore
     self->restore_part_seen = true;
     self->restore_position = restore->position;
     bool by_name = paxos_ablated(self, PAXOS_ABLATION_PART_BY_NAME);
-    self->restore_adopted = part.owner != self->peers.self_node || (restore->origin == PART_ADOPTED && !by_name);
+    self->restore_given = restore->origin == PART_GIVEN;
+    self->restore_adopted = part.owner != self->peers.self_node || self->restore_given ||
+                            (restore->origin == PART_ADOPTED && !by_name);
     paxos_window_reset(&self->window, self->restore_adopted ? part.slot + 1 : part.head);
     if (self->restore_adopted)
         return;
@@ -215,7 +217,7 @@ static bool promise_lost(const struct paxos *self)
 static bool records_are_lost(const struct paxos *self)
 {
     bool kept = self->restore_untold.either && self->window.head <= self->applied;
-    return self->restore_adopted ? self->state_position == 0 : kept && !self->restore_begun;
+    return self->restore_adopted ? self->state_position == 0 && !self->restore_given : kept && !self->restore_begun;
 }
 
 void paxos_start(struct paxos *self, const struct event *event, struct effects *out)
@@ -240,7 +242,8 @@ void paxos_start(struct paxos *self, const struct event *event, struct effects *
     paxos_match_anew(self);
     effect_note(out, self->recovering ? "START recovering" : "START", self->promised.round);
     election_timer_draw(&self->timer, event->now_ns);
-    if (self->peers.count == 1 && !self->recovering)
+    bool first = self->spec->first == self->spec->self && start->kind == START_FIRST;
+    if ((self->peers.count == 1 || first) && !self->recovering)
         self->timer.deadline_ns = event->now_ns; /* nobody else to wait for */
     election_timer_arm(&self->timer, out);
     if (self->recovering || refill_doubt(&self->refill, event, out))

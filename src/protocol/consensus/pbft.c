@@ -336,6 +336,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->self_node = spec->self;
     self->member_count = spec->member_count;
     self->self_place = (uint32_t)spec_member_place(spec, spec->self);
+    self->first_place = spec_member_place(spec, spec->first) > 0 ? (uint32_t)spec_member_place(spec, spec->first) : 0;
     self->k = (spec->member_count - 1) / 3;
     self->quorum = (spec->member_count + self->k) / 2 + 1;
     self->interval = pbft_interval(spec);

@@ -169,7 +169,7 @@ struct pbft {
     const struct group_spec *spec;
     struct pbft_peer *peers;
     uint32_t *others;
-    uint32_t self_node, self_place, member_count, k, quorum;
+    uint32_t self_node, first_place, self_place, member_count, k, quorum;
     uint64_t interval, window; /* K, L */
     uint64_t incarnation;
     int64_t now_ns, wall_ns;
@@ -262,7 +262,7 @@ static inline bool pbft_ablated(const struct pbft *self, uint32_t bit)
 /* Views count from 1. */
 static inline uint32_t pbft_primary_place(const struct pbft *self, uint64_t view)
 {
-    return (uint32_t)((view - 1) % self->member_count);
+    return (uint32_t)((view - 1 + self->first_place) % self->member_count);
 }
 static inline bool pbft_votes(const struct pbft *self)
 {

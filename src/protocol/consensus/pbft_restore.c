@@ -81,7 +81,7 @@ void pbft_restore(struct pbft *self, const struct event *event)
     const struct event_restore *restore = &event->restore;
     switch (restore->kind) {
     case RESTORE_PART:
-        self->forgot = true; /* the part holds no promises: a record of the state must follow */
+        self->forgot = restore->origin != PART_GIVEN; /* it holds no promises: a record of the state must follow */
         if (!pbft_part_read(self, restore->part, restore->index))
             self->part_lost = true;
         else
@@ -144,7 +144,7 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
     /* Its NEW-VIEW is forgotten, so it could not bring those into the view who have not heard of it. */
     if (pbft_leads(self) && self->view > 1)
         pbft_view_change(self, self->view + 1, out);
-    if (start->kind == START_FIRST)
+    if (start->kind == START_FIRST && self->executed == 0)
         pbft_status_arm(self, out); /* nobody lacks anything */
     else
         pbft_status_due(self, out);

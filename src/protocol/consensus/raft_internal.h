@@ -85,7 +85,7 @@ struct raft {
     uint64_t pending_term;    /* of that of the one under way */
 
     /* restart and recovery */
-    bool restore_damaged, restore_adopted, restore_part_seen, restore_begun;
+    bool restore_damaged, restore_adopted, restore_given, restore_part_seen, restore_begun;
     struct untold_part restore_untold;
     uint64_t restore_index, restore_term, restore_position, part_base_index;
     int64_t restore_time_ns;

@@ -43,7 +43,8 @@ static void restore_part(struct raft *self, const struct event_restore *restore)
     self->checkpoint_term = part.last_term;
     self->restore_position = restore->position;
     bool by_name = raft_ablated(self, RAFT_ABLATION_PART_BY_NAME);
-    if (part.node != self->peers.self_node || (restore->origin == PART_ADOPTED && !by_name)) {
+    self->restore_given = restore->origin == PART_GIVEN;
+    if (part.node != self->peers.self_node || self->restore_given || (restore->origin == PART_ADOPTED && !by_name)) {
         self->term = part.last_term; /* at least: the adopted entries are of this term */
         begin_behind_checkpoint(self);
         return;
@@ -240,7 +241,7 @@ static void align_log(struct raft *self, const struct event *event, struct effec
 static bool records_are_lost(const struct raft *self)
 {
     bool kept = self->restore_untold.either && self->part_base_index < self->restore_index;
-    return self->restore_adopted ? self->hard_position == 0 : kept && !self->restore_begun;
+    return self->restore_adopted ? self->hard_position == 0 && !self->restore_given : kept && !self->restore_begun;
 }
 
 void raft_start(struct raft *self, const struct event *event, struct effects *out)
@@ -277,7 +278,8 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
     self->matched = self->commit;
     effect_note(out, self->recovering ? "START recovering" : "START", self->term);
     election_timer_draw(&self->timer, event->now_ns);
-    if (self->peers.count == 1 && !self->recovering)
+    bool first = self->spec->first == self->spec->self && start->kind == START_FIRST;
+    if ((self->peers.count == 1 || first) && !self->recovering)
         self->timer.deadline_ns = event->now_ns; /* nobody else to wait for */
     election_timer_arm(&self->timer, out);
     if (self->recovering || refill_doubt(&self->refill, event, out))
