@@ -71,7 +71,21 @@ struct service_out {
 /* The command that the node whose member orders proposes when a tick is due; it has no arguments. Its answer goes
  * nowhere. Op numbers below 16 belong to the contract. LEVEL (u32) raises the group's level; node/ executes it, and no
  * service hears of it, nor of those behind it (node/node_speech.h). */
-enum { OP_TICK = 1, OP_LEVEL, OP_FROM, OP_ENDED, OP_GONE, OP_CALL, OP_ANSWER, OP_DOUBT, OP_SERVICE_FIRST = 16 };
+enum {
+    OP_TICK = 1,
+    OP_LEVEL,
+    OP_FROM,
+    OP_ENDED,
+    OP_GONE,
+    OP_CALL,
+    OP_ANSWER,
+    OP_DOUBT,
+    OP_PLAN,
+    OP_READY,
+    OP_STOP,
+    OP_LEAVE,
+    OP_SERVICE_FIRST = 16
+};
 
 struct database_figures {
     uint64_t keys, expiring; /* all, and those that have a deadline */

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "node/node_internal.h"
 #include "node/node_start.h"
+#include "node/succession/succession.h"
 
 enum {
     SEGMENT_BYTES = 8 << 20, /* three of them are in memory */
@@ -77,9 +78,10 @@ static void make_peers(struct node *node)
 {
     const struct node_options *options = node->options;
     uint32_t given = options->peer_count + options->client_count;
-    uint32_t count = given + (options->groups_max > 0 ? DIRECTORY_CLIENTS_MAX : 0);
-    node->peer_count = count;
-    if (count == 0) return;
+    /* Who has lost its seat is a stranger for a while, beside who has taken it. */
+    uint32_t count = given + DIRECTORY_CLIENTS_MAX + 2 * ROSTER_SEATS_MAX + STRANGERS_MAX;
+    node->peer_count = given;
+    node->peer_capacity = count;
     node->peers = heap_alloc_zero(node->heap, count * sizeof(struct peer));
     invariant(node->peers != NULL, "node_heap_size covers all peers");
     for (uint32_t i = 0; i < count; i++) {
@@ -137,6 +139,7 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
     if (options->observer != NULL) node->observer = *options->observer;
     buffer_init(&node->message, heap);
     directory_init(&node->directory);
+    node->known_note_ns = INT64_MAX;
     make_peers(node);
     make_members(node);
     struct opening opening = {.node = node, .why = why, .why_size = why_size};
@@ -204,7 +207,7 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
         .first_position = wal_first_position(node->wal, group),
     };
     out->level = member_level(member);
-    member->protocol->status(member->self, &out->member);
+    member_status(member, &out->member);
     if (!node->arriving)
         return true;
     out->member.role = "waiting";
@@ -224,8 +227,11 @@ bool node_service_figures(const struct node *node, uint32_t group, struct servic
 bool node_member_progress(const struct node *node, uint32_t group, uint32_t place, struct member_progress *out)
 {
     const struct member *member = node_member_of(node, group);
-    return member != NULL && member->protocol->progress != NULL &&
-           member->protocol->progress(member->self, place, out);
+    if (member == NULL || member_learns(member) || member->protocol->progress == NULL ||
+        !member->protocol->progress(member->self, place, out))
+        return false;
+    out->stored_index += out->stored_index > 0 ? member->spec->before : 0;
+    return true;
 }
 
 const struct node_counters *node_counters(const struct node *node) { return &node->counters; }

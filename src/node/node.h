@@ -436,6 +436,7 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
     X(BODY, "malformed body")                         \
     X(INCARNATION, "of or for another incarnation")   \
     X(LIVES, "of a node that knows of other lost disks") \
+    X(INSTANCE, "for other members of the group")     \
     X(FRAGMENT, "fragment that fits nothing")         \
     X(GREETING, "greeting refused")                   \
     X(ROLE, "not for its sender to send: no member, or no client")

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "contract/message.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
@@ -37,19 +38,7 @@ enum { NODE_MESSAGES = sizeof(node_messages) / sizeof(node_messages[0]) };
 
 static void send_node_message(struct member *member, uint32_t to, uint16_t type, const void *body)
 {
-    struct node *node = member->node;
-    uint8_t head[MESSAGE_HEAD_SIZE_MAX];
-    struct span tail = {0};
-    size_t head_size = message_encode(&node_messages[type], body, head, &tail);
-    struct header header = node_header(node, HEADER_NODE, member->spec->group, 0, type);
-    header.length = (uint32_t)(head_size + tail.size);
-    buffer_clear(&node->message);
-    uint8_t *out = buffer_grow(&node->message, HEADER_SIZE + header.length);
-    if (out == NULL) return;
-    header_seal(0, &header, (struct span){head, head_size}, tail, out);
-    memcpy(out + HEADER_SIZE, head, head_size);
-    if (tail.size > 0) memcpy(out + HEADER_SIZE + head_size, tail.data, tail.size);
-    node_send(node, member, to, (struct span){out, node->message.size}, NULL);
+    node_send_own(member->node, member->spec->group, to, type, &node_messages[type], body);
 }
 
 /* ---- serving ---- */
@@ -337,13 +326,23 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     }
     if (state->loaded < head->size) return 0;
     struct span table = {state->front.data + head->part_size, head->table_size};
-    if (!ledger_read(&member->speech.ledger, &table) || !session_table_read(&member->sessions, table))
+    if (!plan_read(&member->succession.plan, &table) || !ledger_read(&member->speech.ledger, &table) ||
+        !session_table_read(&member->sessions, table))
         return ERROR_CORRUPT;
     if (!member->service->restore_end(member->service_self)) return ERROR_CORRUPT;
     member->state_index = head->index;
     member->checkpoint_index = head->index;
     member->saving.saved_wall_ns = member->node->wall_ns;
     member->checkpoint_digest = head->digest;
+    member->checkpoint_head = *head;
+    member->trail.count = 0;
+    member->succession.part.size = 0;
+    member->succession.next_ns = 0;
+    if (!buffer_append(&member->succession.part, state->front.data, head->part_size))
+        return ERROR_NO_MEMORY;
+    node_know(member->node, member->spec->group, &member->succession.plan.roster);
+    if (member_learns(member))
+        member_seat_by_state(member);
     return 1;
 }
 

@@ -20,6 +20,7 @@
 #include "contract/text.h"
 #include "node/node_arrive.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
@@ -30,9 +31,19 @@ static bool is_other(const struct peer *peer)
     return peer->id != 0 && !peer->client;
 }
 
+/* It is no learner. */
+static bool counts(const struct node *node, const struct peer *peer)
+{
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    return is_other(peer) && (cluster == NULL || roster_has(cluster, peer->id, SEAT_MEMBER));
+}
+
 static uint32_t others(const struct node *node)
 {
-    return node->options->peer_count;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        count += counts(node, &node->peers[i]);
+    return count;
 }
 
 static bool is_missing(const struct node *node, uint32_t id)
@@ -67,7 +78,8 @@ static void start_as(struct node *node, enum start_kind kind)
         if (!alone)
             member->start.kind = kind;
         member->start.incarnation = node->incarnation;
-        member->sessions.level = node->identity.birth_level;
+        if (member->state_index == 0)
+            member->sessions.level = node->identity.birth_level;
         member->touched = true;
     }
     node_lives_announce(node);
@@ -88,7 +100,7 @@ static bool store(struct node *node, const struct identity *identity)
 /* The cluster that enough of the members name. */
 static const struct peer *find_cluster(const struct node *node)
 {
-    uint32_t needed = node_doubts(node) ? node->options->groups[0].k + 1 : 1;
+    uint32_t needed = node_witnesses(node);
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint32_t say = 0;
         for (uint32_t j = 0; j < node->peer_count && is_member(&node->peers[i]); j++)
@@ -104,7 +116,7 @@ static const struct peer *find_cluster(const struct node *node)
 /* The last start of this node that enough of them know of. */
 static uint64_t last_start(const struct node *node)
 {
-    uint32_t needed = node_doubts(node) ? node->options->groups[0].k + 1 : 1;
+    uint32_t needed = node_witnesses(node);
     uint64_t last = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint32_t say = 0;
@@ -148,7 +160,7 @@ static void join(struct node *node)
 {
     uint32_t members = 0;
     for (uint32_t i = 0; i < node->peer_count; i++)
-        members += is_member(&node->peers[i]);
+        members += is_member(&node->peers[i]) && counts(node, &node->peers[i]);
     const struct peer *of = members >= others(node) / 2 + 1 ? find_cluster(node) : NULL;
     if (of == NULL)
         return;
@@ -197,7 +209,7 @@ static bool all_new(const struct node *node)
             return false;
         founds = founds || peer->card.founds;
     }
-    return founds;
+    return founds && node->known_count == 0 && !member_learns(node->members[0]);
 }
 
 static bool is_first(const struct node *node)
@@ -368,9 +380,16 @@ static bool member_waits(const struct node *node, struct text *out)
         const struct member *member = node->members[i];
         struct member_status status;
         struct member_progress progress;
-        member->protocol->status(member->self, &status);
+        member_status(member, &status);
         if ((status.voter && !status.doubts) || member->spec->served_by != NULL)
             continue;
+        if (member_learns(member) && member->orderer != 0)
+            continue;
+        if (member_learns(member)) {
+            text_add(out, "it is being filled with the data of group ");
+            text_add(out, member->spec->name);
+            return true;
+        }
         text_add(out, status.doubts ? "the last write cannot be read (it counts as torn 30 s after the start)"
                                     : "the disk was lost or damaged");
         text_add(out, ". In group '");

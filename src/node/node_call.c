@@ -9,6 +9,7 @@
  * its own copy of the other holds, so there must be 2k+1 such nodes. */
 #include "node/node_arrive.h"
 #include "node/node_speech.h"
+#include "node/succession/succession.h"
 #include "protocol/registry.h"
 
 enum { UNKNOWN_ROUNDS_MAX = 5 }; /* in which a node may yet hear of a group that is new */
@@ -30,6 +31,12 @@ static bool look_up(const struct node *node, uint32_t group, struct group_spec *
         out->members = listed->members;
         out->member_count = listed->member_count;
         out->k = listed->k;
+        if (node_known_roster(node, group) != NULL) {
+            const struct known *known = node->known[node_known_place(node, group)];
+            out->members = known->members;
+            out->member_count = known->member_count;
+            out->k = known->roster.k;
+        }
         out->protocol = protocol_find(listed->protocol);
     }
     return out->protocol != NULL;

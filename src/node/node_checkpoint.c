@@ -14,6 +14,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum {
     PIECE_BYTES = 64 * 1024,
@@ -85,8 +86,8 @@ static uint64_t gap_cut(struct member *member)
         return 0;
     if (wal_first_position(member->node->wal, member->spec->group) >= member->mended_from)
         member->mended_from = 0;
-    member->protocol->status(member->self, &status);
-    return status.voter ? member->mended_from : 0;
+    member_status(member, &status);
+    return status.voter || member_learns(member) ? member->mended_from : 0;
 }
 
 /* Members that agree on checkpoints get to the next by empty requests. Were the log shorter than what those of all
@@ -124,7 +125,7 @@ uint64_t member_log_cut(struct member *member)
         return tell_cut(member, gap);
     if (wal_is_short(node->wal))
         cut = wal_cut(node->wal, member->spec->group, 0, 0);
-    else if (may_be_long(member))
+    else if (member->trail.release_ns == 0 && may_be_long(member))
         cut = wal_cut(node->wal, member->spec->group, bytes / 8 * 5, bytes / 4);
     if (cut == 0 || !may_tell(member, cut) || !is_worth_hurry(member))
         return 0;
@@ -184,7 +185,8 @@ static void finished(struct member *member, int result)
         member->checkpoint_index = head->index;
         member->checkpoint_digest = head->digest;
         member_checkpoint_kept(member);
-        wal_release(member->node->wal, member->spec->group, head->keep_from);
+        member->checkpoint_head = *head;
+        member_trail_release(member);
         member->node->counters.checkpoints++;
         member->cutting.failures = 0;
         if (member->node->leaves_room)
@@ -197,7 +199,9 @@ static void finished(struct member *member, int result)
     checkpoint_writer_free(state->writer);
     state->writer = NULL;
     buffer_free(&state->piece);
-    member_queue_state(member, &event, (struct span){0});
+    if (!member->succession.checkpoint_orphaned)
+        member_queue_state(member, &event, (struct span){0});
+    member->succession.checkpoint_orphaned = false;
 }
 
 void member_checkpoint_begin(struct member *member, const struct effect_checkpoint *effect)
@@ -214,7 +218,8 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .part_size = effect->part.size}};
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
-    good = good && ledger_write(&member->speech.ledger, &state->piece);
+    good = good && plan_write(&member->succession.plan, &state->piece) &&
+           ledger_write(&member->speech.ledger, &state->piece);
     if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT) {
         uint8_t *none = buffer_grow(&state->piece, 4);
         if (none != NULL) store_u32(none, 0);

@@ -11,6 +11,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum {
     ANSWERS_FIELDS_SIZE = 8 + 1 + 4 + 4, /* of CLIENT_ANSWERS, before the list */
@@ -48,13 +49,14 @@ void member_clients_free(struct member *member)
 /* A client may be enrolled without a key, for groups that need none. */
 static bool may_prove(const struct member *member, const struct peer *client)
 {
-    return client->keyed || !spec_proven(member->spec);
+    return client->keyed || !client->client || !spec_proven(member->spec);
 }
 
 const struct peer *member_client(const struct member *member, uint32_t id, uint64_t incarnation)
 {
     const struct peer *peer = id == member->node->options->id ? NULL : node_peer_of(member->node, id);
-    bool here = peer != NULL && peer->client && peer->connected && peer->incarnation == incarnation;
+    bool here = peer != NULL && peer->client && !peer->stranger && !member_learns(member) && peer->connected &&
+                peer->incarnation == incarnation;
     return here && may_prove(member, peer) ? peer : NULL;
 }
 

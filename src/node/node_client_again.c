@@ -60,8 +60,10 @@ static void hand_in_again(struct member *member, const struct given_back *kept)
 {
     struct bundle bundle;
     read_header(kept, &bundle);
-    const struct peer *client = member_client(member, bundle.node, bundle.incarnation);
-    if (client != NULL) member_client_request(member, client, &bundle, buffer_span(&kept->bundle));
+    const struct peer *client = node_peer_of(member->node, bundle.node);
+    if (client != NULL && client->connected && client->incarnation == bundle.incarnation &&
+        spec_member_place(member->spec, client->id) < 0)
+        member_client_request(member, client, &bundle, buffer_span(&kept->bundle));
 }
 
 void member_clients_turn(struct member *member)

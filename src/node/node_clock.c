@@ -193,7 +193,7 @@ void member_time_heard(struct member *member, int64_t time_ns)
 void member_time_restored(struct member *member)
 {
     struct member_status status;
-    member->protocol->status(member->self, &status);
+    member_status(member, &status);
     if (member_time_ns(member) < status.time_ns)
         member->agreed.time_ns = status.time_ns;
 }

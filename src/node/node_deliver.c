@@ -9,25 +9,23 @@
 #include "base/panic.h"
 #include "contract/reply.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 static const char out_of_memory[] = "INDETERMINATE this node has no memory left for the data, and stops";
 static const char reply_lost[] = "INDETERMINATE the command was executed once, but its answer was too large to keep";
 
 /* The bulk of a stored record is its bundle: what follows the fixed fields and the bulk's length. */
-static struct span bundle_of_record(struct member *member, uint64_t position)
+int member_bundle_at(struct member *member, uint64_t position, struct span *out)
 {
     uint8_t slot;
     uint16_t type;
-    struct span body = {0};
-    int error = wal_read(member->node->wal, member->spec->group, position, &slot, &type, &body);
-    if (error < 0) {
-        node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
-        return (struct span){0};
-    }
-    invariant(type < RECORD_TYPES_MAX && member->record_head_size[type] <= body.size,
-              "DELIVER names a record that ends in a bundle");
-    size_t head = member->record_head_size[type];
-    return (struct span){body.data + head, body.size - head};
+    int error = wal_read(member->node->wal, member->spec->group, position, &slot, &type, out);
+    if (error < 0)
+        return error;
+    invariant(type < RECORD_TYPES_MAX, "DELIVER names a record of its protocol");
+    size_t head = slot == RECORD_SLOT_OWN ? STREAM_HEAD_SIZE : member->record_head_size[type];
+    invariant(span_take(out, head) != NULL, "DELIVER names a record that ends in a bundle");
+    return OK;
 }
 
 static void queue_calls(struct member *member, const struct service_out *out)
@@ -112,7 +110,8 @@ void member_execute(struct member *member, const struct delivery *delivery)
 
 void member_start_service(struct member *member)
 {
-    if (member->service->start == NULL || member->start.kind != START_FIRST) return;
+    if (member->service->start == NULL || member->start.kind != START_FIRST || member->spec->instance > 0)
+        return;
     struct service_call calls[DELIVER_CALLS_MAX];
     struct service_out out = {.reply = &member->reply,
                               .tick_at_ns = member->tick_at_ns,
@@ -247,8 +246,10 @@ static void deliver_bundle(struct member *member, const struct effect_deliver *d
     }
     /* A question (a vote, say) changes nothing, so it is no matter of the session's. */
     bool ordered = member->protocol->order == ORDER_TOTAL && deliver->kind == DELIVER_UPDATE;
-    bool of_member = spec_member_place(member->spec, bundle.node) >= 0;
-    struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, of_member) : NULL;
+    /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
+    bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->succession.plan.roster.departed ||
+                    member_seats(member, bundle.node);
+    struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
     if (ordered && session == NULL && bundle.count > 0 && own(member, &bundle)) {
         overtaken(member, bundle.node);
         return;
@@ -265,6 +266,10 @@ static void deliver_bundle(struct member *member, const struct effect_deliver *d
     if (last > member->state_index) member->state_index = last;
     if (deliver->time_ns > member->state_time_ns) member->state_time_ns = deliver->time_ns;
     member_time_heard(member, deliver->time_ns);
+    if (member->trail.kept)
+        member_trail_add(member, deliver);
+    if (member->succession.stopping != 0)
+        member_plan_fulfil(member, deliver->time_ns);
 }
 
 bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
@@ -339,7 +344,10 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
         deliver_reads(member, deliver);
         return;
     }
-    struct span bytes = deliver->record != 0 ? bundle_of_record(member, deliver->record) : deliver->bundle;
+    struct span bytes = deliver->bundle;
+    int error = deliver->record != 0 ? member_bundle_at(member, deliver->record, &bytes) : OK;
+    if (error < 0)
+        node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
     if (member->node->failed) return;
     deliver_bundle(member, deliver, bytes);
 }
@@ -355,5 +363,5 @@ uint64_t node_digest(struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
     uint64_t tables = ledger_digest(&member->speech.ledger, session_table_digest(&member->sessions));
-    return hash_mix(tables, member->service->digest(member->service_self));
+    return hash_mix(tables + member->succession.plan.roster.version, member->service->digest(member->service_self));
 }

@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
  * sealed message; or the reply's fields and text. */
@@ -34,7 +35,7 @@ static bool copy_records(struct member *member, const struct effect_send *send, 
             return false;
         }
         invariant(room >= RECORD_PREFIX_SIZE + body.size, "a record has the size that the log told");
-        record_prefix_write(out, (uint32_t)body.size, type, slot);
+        record_prefix_write(out, (uint32_t)body.size, type, slot ^ member_record_slot(member));
         if (body.size > 0) memcpy(out + RECORD_PREFIX_SIZE, body.data, body.size);
         out += RECORD_PREFIX_SIZE + body.size;
         room -= RECORD_PREFIX_SIZE + body.size;
@@ -78,6 +79,8 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
         tamper->sends(tamper->context, member->spec->group, send->slot, send->type, out + HEADER_SIZE,
                       size - proof - HEADER_SIZE);
     struct header header = node_header(node, to_whom, member->spec->group, send->slot, send->type);
+    header.sequence = member->spec->instance;
+    header.synced = to_whom == HEADER_MESSAGE ? member_lives_digest(member) : 0;
     struct node_sending sending = {.group = member->spec->group,
                                    .kind = to_whom,
                                    .slot = send->slot,
@@ -250,8 +253,8 @@ void member_release_held(struct member *member, uint64_t stored)
 static void interpret_store(struct member *member, const struct effect_store *store)
 {
     uint64_t position = 0;
-    int error = wal_append(member->node->wal, member->spec->group, store->slot, store->type, store->head, store->tail,
-                           &position);
+    int error = wal_append(member->node->wal, member->spec->group, store->slot ^ member_record_slot(member),
+                           store->type, store->head, store->tail, &position);
     if (error < 0) {
         node_fail(member->node, "the log cannot take a record: %s (%s)", "log", error);
         return;
@@ -283,16 +286,19 @@ static void interpret_arm(struct member *member, const struct effect_arm *arm)
     member_timer_refresh(member);
 }
 
-static void interpret_view(struct member *member, const struct effect_view *view)
+void member_view_changed(struct member *member, uint64_t number, uint32_t orderer)
 {
-    bool changed = view->orderer != member->orderer || view->number != member->view_number;
-    member->view_number = view->number;
-    member->orderer = view->orderer;
-    if (!changed || view->orderer == 0) return;
+    bool changed = orderer != member->orderer || number != member->view_number;
+    member->view_number = number;
+    member->orderer = orderer;
+    if (!changed || orderer == 0)
+        return;
     lane_orderer_changed(&member->lanes[0]);
     lane_orderer_changed(&member->lanes[1]);
     for (uint32_t i = 0; i < member->count_requests; i++) member->counts[i].sent = false;
     member->counts_due = member->count_requests > 0;
+    if (member->clients.kept_count > 0 && member->spec->instance > 0)
+        member->clients.again_at_ns = member->node->now_ns;
 }
 
 static void interpret_suspect(struct member *member, const struct effect_suspect *suspect)
@@ -301,18 +307,52 @@ static void interpret_suspect(struct member *member, const struct effect_suspect
     if (peer != NULL) peer->suspicion = suspect->level;
 }
 
+/* A core counts from the STOP before its instance, and has nothing to do with what lies before its BEGIN. */
+static void interpret_deliver(struct member *member, struct effect_deliver deliver)
+{
+    if (member->succession.stopped)
+        return;
+    deliver.index += member->spec->before;
+    if (member->spec->instance > 0 && deliver.time_ns < member->succession.plan.roster.time_ns)
+        deliver.time_ns = member->succession.plan.roster.time_ns;
+    member_deliver(member, &deliver);
+}
+
+static void interpret_checkpoint(struct member *member, struct effect_checkpoint checkpoint)
+{
+    if (member->succession.begin_position > 0 && checkpoint.keep_from <= member->succession.begin_position)
+        checkpoint.keep_from = member->succession.begin_position + 1;
+    if (!member_refuses_state(member))
+        member_checkpoint_begin(member, &checkpoint);
+}
+
+static void interpret_adopt(struct member *member, struct effect_adopt adopt)
+{
+    adopt.index += member->spec->before;
+    if (!member_refuses_state(member))
+        member_adopt_begin(member, &adopt);
+}
+
 static void interpret_one(struct member *member, const struct effect *effect)
 {
     switch (effect->kind) {
     case EFFECT_STORE: interpret_store(member, &effect->store); break;
     case EFFECT_SEND: interpret_send(member, &effect->send); break;
     case EFFECT_ARM: interpret_arm(member, &effect->arm); break;
-    case EFFECT_CHECKPOINT: member_checkpoint_begin(member, &effect->checkpoint); break;
-    case EFFECT_ADOPT: member_adopt_begin(member, &effect->adopt); break;
-    case EFFECT_DELIVER: member_deliver(member, &effect->deliver); break;
+    case EFFECT_CHECKPOINT:
+        interpret_checkpoint(member, effect->checkpoint);
+        break;
+    case EFFECT_ADOPT:
+        interpret_adopt(member, effect->adopt);
+        break;
+    case EFFECT_DELIVER:
+        interpret_deliver(member, effect->deliver);
+        break;
     case EFFECT_REPLY: interpret_reply(member, &effect->reply); break;
     case EFFECT_SUSPECT: interpret_suspect(member, &effect->suspect); break;
-    case EFFECT_VIEW: interpret_view(member, &effect->view); break;
+    case EFFECT_VIEW:
+        member_view_changed(member, effect->view.number, effect->view.orderer);
+        break;
     case EFFECT_NOTE: break;
     case EFFECT_AGAIN: member->again = true; break;
     }

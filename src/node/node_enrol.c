@@ -19,34 +19,49 @@ static bool stays(const struct node *node, const struct peer *peer)
     return client != NULL && memcmp(client->key, peer->key, sizeof peer->key) == 0;
 }
 
-static void expel(struct node *node, struct peer *peer)
+void node_peer_remove(struct node *node, struct peer *peer)
 {
     if (peer->keyed) proofs_enrol(node, peer->id, NULL);
     node_peer_forget(node, peer);
-    peer->id = 0; /* the slot is free; messages of this turn that name it are dropped */
+    *peer = (struct peer){.client = true, .out = peer->out}; /* messages of this turn that name it are dropped */
 }
 
-/* A free slot, with whatever its former holder left undone; never missing, since there are as many as a directory lists
- * clients. */
+struct peer *node_peer_add(struct node *node, uint32_t id)
+{
+    uint32_t place = 0;
+    while (place < node->peer_count && node->peers[place].id != 0)
+        place++;
+    if (place == node->peer_capacity)
+        return NULL;
+    node->peer_count += place == node->peer_count;
+    node->peers[place] =
+        (struct peer){.id = id, .client = true, .lost_ns = node->now_ns, .out = node->peers[place].out};
+    return &node->peers[place];
+}
+
+void node_peer_key(struct node *node, struct peer *peer, const uint8_t *key)
+{
+    memcpy(peer->key, key, sizeof peer->key);
+    peer->keyed = true;
+    proofs_enrol(node, peer->id, key);
+}
+
 static void enrol(struct node *node, const struct directory_client *client)
 {
-    for (uint32_t i = 0; i < node->peer_count; i++) {
-        struct peer *peer = &node->peers[i];
-        if (peer->id != 0) continue;
-        struct buffer out = peer->out;
-        *peer = (struct peer){.id = client->node, .client = true, .enrolled = true, .out = out};
-        memcpy(peer->key, client->key, sizeof peer->key);
-        peer->keyed = directory_client_has_key(client);
-        if (peer->keyed) proofs_enrol(node, client->node, client->key);
+    struct peer *peer = node_peer_add(node, client->node);
+    if (peer == NULL)
         return;
-    }
+    peer->enrolled = true;
+    if (directory_client_has_key(client))
+        node_peer_key(node, peer, client->key);
 }
 
 void node_enrol_clients(struct node *node)
 {
     for (uint32_t i = 0; i < node->peer_count; i++) {
         struct peer *peer = &node->peers[i];
-        if (peer->id != 0 && peer->enrolled && !stays(node, peer)) expel(node, peer);
+        if (peer->id != 0 && peer->enrolled && !stays(node, peer))
+            node_peer_remove(node, peer);
     }
     /* One that the options name already keeps the key that it has from there. */
     for (uint32_t i = 0; i < node->directory.client_count; i++)

@@ -163,11 +163,11 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
     if (header.version < level_between(node, header.sender))
         return refuse_level(node, &header, why, why_size);
     const struct peer *peer = node_peer_of(node, header.sender);
-    if (peer == NULL)
+    if (peer == NULL && !node_takes_stranger(node, &out->card))
         return refuse(why, why_size, ERROR_WRONG_NODE, "its node id is neither in this node's list of peers nor that of an enrolled client; a gateway is "
                       "enrolled by GROUP.ENROL at a node of the cluster");
     /* Who has no data yet does not know where its starts are to be counted on from. */
-    if (header.incarnation < peer->since && out->card.standing != STANDING_NEW) {
+    if (peer != NULL && header.incarnation < peer->since && out->card.standing != STANDING_NEW) {
         out->refusal = REFUSAL_FORMER;
         return refuse(why, why_size, ERROR_WRONG_NODE, "it is a former life of that node, whose disk was lost since");
     }

@@ -25,6 +25,7 @@
 #include "base/time.h"
 #include "node/node_internal.h"
 #include "node/node_start.h"
+#include "node/succession/succession.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 #include "storage/note.h"
@@ -46,16 +47,25 @@ bool node_has_directory(const struct node *node)
 
 static int write_note(struct node *node, const struct directory *directory, uint64_t first_from)
 {
-    uint8_t bytes[NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX];
-    store_u64(bytes, first_from);
-    size_t size = NOTE_HEAD_SIZE + directory_encode(directory, bytes + NOTE_HEAD_SIZE);
-    int error = note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id,
-                           (struct span){bytes, size});
-    if (error == OK) {
-        node->directory = *directory;
-        node->first_from = first_from;
+    struct buffer bytes = {.heap = node->heap};
+    int error = ERROR_NO_MEMORY;
+    if (buffer_grow(&bytes, NOTE_HEAD_SIZE) != NULL &&
+        node_known_note(node, &bytes, NOTE_BYTES_MAX - DIRECTORY_BYTES_MAX) &&
+        buffer_reserve(&bytes, DIRECTORY_BYTES_MAX)) {
+        store_u64(bytes.data, first_from);
+        bytes.size += directory_encode(directory, bytes.data + bytes.size);
+        error = note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id,
+                           buffer_span(&bytes));
     }
-    return error;
+    buffer_free(&bytes);
+    if (error != OK)
+        return error;
+    node->directory = *directory;
+    node->first_from = first_from;
+    node->known_note_ns = INT64_MAX;
+    for (uint32_t i = 0; node->known_count > 0 && i < node->member_count; i++)
+        node->known_next_ns = node->members[i]->succession.next_ns = 0; /* they may have waited for it */
+    return OK;
 }
 
 int node_groups_read(struct node *node)
@@ -64,8 +74,9 @@ int node_groups_read(struct node *node)
     size_t size;
     int error = note_read(node->disk, node->heap, note_name, node->options->cluster, node->options->id, bytes, &size);
     if (error != OK) return error;
-    if (size < NOTE_HEAD_SIZE ||
-        !directory_decode((struct span){bytes + NOTE_HEAD_SIZE, size - NOTE_HEAD_SIZE}, &node->directory))
+    struct span rest = {bytes, size};
+    if (span_take(&rest, NOTE_HEAD_SIZE) == NULL || !node_known_recall(node, &rest) ||
+        !directory_decode(rest, &node->directory))
         return ERROR_CORRUPT;
     node->first_from = load_u64(bytes);
     return OK;
@@ -159,7 +170,7 @@ bool node_is_undecided(const struct node *node, uint32_t group)
 void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count)
 {
     /* At a node that is alone, a member without anything on the disk can have promised nothing to others. */
-    node->first_from = node->options->peer_count == 0 ? 0 : FIRST_FROM_UNKNOWN;
+    node->first_from = node_is_alone(node) ? 0 : FIRST_FROM_UNKNOWN;
     for (uint32_t i = 0; i < count && node->undecided_count < NODE_MEMBERS_MAX; i++)
         if (node_member_of(node, groups[i]) == NULL && !node_is_undecided(node, groups[i]))
             node->undecided[node->undecided_count++] = groups[i];
@@ -179,14 +190,28 @@ static bool is_news(const struct node *node, const struct directory *directory)
     return directory != NULL && directory->version > node->directory.version && decides(node, directory);
 }
 
+/* The node may have been in the group before: no position and no number is used again. */
+static void go_on_from(struct member *member, const struct known *known)
+{
+    if (known->next_position > 0)
+        wal_set_next_position(member->node->wal, known->group, known->next_position);
+    if (known->next_number > 0)
+        member->lanes[0].next_number = member->lanes[0].first_incomplete = known->next_number;
+}
+
 /* A new member, which has nothing on the disk, unless its note was lost. */
 static bool add_group(struct node *node, const struct directory_group *group)
 {
+    for (uint32_t i = 0; i < node->leaving_count; i++)
+        if (node->leaving[i]->spec->group == group->number)
+            return false;
     struct member *member = node_host_group(node, group);
     if (member == NULL) return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
     if (node_is_undecided(node, group->number))
         kind = node_restore_late(node, member);
+    else if (node_known_roster(node, group->number) != NULL)
+        go_on_from(member, node_known(node, group->number));
     member->start = (struct event_start){
         .kind = kind, .incarnation = node->incarnation, .position = wal_next_position(node->wal, group->number) - 1};
     member->stored_told = wal_stored_position(node->wal, group->number);
@@ -255,6 +280,12 @@ static void drop_member(struct node *node, uint32_t place)
     answer_counts(member);
     member_ties_drop(member);
     member_notices_dropped(member);
+    if (node_known_roster(node, member->spec->group) != NULL) {
+        struct known *known = node_known(node, member->spec->group);
+        known->next_position = wal_next_position(node->wal, known->group);
+        known->next_number = member->lanes[0].next_number;
+        node_keep_hosted(node);
+    }
     if (disk_holds(member)) node->leaving[node->leaving_count++] = member;
     else member_end(member);
 }
@@ -285,9 +316,19 @@ static uint64_t bound_of_promises(const struct node *node)
     if (node->first_from != FIRST_FROM_UNKNOWN) return node->first_from;
     const struct member *first = node->members[0];
     struct member_status status;
-    first->protocol->status(first->self, &status);
+    member_status(first, &status);
     return first->started && status.voter && first->adopting.phase == ADOPT_NONE ? status.last_index
                                                                                  : FIRST_FROM_UNKNOWN;
+}
+
+/* Where the note was lost, what the disk has of a group tells whether the node has a seat. */
+static bool concerns(const struct node *node, const struct directory_group *group)
+{
+    if (group == NULL)
+        return false;
+    if (node_learns_directory(node))
+        return node_learn_suits(node, group);
+    return node_has_seat(node, group) || node_is_undecided(node, group->number);
 }
 
 /* True when every group of the directory that this node is in is hosted. */
@@ -295,14 +336,13 @@ static bool do_as_noted(struct node *node)
 {
     for (uint32_t i = node->member_count; i > 1; i--)
         if (node->members[i - 1]->home != NULL &&
-            directory_find_number(&node->directory, node->members[i - 1]->spec->group) == NULL)
+            !concerns(node, directory_find_number(&node->directory, node->members[i - 1]->spec->group)))
             drop_member(node, i - 1);
     bool all = true;
     for (uint32_t i = 0; i < node->directory.count; i++) {
         const struct directory_group *group = &node->directory.groups[i];
-        bool concerns = node_learns_directory(node) ? node_learn_suits(node, group)
-                                                    : directory_has_member(group, node->options->id);
-        if (!concerns || node_member_of(node, group->number) != NULL) continue;
+        if (!concerns(node, group) || node_member_of(node, group->number) != NULL)
+            continue;
         if (!add_group(node, group)) all = false;
     }
     for (uint32_t i = 0; all && i < node->undecided_count; i++)
@@ -319,9 +359,10 @@ static void follow(struct node *node, const struct directory *directory)
     uint64_t bound = bound_of_promises(node);
     if (!newer && node->undecided_count > 0 && !node->groups_undone)
         return;
-    if (!newer && bound == node->first_from && !node->groups_undone) return;
+    if (!newer && bound == node->first_from && !node->groups_undone && node->known_note_ns > node->now_ns)
+        return;
     if (node->groups_again_ns > node->now_ns) return;
-    if (newer || bound != node->first_from) {
+    if (newer || bound != node->first_from || !node_known_is_noted(node)) {
         struct directory next = newer ? *directory : node->directory;
         if (write_note(node, &next, bound) != OK) { /* the disk is full, say: what is not noted is not done */
             node->groups_undone = true;
@@ -348,10 +389,10 @@ static void follow_heard(struct node *node)
 static const struct directory *directory_kept(struct node *node, const struct directory *directory)
 {
     struct member *first = node->members[0];
-    if (node->options->peer_count > 0 || directory == NULL || directory->version >= node->directory.version)
+    if (!node_is_alone(node) || directory == NULL || directory->version >= node->directory.version)
         return directory;
     struct member_status status;
-    first->protocol->status(first->self, &status);
+    member_status(first, &status);
     if (first->orderer != node->options->id || first->state_index < status.last_index)
         return directory;
     kv_groups_put_directory(first->service, first->service_self, &node->directory);
@@ -361,7 +402,11 @@ static const struct directory *directory_kept(struct node *node, const struct di
 void node_groups_turn(struct node *node)
 {
     if (node_learns_directory(node)) follow_heard(node);
-    if (!node_has_directory(node)) return;
+    if (!node_has_directory(node)) {
+        if (node->known_note_ns <= node->now_ns && node_groups_note(node, node->first_from) != OK)
+            node->known_note_ns = node->now_ns + RETRY_S * NS_PER_S;
+        return;
+    }
     const struct member *first = node->members[0];
     if (node->leaving_count > 0) end_leaving(node);
     follow(node, directory_kept(node, kv_groups_directory(first->service, first->service_self)));
@@ -380,7 +425,9 @@ bool node_groups_wants_turn(const struct node *node)
 
 int64_t node_groups_next_ns(const struct node *node)
 {
-    int64_t next = node->groups_undone ? node->groups_again_ns : INT64_MAX;
+    int64_t next = node->groups_undone                           ? node->groups_again_ns
+                   : node->arriving || node_known_is_noted(node) ? INT64_MAX
+                                                                 : node->known_note_ns;
     if (!node_learns_directory(node) || node_learn_next_ns(node) > next) return next;
     return node_learn_next_ns(node);
 }

@@ -20,6 +20,7 @@
  *     node_speech.h      services that answer later, push and call: a map of its own
  *     node_checkpoint.c  writing checkpoints
  *     node_adopt.c       fetching one from another member, and serving them
+ *     succession/        other members for a group: succession.h is its map
  *     session.c          the replicated session table */
 #ifndef LOCKSTEP_NODE_NODE_INTERNAL_H
 #define LOCKSTEP_NODE_NODE_INTERNAL_H
@@ -32,6 +33,7 @@
 #include "node/node.h"
 #include "node/node_ports.h"
 #include "node/session.h"
+#include "node/succession/succession_state.h"
 #include "service/directory/kv_groups.h"
 #include "storage/checkpoint.h"
 #include "storage/identity.h"
@@ -47,6 +49,7 @@ enum {
     NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
     LOOKS_MAX = 256,                              /* bundles of reads of clients that a member keeps */
     LOOKS_OF_CLIENT_MAX = 64,                     /* of one client */
+    STRANGERS_MAX = 4,
     REASON_SIZE = 256,
     NODE_FINDINGS_MAX = 24,
     POOL_BUFFERS = 16,
@@ -239,7 +242,8 @@ struct member {
     struct heap *heap, *service_heap;
     size_t refused_to_reads; /* of heap_refused(service_heap): they leave the state as it is */
     bool admits;             /* the node that takes a command sees to its limit; where lies are masked all members do */
-    void *self, *service_self;
+    void *self, *service_self; /* a learner has no self */
+    uint64_t seed;
     struct effects effects;
     uint8_t *decoded; /* MESSAGE_STRUCT_SIZE_MAX, aligned */
     uint32_t record_head_size[RECORD_TYPES_MAX];
@@ -301,6 +305,7 @@ struct member {
     bool state_queued;
     struct buffer state_part;
     uint64_t checkpoint_index, checkpoint_digest;
+    struct checkpoint_head checkpoint_head;
     struct node_saving saving;
     struct checkpointing checkpointing;
     struct cutting cutting;
@@ -311,6 +316,8 @@ struct member {
 
     struct speech speech;
     uint64_t asked_number; /* of the own request that is being executed; else 0 */
+    struct trail trail;
+    struct succession succession;
 };
 
 /* A message too large for one frame: one copy for all its receivers. */
@@ -332,6 +339,7 @@ struct peer {
     uint32_t id;      /* 0: the slot is free */
     bool client;      /* no member of any group: it asks */
     bool enrolled;    /* by the directory, not by the options */
+    bool stranger; /* a node of the cluster that is not in its roster: a client that only tells and is told rosters */
     bool keyed;       /* the door of proofs knows its key */
     uint8_t key[DIRECTORY_KEY_SIZE]; /* of who is enrolled */
     bool connected;
@@ -364,6 +372,8 @@ struct peer {
     uint64_t unproven; /* messages whose proof is not its */
     struct node_contact contact;
     uint32_t suspicion;
+    int64_t stranger_ns;                        /* since when it is one */
+    uint64_t roster_versions[NODE_MEMBERS_MAX]; /* that it has said to know, as in node.known */
 };
 
 /* What a client's node hears of the directory (node_learn.c). */
@@ -396,7 +406,7 @@ struct node {
     int64_t lives_again_ns; /* to note a life */
     bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
     uint64_t lives_digest;  /* of the lives that this node knows */
-    bool begins_anew;
+    bool begins_anew, removed, began_torn;
     bool torn;        /* the log's last write could not be read, and no member has started since */
     bool leaves_room; /* a checkpoint found none, and the log leaves some for the next */
     struct heap *heap;
@@ -437,13 +447,17 @@ struct node {
     bool has_damaged;           /* files were set aside, and are still there */
     char findings[NODE_FINDINGS_MAX][REASON_SIZE];
     uint32_t finding_count;
+    struct known *known[NODE_MEMBERS_MAX]; /* rosters; NULL: the place is free */
+    uint32_t known_count;
+    uint64_t known_changes;
+    int64_t known_next_ns, known_note_ns; /* when they are told; when they are noted, INT64_MAX if they are */
     struct learning learning;
     bool groups_undone;         /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
     struct member *leaving[NODE_MEMBERS_MAX]; /* dropped, but the disk still reads their memory */
     uint32_t leaving_count;
-    struct peer *peers; /* the other nodes, ascending by id, then clients */
-    uint32_t peer_count;
+    struct peer *peers; /* the other nodes and clients: those of the options first */
+    uint32_t peer_count, peer_capacity;
     struct input *inputs;
     uint32_t input_count, input_capacity;
     struct buffer pool[POOL_BUFFERS];
@@ -459,6 +473,8 @@ struct node {
 
 /* node_turn.c */
 void member_step(struct member *member, struct event *event);
+void member_start(struct member *member);
+void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes);
 void member_queue_state(struct member *member, const struct event_state *event, struct span part);
 void member_timer_refresh(struct member *member);
 struct member *node_member_of(const struct node *node, uint32_t group);
@@ -468,6 +484,7 @@ bool member_take_proof(const struct member *member, const struct message_type *t
 
 /* node_effects.c */
 void member_interpret(struct member *member);
+void member_view_changed(struct member *member, uint64_t number, uint32_t orderer);
 void member_release_held(struct member *member, uint64_t stored);
 /* Sends a message of contract/client.h to a client's session, with its proof. */
 void member_send_client(struct member *member, uint32_t to, uint64_t incarnation, enum client_message type,
@@ -475,6 +492,8 @@ void member_send_client(struct member *member, uint32_t to, uint64_t incarnation
 
 /* node_deliver.c */
 void member_deliver(struct member *member, const struct effect_deliver *deliver);
+/* That a stored record ends in, valid until the log is read again; 0, or the error of wal_read. */
+int member_bundle_at(struct member *member, uint64_t position, struct span *out);
 /* One command to the service; its answer is in member->reply. */
 void member_execute(struct member *member, const struct delivery *delivery);
 void member_start_service(struct member *member);
@@ -544,6 +563,8 @@ void lane_order_reads(struct member *member, uint64_t first, uint32_t count);
 struct outgoing *lane_find(struct lane *lane, uint64_t number);
 bool lane_waiting(const struct lane *lane, uint64_t number);
 void lane_orderer_changed(struct lane *lane);
+/* Its core is gone with all that it was handed. */
+void member_requests_take_back(struct member *member);
 bool member_hand_in_due(const struct member *member);
 void member_requests_turn(struct member *member);
 void member_requests_expire(struct member *member);
@@ -558,6 +579,15 @@ void node_buffer_give(struct node *node, struct buffer *buffer);
 /* node_peer.c */
 void member_tell_peer(struct member *member, uint32_t peer, enum peer_state state);
 struct peer *node_peer_of(const struct node *node, uint32_t id);
+/* Has it no other node? */
+bool node_is_alone(const struct node *node);
+/* Tells all that care that it is connected. */
+void node_peer_greeted(struct node *node, struct peer *peer);
+/* Is who greets so, and is no peer, taken as a stranger? */
+bool node_takes_stranger(const struct node *node, const struct node_card *card);
+/* Sends a message of HEADER_NODE about a group; one that bears a proof needs the group's member. */
+void node_send_own(struct node *node, uint32_t group, uint32_t to, uint16_t type, const struct message_type *layout,
+                   const void *body);
 /* Its connection is gone, and what it was to be sent. */
 void node_peer_forget(struct node *node, struct peer *peer);
 /* Sends one sealed message (header and body) to a node; to itself it is queued. `blob` is where the message lies if it
@@ -594,6 +624,11 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
 /* node_member.c */
 /* Makes a member, which draws from that seed, in memory of the node's heap; false, and nothing is kept, when it has no room. */
 bool member_make(struct node *node, struct member *member, const struct group_spec *spec, uint64_t seed);
+/* Its protocol's state, for the specification as it is now. */
+bool member_core_make(struct member *member);
+void member_core_free(struct member *member);
+/* What its core says, with the group's indices. */
+void member_status(const struct member *member, struct member_status *out);
 /* Files of checkpoints that it writes or reads; the disk must have done with their memory, or be gone. */
 void member_close_files(struct member *member);
 /* Gives all its memory back, but not its own block. */
@@ -625,10 +660,15 @@ void node_set_incarnation(struct node *node, uint64_t incarnation);
 int node_identity_write(struct node *node, const struct identity *identity);
 /* Has this group's service another way of living with members that forgot, in which nobody believes one node's word? */
 bool node_doubts(const struct node *node);
+/* So many nodes must say the same of the cluster. */
+uint32_t node_witnesses(const struct node *node);
 /* A connection was greeted: judges what the other said of itself, and tells it what it needs to know. */
 void node_lives_greeted(struct node *node, struct peer *peer);
 /* Does the sender of this message know the same lives? Else it is told, and the message must not be handed in. */
-bool node_lives_agree(struct node *node, struct peer *from, const struct header *header);
+bool member_lives_agree(struct member *member, struct peer *from, const struct header *header);
+uint64_t member_lives_digest(const struct member *member);
+/* What the identity knows of it. */
+void node_lives_recall(struct node *node, struct peer *peer);
 /* Tells all connected nodes what has changed of this one. */
 void node_lives_announce(struct node *node);
 /* A message between nodes, of no member. */
@@ -736,6 +776,10 @@ void node_leaving_complete(struct node *node, uint64_t token, int status);
 /* node_enrol.c */
 /* Peers and keys become those of the directory as noted. */
 void node_enrol_clients(struct node *node);
+/* A new one, as a client without a key; NULL: there is no room. */
+struct peer *node_peer_add(struct node *node, uint32_t id);
+void node_peer_key(struct node *node, struct peer *peer, const uint8_t *key);
+void node_peer_remove(struct node *node, struct peer *peer);
 
 /* node.c */
 /* Whose cookie, or connection, that is. */

@@ -115,7 +115,7 @@ static bool is_whole(const struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
         struct member_status status;
-        member->protocol->status(member->self, &status);
+        member_status(member, &status);
         if (!member->started || !status.voter || member->adopting.phase != ADOPT_NONE || member->checkpoint_awaited)
             return false;
     }
@@ -125,7 +125,7 @@ static bool is_whole(const struct node *node)
 /* A cluster of one never knows whether it has all that was in them. */
 static void remove_damaged(struct node *node)
 {
-    if (!node->has_damaged || node->options->peer_count == 0 || !is_whole(node))
+    if (!node->has_damaged || node_is_alone(node) || !is_whole(node))
         return;
     node->has_damaged = false;
     if (aside_remove(node->disk) == 0)

@@ -26,6 +26,7 @@
 #include "base/time.h"
 #include "node/node_arrive.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum { AGAIN_S = 1, DIFFER_MS = 5 };
 
@@ -257,6 +258,12 @@ bool node_doubts(const struct node *node)
     return spec_proven(&node->options->groups[0]);
 }
 
+uint32_t node_witnesses(const struct node *node)
+{
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    return !node_doubts(node) ? 1 : (cluster != NULL ? cluster->k : node->options->groups[0].k) + 1;
+}
+
 /* ---- others' lives ---- */
 
 static void tell_known(struct node *node, struct peer *to, uint64_t start)
@@ -265,10 +272,38 @@ static void tell_known(struct node *node, struct peer *to, uint64_t start)
     node_talk_send(node, to, NODE_KNOWN, &known);
 }
 
-bool node_lives_agree(struct node *node, struct peer *from, const struct header *header)
+void node_lives_recall(struct node *node, struct peer *peer)
 {
+    const struct identity *identity = &node->identity;
+    for (uint32_t i = 0; i < identity->life_count && identity->standing == STANDING_MEMBER; i++) {
+        if (identity->lives[i].node != peer->id)
+            continue;
+        peer->since = identity->lives[i].since;
+        peer->known = identity->lives[i].latest;
+    }
+    digest_lives(node);
+}
+
+/* Once nodes come and go, not all know the same ones: then only the members count. */
+uint64_t member_lives_digest(const struct member *member)
+{
+    const struct node *node = member->node;
+    if (node->lives_digest == 0 || node_doubts(node))
+        return 0;
+    if (node_known_roster(node, node->options->groups[0].group) == NULL)
+        return node->lives_digest;
+    uint64_t digest = node->identity.since > 0 ? hash_mix(node->options->id, node->identity.since) : 0;
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (peer->since > 0 && spec_member_place(member->spec, peer->id) >= 0)
+            digest += hash_mix(peer->id, peer->since);
+    return digest;
+}
+
+bool member_lives_agree(struct member *member, struct peer *from, const struct header *header)
+{
+    struct node *node = member->node;
     bool back = from->missed != 0;
-    bool differ = header->synced != node->lives_digest && !node_doubts(node);
+    bool differ = header->synced != member_lives_digest(member) && !node_doubts(node);
     if (from->card.level < LEVEL_LIVES || (!back && !differ))
         return true;
     if (node->now_ns - from->differed_ns >= DIFFER_MS * NS_PER_MS) {
@@ -400,7 +435,7 @@ void node_forget_starts(struct identity *identity)
 /* Enough others say that it has been started since what its directory knows; `*latest` is the last of those starts. */
 static bool went_back(const struct node *node, uint64_t *latest)
 {
-    uint32_t say = 0, needed = node_doubts(node) ? node->options->groups[0].k + 1 : 1;
+    uint32_t say = 0, needed = node_witnesses(node);
     *latest = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint64_t known = node->peers[i].known_of_self;
@@ -442,7 +477,7 @@ static bool all_count(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member_status status;
-        node->members[i]->protocol->status(node->members[i]->self, &status);
+        member_status(node->members[i], &status);
         if (!status.voter)
             return false;
     }

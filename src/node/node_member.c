@@ -2,6 +2,7 @@
  * and its service are regions of it, whose sizes are functions of the specification and which are touched lazily. */
 #include "base/panic.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum { SCRATCH_ALIGNMENT = 16 };
 
@@ -67,22 +68,53 @@ static void free_region(struct node *node, struct heap *region)
         heap_free(node->heap, region);
 }
 
-static bool make_memory(struct node *node, struct member *member)
+bool member_core_make(struct member *member)
 {
+    struct node *node = member->node;
     const struct group_spec *spec = member->spec;
     member->heap = make_heap(node, spec->protocol->heap_size(spec));
-    member->service_heap = make_region(node, spec->tuning.service_heap_bytes);
     member->effects.capacity = spec->protocol->effects_max(spec);
     member->effects.list = heap_alloc(node->heap, member->effects.capacity * sizeof(struct effect));
     member->effects.scratch_size = spec->protocol->scratch_max(spec);
     member->effects.scratch = heap_alloc(node->heap, member->effects.scratch_size + SCRATCH_ALIGNMENT);
+    if (member->heap == NULL || member->effects.list == NULL || member->effects.scratch == NULL)
+        return false;
+    member->self = spec->protocol->create(member->heap, spec, member->seed + spec->instance);
+    invariant(member->self != NULL, "heap_size covers a new member");
+    return true;
+}
+
+void member_core_free(struct member *member)
+{
+    struct heap *heap = member->node->heap;
+    heap_free(heap, member->effects.scratch);
+    heap_free(heap, member->effects.list);
+    heap_free(heap, member->heap);
+    member->effects = (struct effects){0};
+    member->self = member->heap = NULL;
+}
+
+void member_status(const struct member *member, struct member_status *out)
+{
+    uint64_t before = member_learns(member) ? member->state_index : member->spec->before;
+    if (member_learns(member))
+        *out = (struct member_status){.role = "learner", .orderer = member->orderer, .time_ns = member->state_time_ns};
+    else
+        member->protocol->status(member->self, out);
+    out->commit_index += before;
+    out->applied_index += before;
+    out->last_index += before;
+}
+
+static bool make_memory(struct node *node, struct member *member)
+{
+    member->service_heap = make_region(node, member->spec->tuning.service_heap_bytes);
     member->decoded = heap_alloc(node->heap, MESSAGE_STRUCT_SIZE_MAX);
     member->counts = heap_alloc(node->heap, COUNTS_MAX * sizeof(struct count_request));
     make_buffers(member);
     bool lanes = lane_init(member, false);
     lanes = lane_init(member, true) && lanes;
-    return lanes && member->heap != NULL && member->service_heap != NULL && member->effects.list != NULL &&
-           member->effects.scratch != NULL && member->decoded != NULL && member->counts != NULL;
+    return lanes && member->service_heap != NULL && member->decoded != NULL && member->counts != NULL;
 }
 
 bool member_make(struct node *node, struct member *member, const struct group_spec *spec, uint64_t seed)
@@ -93,14 +125,16 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
     random_seed(&member->random, seed ^ 0x72656164);
     member_time_begin(member);
     member_clients_init(member);
-    if (!make_memory(node, member)) {
+    member_succession_init(member);
+    member->seed = seed;
+    bool learns = member->trail.kept && spec_member_place(spec, spec->self) < 0;
+    if (!make_memory(node, member) || (!learns && !member_core_make(member))) {
         member_free(member);
         return false;
     }
     measure_records(member);
-    member->self = spec->protocol->create(member->heap, spec, seed);
-    member->service_self = spec->service->create(member->service_heap, spec);
-    invariant(member->self != NULL && member->service_self != NULL, "heap_size covers a new member");
+    member->service_self = spec->service->create(member->service_heap, &member->succession.spec);
+    invariant(member->service_self != NULL, "heap_size covers a new member");
     return true;
 }
 
@@ -139,8 +173,7 @@ void member_free(struct member *member)
     lane_free(member, &member->lanes[1]);
     heap_free(heap, member->counts);
     heap_free(heap, member->decoded);
-    heap_free(heap, member->effects.scratch);
-    heap_free(heap, member->effects.list);
     free_region(member->node, member->service_heap);
-    heap_free(heap, member->heap);
+    member_succession_free(member);
+    member_core_free(member);
 }

@@ -39,6 +39,14 @@ struct peer *node_peer_of(const struct node *node, uint32_t id)
     return NULL;
 }
 
+bool node_is_alone(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (!node->peers[i].client)
+            return false;
+    return true;
+}
+
 struct header node_header(const struct node *node, enum header_kind kind, uint32_t group, uint8_t slot, uint16_t type)
 {
     return (struct header){.magic = HEADER_MAGIC,
@@ -48,8 +56,7 @@ struct header node_header(const struct node *node, enum header_kind kind, uint32
                            .kind = (uint8_t)kind,
                            .group = group,
                            .sender = node->options->id,
-                           .incarnation = node->incarnation,
-                           .synced = kind == HEADER_MESSAGE && !node_doubts(node) ? node->lives_digest : 0};
+                           .incarnation = node->incarnation};
 }
 
 /* ---- connections ---- */
@@ -115,9 +122,30 @@ static void tell_members(struct node *node, uint32_t peer, enum peer_state state
     for (uint32_t i = 0; i < node->member_count; i++) member_tell_peer(node->members[i], peer, state);
 }
 
+void node_peer_greeted(struct node *node, struct peer *peer)
+{
+    node_clock_greeted(node, peer);
+    node_lives_greeted(node, peer);
+    tell_members(node, peer->id, PEER_CONNECTED);
+}
+
+bool node_takes_stranger(const struct node *node, const struct node_card *card)
+{
+    uint32_t strangers = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        strangers += node->peers[i].stranger;
+    return strangers < STRANGERS_MAX && card->level >= LEVEL_OPERATED && card->standing == STANDING_MEMBER &&
+           card->cluster != 0 && card->cluster == node->identity.cluster;
+}
+
 void node_peer_connected(struct node *node, const struct greeting *greeting)
 {
     struct peer *peer = node_peer_of(node, greeting->node);
+    if (peer == NULL && node_takes_stranger(node, &greeting->card) &&
+        (peer = node_peer_add(node, greeting->node)) != NULL) {
+        peer->stranger = true;
+        peer->stranger_ns = node->now_ns;
+    }
     if (peer == NULL) return;
     struct span client_address = greeting->client_address;
     forget_connection(node, peer);
@@ -131,9 +159,11 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
     if (size > 0) memcpy(peer->client_address, client_address.data, size);
     peer->client_address[size] = 0;
     node_ports_greeted(node, peer);
-    node_clock_greeted(node, peer);
-    node_lives_greeted(node, peer);
-    tell_members(node, peer->id, PEER_CONNECTED);
+    memset(peer->roster_versions, 0, sizeof peer->roster_versions);
+    if (node->known_count > 0 || peer->stranger)
+        node->known_next_ns = 0;
+    if (!peer->stranger)
+        node_peer_greeted(node, peer);
 }
 
 void node_peer_lost(struct node *node, uint32_t id)
@@ -194,6 +224,30 @@ void node_send(struct node *node, struct member *member, uint32_t to, struct spa
     }
     struct peer *peer = node_peer_of(node, to);
     if (peer != NULL) send_to_peer(node, peer, message, blob);
+}
+
+void node_send_own(struct node *node, uint32_t group, uint32_t to, uint16_t type, const struct message_type *layout,
+                   const void *body)
+{
+    struct member *member = node_member_of(node, group);
+    enum message_proof kind = layout->proof == PROOF_NONE ? PROOF_NONE : proof_kind(member->spec, layout);
+    uint8_t head[MESSAGE_HEAD_SIZE_MAX];
+    struct span tail = {0};
+    size_t head_size = message_encode(layout, body, head, &tail), size = head_size + tail.size;
+    struct header header = node_header(node, HEADER_NODE, group, 0, type);
+    header.length = (uint32_t)(size + (kind == PROOF_NONE ? 0 : proof_size(member->spec, kind)));
+    struct blob *blob = node_blob_make(node, HEADER_SIZE + header.length);
+    if (blob == NULL)
+        return;
+    uint8_t *out = blob->bytes + HEADER_SIZE;
+    memcpy(out, head, head_size);
+    if (tail.size > 0)
+        memcpy(out + head_size, tail.data, tail.size);
+    if (kind != PROOF_NONE)
+        proof_make(&node->options->proofs, member->spec, kind, &header, span_of(out, size), to, out + size);
+    header_seal(0, &header, span_of(out, header.length), (struct span){0}, blob->bytes);
+    node_send(node, member, to, span_of(blob->bytes, blob->size), blob);
+    node_blob_release(node, blob);
 }
 
 /* Lays out the next fragment of the first large message. */
@@ -273,7 +327,7 @@ static void assembled(struct node *node, struct peer *peer)
     struct span body = {bytes + HEADER_SIZE, peer->assembling_size - HEADER_SIZE};
     bool good = header.magic == HEADER_MAGIC && header.length == body.size && header.sender == peer->id &&
                 header.version >= HEADER_VERSION_OLDEST && header.version <= HEADER_VERSION &&
-                (header.kind == HEADER_MESSAGE || header.kind == HEADER_CLIENT) &&
+                (header.kind == HEADER_MESSAGE || header.kind == HEADER_CLIENT || header.kind == HEADER_NODE) &&
                 header_crc(0, bytes, body, (struct span){0}) == header.crc;
     if (good) {
         queue_input(node, peer, bytes, true);

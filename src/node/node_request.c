@@ -229,6 +229,15 @@ void lane_orderer_changed(struct lane *lane)
         bundle_at(lane, place)->with_member = false;
 }
 
+void member_requests_take_back(struct member *member)
+{
+    for (struct lane *lane = member->lanes; lane < member->lanes + 2; lane++) {
+        lane_orderer_changed(lane);
+        for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
+            bundle_at(lane, place)->with_member = false;
+    }
+}
+
 /* The member did not take them; if it never had them before, they certainly have not happened. */
 void lane_given_back(struct member *member, struct lane *lane, uint64_t first, uint32_t count)
 {
@@ -545,9 +554,11 @@ static void hand_in_counts(struct member *member)
         if (count->sent) continue;
         count->sent = true;
         count->deadline_ns = member->node->now_ns + COUNT_DEADLINE_S * NS_PER_S;
+        /* Who has stored the first entry of an instance has all before it. */
+        uint64_t before = member->spec->before, index = count->index > before ? count->index - before : before > 0;
         struct event event = {.kind = EVENT_REQUEST};
-        event.request = (struct event_request){
-            .kind = REQUEST_COUNT, .first_number = count->id, .count = 1, .index = count->index};
+        event.request =
+            (struct event_request){.kind = REQUEST_COUNT, .first_number = count->id, .count = 1, .index = index};
         member_step(member, &event);
     }
 }

@@ -25,6 +25,7 @@
 #include "base/panic.h"
 #include "node/node_internal.h"
 #include "node/node_start.h"
+#include "node/succession/succession.h"
 
 /* ---- what is accepted as lost ---- */
 
@@ -51,7 +52,7 @@ static uint64_t after_losses(const struct node *node, uint32_t group, uint64_t p
 
 static bool is_alone(const struct member *member)
 {
-    return member->node->options->peer_count == 0;
+    return node_is_alone(member->node);
 }
 
 static void restore_step(struct member *member, struct event *event)
@@ -117,7 +118,7 @@ static void restore_part(struct restoring *restoring, const struct checkpoint_he
     struct event event = {.kind = EVENT_RESTORE};
     event.restore = (struct event_restore){.kind = RESTORE_PART,
                                            .position = head->keep_from,
-                                           .index = head->index,
+                                           .index = head->index - member->spec->before,
                                            .digest = head->digest,
                                            .seal = head->seal,
                                            .origin = head->origin,
@@ -149,15 +150,27 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
         error = load_checkpoint(restoring, &head, why, why_size);
     if (found && error < 0)
         return error;
+    member_restore_instance(member);
     if (found)
         restore_part(restoring, &head);
-    restoring->next_position = found && head.keep_from > 0 ? head.keep_from : 1;
+    else if (node_known_roster(node, member->spec->group) != NULL) /* it may have been in the group before */
+        restoring->keep_from = node_known(node, member->spec->group)->next_position;
+    restoring->next_position = restoring->keep_from > 0 ? restoring->keep_from : 1;
     bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0);
     if (gone && !damaged)
         node_find(node, "the checkpoint of group %s at index %llu is missing", member->spec->name,
                   (unsigned long long)kept->checkpoint);
     restoring->checkpoint_lost = gone || damaged;
     return 0;
+}
+
+/* One of another instance follows a BEGIN that is lost. */
+static bool decode_record(struct member *member, const struct wal_found *record)
+{
+    const struct message_type *type = message_type_of(&member->protocol->records, record->type);
+    return type != NULL && !member_learns(member) &&
+           (record->slot == member_record_slot(member) || !member->trail.kept) &&
+           message_decode(type, record->body, member->decoded);
 }
 
 /* A record or a gap, as the log tells them. What is below the checkpoint's keep_from was released; from there on
@@ -175,19 +188,21 @@ static void restore_found(struct restoring *restoring, const struct wal_found *r
     }
     if (!record->gap && record->position > restoring->next_position)
         restore_gap(restoring, restoring->next_position);
-    const struct message_table *table = &member->protocol->records;
-    bool known = record->type < table->count && table->types[record->type].name != NULL;
-    if (record->gap || !known || !message_decode(&table->types[record->type], record->body, member->decoded)) {
+    if (restoring->damaged && is_alone(member))
+        return;
+    bool own = record->slot == RECORD_SLOT_OWN;
+    if (record->gap || !(own ? member_restore_own(member, record) : decode_record(member, record))) {
         restore_gap(restoring, record->position);
         return;
     }
-    if (restoring->damaged && is_alone(member))
-        return;
     restoring->next_position = record->position + 1;
     restoring->told = true;
+    if (own)
+        return;
+    member->succession.unpromised = false;
     struct event event = {.kind = EVENT_RESTORE};
     event.restore = (struct event_restore){.kind = RESTORE_RECORD,
-                                           .slot = record->slot,
+                                           .slot = record->slot ^ member_record_slot(member),
                                            .type = record->type,
                                            .position = record->position,
                                            .body = member->decoded,
@@ -281,6 +296,8 @@ static void go_on(struct restoring *restoring)
         wal_set_next_position(wal, group, restoring->keep_from);
     if (restoring->keep_from > 0)
         wal_release(wal, group, restoring->keep_from);
+    if (!member_replay(member))
+        restoring->damaged = true;
     member->stored_told = wal_stored_position(wal, group);
     member->room_told = wal_room(wal);
     member->kept = restoring->has_state;
@@ -386,6 +403,7 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
     if (condition == WAL_DAMAGED)
         node_find(node, "%s", wal_damage(wal));
     node->torn = wal_is_torn(wal) && !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
+    node->began_torn = node->torn;
     if (wal_is_torn(wal))
         node_find(node,
                   "the log's last write is cut off: its end is damaged, or was not complete when the machine stopped");

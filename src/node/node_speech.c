@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/succession/succession.h"
 
 enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
 
@@ -224,11 +225,11 @@ void member_hear(struct member *member, struct news news)
     member->tick_at_ns = out.tick_at_ns;
 }
 
-static bool read_word(const struct command *command, struct word *out)
+static bool read_word(const struct command *command, uint32_t level, struct word *out)
 {
     struct span rest = command->arguments, head, bytes;
-    if (command->op < OP_FROM || command->op > OP_DOUBT || !argument_next(&rest, &head) ||
-        head.size != WORD_HEAD_SIZE || !argument_next(&rest, &bytes))
+    if (command->op < OP_FROM || command->op > (level >= LEVEL_OPERATED ? OP_LEAVE : OP_DOUBT) ||
+        !argument_next(&rest, &head) || head.size != WORD_HEAD_SIZE || !argument_next(&rest, &bytes))
         return false;
     *out = (struct word){command->op, load_u32(head.data), load_u64(head.data + 4), bytes};
     return true;
@@ -279,13 +280,15 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
         return;
     }
     struct word word = {0};
-    bool of_member = spec_member_place(member->spec, delivery->origin) >= 0;
+    bool of_member = member_seats(member, delivery->origin);
     member->speech.delivery = delivery;
-    bool is_word = of_member && read_word(&delivery->command, &word);
+    bool is_word = of_member && read_word(&delivery->command, delivery->level, &word);
     bool names_connection = is_word && (word.op == OP_FROM || word.op == OP_ENDED);
     if (of_member && (member_hears(member) || names_connection) && may_speak(member))
         member_view_enter(member, delivery->origin, incarnation);
-    if (is_word)
+    if (is_word && word.op >= OP_PLAN)
+        answer_with(member, member_plan_word(member, &word, incarnation));
+    else if (is_word)
         execute_word(member, &word);
     else
         member_execute(member, delivery);

@@ -23,6 +23,7 @@
 #include "base/time.h"
 #include "node/node_internal.h"
 #include "node/node_start.h"
+#include "node/succession/succession.h"
 #include "storage/aside.h"
 
 static int refuse(struct opening *opening, int error, const char *text)
@@ -160,7 +161,8 @@ static enum start_kind judge_noted(const struct opening *opening, const struct r
 static int read_note(struct opening *opening)
 {
     struct node *node = opening->node;
-    if (!node_has_directory(node)) return 0;
+    if (node->options->groups[0].served_by != NULL)
+        return 0;
     int error = node_groups_read(node);
     if (error == ERROR_NOT_FOUND) return 0;
     if (error == ERROR_CORRUPT) {
@@ -175,10 +177,12 @@ static int read_note(struct opening *opening)
         return error;
     }
     opening->noted = true;
+    node_seat_peers(node);
     node_enrol_clients(node);
     for (uint32_t i = 0; i < node->directory.count; i++) {
         const struct directory_group *group = &node->directory.groups[i];
-        if (!directory_has_member(group, node->options->id) || node_host_group(node, group) != NULL) continue;
+        if (!node_has_seat(node, group) || node_host_group(node, group) != NULL)
+            continue;
         snprintf(opening->why, opening->why_size,
                  "group %s cannot be restored: this build has no protocol %s with service %s, or memory is short; start "
                  "the build that created it, or drop the group first", group->name, group->protocol, group->service);
@@ -252,7 +256,7 @@ static bool arrives(const struct opening *opening)
     const struct node_options *options = opening->node->options;
     if (options->groups[0].served_by != NULL || opening->identity.standing == STANDING_MEMBER)
         return false;
-    return opening->identity.standing == STANDING_BORN || !(options->init || options->peer_count == 0);
+    return opening->identity.standing == STANDING_BORN || !(options->init || opening->alone);
 }
 
 /* What the identity says from now on. A member that may have forgotten promises begins a new life: before anybody hears
@@ -333,15 +337,27 @@ static void take_lives(struct opening *opening)
     struct node *node = opening->node;
     note_last_start(&opening->identity);
     node->identity = opening->identity;
-    for (uint32_t i = 0; i < node->identity.life_count && node->identity.standing == STANDING_MEMBER; i++) {
-        struct peer *peer = node_peer_of(node, node->identity.lives[i].node);
-        if (peer == NULL)
-            continue;
-        peer->since = node->identity.lives[i].since;
-        peer->known = node->identity.lives[i].latest;
-    }
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        node_lives_recall(node, &node->peers[i]);
     for (uint32_t i = 0; i < node->member_count; i++)
         node->members[i]->sessions.level = node->identity.birth_level;
+}
+
+/* Without its note, a node that was started alone knows only by their lives that others have joined it. */
+static void recall_peers(struct opening *opening)
+{
+    struct node *node = opening->node;
+    const struct identity *identity = &node->identity;
+    if (opening->noted || identity->level < LEVEL_OPERATED || identity->standing != STANDING_MEMBER)
+        return;
+    for (uint32_t i = 0; i < identity->life_count; i++) {
+        uint32_t id = identity->lives[i].node;
+        struct peer *peer = node_peer_of(node, id) == NULL ? node_peer_add(node, id) : NULL;
+        if (peer != NULL) {
+            peer->client = false;
+            node_lives_recall(node, peer);
+        }
+    }
 }
 
 /* What must be there at the next start. A full disk may keep it from being noted: then less is missed. */
@@ -376,7 +392,6 @@ static void count_damaged(struct opening *opening)
 int node_open_directory(struct opening *opening)
 {
     struct node *node = opening->node;
-    opening->alone = node->options->peer_count == 0;
     int error = check_identity(opening);
     if (error == 0 && opening->unborn)
         error = aside_begin_anew(node->disk);
@@ -386,6 +401,8 @@ int node_open_directory(struct opening *opening)
     take_lives(opening);
     node->incarnation = next_incarnation(opening);
     error = read_note(opening);
+    recall_peers(opening);
+    opening->alone = node_is_alone(node);
     if (error == 0)
         error = node_restore(opening);
     if (error == 0)
@@ -393,6 +410,7 @@ int node_open_directory(struct opening *opening)
     if (error < 0) return error;
     if (opening->fresh && opening->restoring[0].has_state)
         node_find(node, "the file identity is missing; it is made again");
+    node_seat_peers(node);
     judge_members(opening);
     node->arriving = arrives(opening);
     error = write_note(opening);

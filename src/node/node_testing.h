@@ -102,7 +102,7 @@ extern const struct service tally_service;
 
 /* ---- nodes ---- */
 
-enum { BENCH_NODES_MAX = 3, BENCH_ANSWERS_MAX = 4096, BENCH_WINDOW = 16, BENCH_GROUP = 7 };
+enum { BENCH_NODES_MAX = 8, BENCH_ANSWERS_MAX = 4096, BENCH_WINDOW = 16, BENCH_GROUP = 7 };
 #define BENCH_WALL_AHEAD_NS (INT64_C(1700000000) * NS_PER_S)
 
 struct bench_answer {

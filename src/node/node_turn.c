@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "node/node_arrive.h"
 #include "node/node_internal.h"
+#include "node/succession/succession.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
 
@@ -52,6 +53,10 @@ void member_step(struct member *member, struct event *event)
 {
     const struct node_tamper *tamper = &member->node->tamper;
     uint32_t times = 1;
+    if (member_learns(member)) {
+        member_learner_event(member, event);
+        return;
+    }
     if (tamper->event != NULL && !comes_once(event->kind))
         times = tamper->event(tamper->context, member->spec->group, event);
     for (; times > 0 && !member->node->failed; times--) step_once(member, event);
@@ -90,6 +95,8 @@ static void step_stored(struct member *member)
     member_release_held(member, stored);
     member->stored_told = stored;
     member->room_told = room;
+    if (stored == member->succession.stop_position && stored > member->start.position)
+        stored--; /* that record is not the core's */
     struct event event = {.kind = EVENT_STORED};
     event.stored = (struct event_stored){
         .position = stored, .room_bytes = room, .cut = cut, .latency_ns = node->counters.last_sync_ns};
@@ -115,6 +122,7 @@ static void step_state(struct member *member)
     if (!member->state_queued) return;
     member->state_queued = false;
     struct event event = {.kind = EVENT_STATE, .state = member->state_event};
+    event.state.index -= member->spec->before;
     event.state.part = (struct span){member->state_part.data, member->state_part.size};
     member_step(member, &event);
     if (event.state.kind == STATE_ADOPTED)
@@ -167,8 +175,12 @@ static bool may_send(const struct member *member, const struct peer *from, enum 
 {
     bool client = member->spec->served_by != NULL;
     if (from == NULL) return !client;
-    if (from->client) return !client && kind == HEADER_CLIENT;
-    return spec_member_place(member->spec, from->id) >= 0 && (kind == HEADER_CLIENT) == client;
+    if (from->client)
+        return !client && !from->stranger && kind == HEADER_CLIENT;
+    if (spec_member_place(member->spec, from->id) >= 0)
+        return (kind == HEADER_CLIENT) == client;
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    return !client && kind != HEADER_MESSAGE && known != NULL && roster_place(known, from->id) >= 0; /* a learner */
 }
 
 /* NULL: the member takes no such message. */
@@ -179,7 +191,7 @@ static const struct message_type *type_of(const struct member *member, const str
     return protocol_message(member->protocol, header->slot, header->type);
 }
 
-static void step_message(struct node *node, struct peer *from, const uint8_t *bytes)
+void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes)
 {
     struct header header;
     header_decode(bytes, &header);
@@ -199,6 +211,11 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
             step_lives(node);
         return;
     }
+    if (header.kind == HEADER_NODE && header.type >= FILL_ASK && header.type < SUCCESSION_MESSAGES_END &&
+        from != NULL) {
+        succession_receive(node, from, &header, body);
+        return;
+    }
     struct member *member = node_member_of(node, header.group);
     if (member == NULL) {
         node_reject(node, REJECT_GROUP);
@@ -210,7 +227,9 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
         node_reject(node, REJECT_INCARNATION);
         return;
     }
-    if (from != NULL && header.kind == HEADER_MESSAGE && !node_lives_agree(node, from, &header)) {
+    if (header.kind != HEADER_NODE && !member_takes_instance(member, &header, bytes))
+        return;
+    if (from != NULL && header.kind == HEADER_MESSAGE && !member_lives_agree(member, from, &header)) {
         node_reject(node, REJECT_LIVES);
         return;
     }
@@ -226,7 +245,7 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
         node_reject(node, REJECT_INCARNATION);
         return;
     }
-    if (from != NULL && from->client) {
+    if (from != NULL && header.kind == HEADER_CLIENT && member->spec->served_by == NULL) {
         member_client_message(member, from, &header, body);
         return;
     }
@@ -259,7 +278,8 @@ static void step_message(struct node *node, struct peer *from, const uint8_t *by
 static void step_inputs(struct node *node, bool clients)
 {
     for (uint32_t i = 0; i < node->input_count; i++)
-        if (node->inputs[i].peer->client == clients) step_message(node, node->inputs[i].peer, node->inputs[i].bytes);
+        if (node->inputs[i].peer->client == clients)
+            node_step_message(node, node->inputs[i].peer, node->inputs[i].bytes);
 }
 
 static void step_messages_to_self(struct member *member)
@@ -268,7 +288,7 @@ static void step_messages_to_self(struct member *member)
     struct buffer batch = member->to_self;
     member->to_self = node_buffer_take(member->node);
     for (size_t at = 0; at < batch.size; at += HEADER_SIZE + load_u32(batch.data + at + 4))
-        step_message(member->node, NULL, batch.data + at);
+        node_step_message(member->node, NULL, batch.data + at);
     node_buffer_give(member->node, &batch);
 }
 
@@ -318,23 +338,35 @@ static void turn_of_stranger(struct node *node)
     node_inputs_drop(node);
     for (uint32_t i = 0; i < node->member_count; i++)
         member_requests_expire(node->members[i]);
+    if (node->known_next_ns <= node->now_ns)
+        node_known_turn(node);
     node_arrive_turn(node);
 }
 
-static void start_member(struct member *member)
+void member_start(struct member *member)
 {
     struct node *node = member->node;
-    if (member->started) return;
+    member->start.kind = member_start_kind(member);
     member->started = true;
     for (uint32_t i = 0; i < node->peer_count; i++)
         if (node->peers[i].lost_ns == 0)
             node->peers[i].lost_ns = node->now_ns; /* it may come yet */
     struct event event = {.kind = EVENT_START, .start = member->start};
-    event.start.doubt_ns = node->torn ? node->options->doubt_ns : 0;
     member_step(member, &event);
     member_time_restored(member);
     member->room_told = UINT64_MAX; /* it has heard nothing of a full disk yet */
     member_start_service(member);
+}
+
+/* Not the core of an instance that has ended. */
+static void start_member(struct member *member)
+{
+    if (member->started)
+        return;
+    member->start.doubt_ns = member->node->torn ? member->node->options->doubt_ns : 0;
+    member_succession_turn(member);
+    if (!member->started)
+        member_start(member);
 }
 
 static void note_write_latency(struct node *node)
@@ -391,6 +423,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         member_clients_turn(member);
         step_timeouts(member);
         step_turn(member);
+        member_succession_turn(member);
         member_checkpoint_drive(member);
         if (member->service->tidy != NULL)
             member->service->tidy(member->service_self);
@@ -398,6 +431,8 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         member_answer_clients(member);
     }
     node_lives_turn(node);
+    if (node->known_next_ns <= node->now_ns)
+        node_known_turn(node);
     if (node->ports_due)
         node_ports_tell(node);
 }
@@ -409,7 +444,8 @@ static bool member_has_input(const struct member *member)
     if (member->peers_changed_count > 0 || member->lanes[0].building_count + member->lanes[1].building_count > 0)
         return true;
     if (wal_stored_position(member->node->wal, member->spec->group) > member->stored_told) return true;
-    if (member_hand_in_due(member) || member->counts_due) return true;
+    if (member_hand_in_due(member) || member->counts_due || member->succession.next_ns == 0)
+        return true;
     return member_checkpoint_busy(member) || member_adopt_busy(member);
 }
 
@@ -418,7 +454,8 @@ bool node_wants_turn(const struct node *node)
     if (node->failed) return false;
     if (node->arriving)
         return node->input_count > 0;
-    if (node->input_count > 0 || node_groups_wants_turn(node)) return true;
+    if (node->input_count > 0 || node->known_next_ns == 0 || node_groups_wants_turn(node))
+        return true;
     for (uint32_t i = 0; i < node->member_count; i++)
         if (member_has_input(node->members[i])) return true;
     return false;
@@ -437,14 +474,22 @@ static int64_t tick_in_monotone(const struct member *member)
 
 static int64_t earlier(int64_t a, int64_t b) { return a < b ? a : b; }
 
+static int64_t not_past(const struct node *node, int64_t at_ns)
+{
+    return at_ns > node->now_ns ? at_ns : node->now_ns;
+}
+
 int64_t node_next_timer_ns(const struct node *node)
 {
     int64_t next = earlier(earlier(node_kept_next_ns(node), wal_next_ns(node->wal)),
                            earlier(node_groups_next_ns(node), node_arrive_next_ns(node)));
     next = earlier(next, node->clock_ask_ns);
+    next = earlier(next, not_past(node, node->known_next_ns));
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
         next = earlier(next, member->timer_next_ns);
+        next = earlier(next, member->started ? not_past(node, member->succession.next_ns) : INT64_MAX);
+        next = earlier(next, member->trail.release_ns != 0 ? member->trail.release_ns : INT64_MAX);
         next = earlier(next, member_requests_next_ns(member));
         next = earlier(next, member->clients.again_at_ns);
         next = earlier(next, tick_in_monotone(member));

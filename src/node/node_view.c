@@ -18,7 +18,7 @@ void member_view_tell(struct member *member)
 {
     uint32_t known, count = 0;
     const struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &known);
-    struct view_member *members = heap_alloc(member->node->heap, known * sizeof *members);
+    struct view_member *members = heap_alloc(member->node->heap, (known + 1) * sizeof *members);
     invariant(members != NULL, "a view has room in the node's heap");
     for (uint32_t i = 0; i < known; i++)
         if (rows[i].index != 0)
@@ -56,6 +56,16 @@ void member_view_gone(struct member *member, const struct word *word)
     member_view_tell(member);
     if (member_view_is_here(member, word->who))
         member_ties_settle(member, false);
+}
+
+void member_view_leave(struct member *member, uint32_t node)
+{
+    if (row_of(member, node) == NULL)
+        return;
+    member_doubt_end(member, node);
+    member_askers_leave(member, node, true);
+    ledger_remove(&member->speech.ledger, row_of(member, node), 1);
+    member_view_tell(member);
 }
 
 bool member_view_is_here(const struct member *member, uint32_t node)

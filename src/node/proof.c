@@ -44,6 +44,10 @@ static struct span context_of(const struct header *header, uint32_t to, uint8_t 
     out[10] = header->slot;
     out[11] = header->kind;
     store_u32(out + 12, receiver_of(header, to));
+    if (header->sequence == 0)
+        return span_of(out, PROOF_CONTEXT_SIZE - 4);
+    out[11] |= 0x80; /* so that the instance is not taken for the beginning of a body */
+    store_u32(out + 16, (uint32_t)header->sequence);
     return span_of(out, PROOF_CONTEXT_SIZE);
 }
 

@@ -226,6 +226,7 @@ void wal_set_next_position(struct wal *wal, uint32_t group, uint64_t position)
     invariant(position > 0 && position <= WAL_NUMBER_MAX, "positions begin at 1");
     found->first = found->next = position;
     found->stored = position - 1;
+    found->forgotten = false;
 }
 
 void wal_set_incarnation(struct wal *wal, uint64_t incarnation)

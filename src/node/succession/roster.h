@@ -12,7 +12,7 @@ enum {
     ROSTER_MEMBERS_MAX = 16,
     ROSTER_SEATS_MAX = 24,
     ROSTER_ADDRESS_SIZE = 128, /* with its zero */
-    ROSTER_BYTES_MAX = 64 + 4 * ROSTER_MEMBERS_MAX + ROSTER_SEATS_MAX * (16 + PROOF_KEY_SIZE + ROSTER_ADDRESS_SIZE),
+    ROSTER_BYTES_MAX = 68 + 4 * ROSTER_MEMBERS_MAX + ROSTER_SEATS_MAX * (16 + PROOF_KEY_SIZE + ROSTER_ADDRESS_SIZE),
 };
 
 /* Who has a seat and is no member is a *learner*: it executes what the members deliver, and has no vote. */
@@ -20,11 +20,12 @@ enum seat_flag {
     SEAT_MEMBER = 1,
     SEAT_PLANNED = 2, /* as a member of the successor */
     SEAT_LEAVES = 4,  /* it goes when its clients have */
+    SEAT_FORMER = 8,  /* it was a member of the instance before */
 };
 
 struct seat {
     uint32_t node, flags;
-    uint64_t start; /* of a member: a start of its node before this instance, or 0 */
+    uint64_t start;                    /* of a member: a start of its node before this instance, or 0 */
     uint8_t key[PROOF_KEY_SIZE];       /* public; all zeros: none */
     char address[ROSTER_ADDRESS_SIZE]; /* of its port for nodes, in the first group */
 };
@@ -38,6 +39,7 @@ struct roster {
     uint32_t planned_k, planned_first;
     uint32_t highest;  /* of all nodes that ever had a seat: in the first group no number is used again */
     uint32_t departed; /* how many seats were given up */
+    uint32_t former_count;
     uint32_t founder_k, founder_count, founders[ROSTER_MEMBERS_MAX]; /* of instance 0 */
     uint32_t seat_count;
     struct seat seats[ROSTER_SEATS_MAX]; /* ascending */

@@ -1,0 +1,268 @@
+/* From one instance to the next: a core stops, ends, and another begins (steps 3 and 4 of succession.h). */
+#include "base/panic.h"
+#include "node/succession/succession.h"
+
+enum { EARLY_BYTES_MAX = 1 << 20 };
+
+/* ---- the specification ---- */
+
+void member_seat(struct member *member, const struct roster *roster)
+{
+    struct succession *state = &member->succession;
+    struct group_spec *spec = &state->spec;
+    spec->members = state->members;
+    spec->member_count = roster_list(roster, SEAT_MEMBER, state->members);
+    spec->k = roster->k;
+    spec->instance = roster->instance;
+    spec->before = spec->served_by == NULL ? roster->index : 0;
+    spec->first = roster->first;
+    member->spec = spec;
+    member->node->clocks_changed++;
+    if (member_time_ns(member) < roster->time_ns)
+        member->agreed.time_ns = roster->time_ns;
+}
+
+void member_seat_by_state(struct member *member)
+{
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    struct roster founders;
+    if (member->succession.plan.roster.version > 0)
+        member_seat(member, &member->succession.plan.roster);
+    else if (known != NULL && roster_found(&founders, known->founders, known->founder_count, known->founder_k))
+        member_seat(member, &founders); /* the options may name later members */
+}
+
+/* ---- cores ---- */
+
+void member_renew_core(struct member *member, bool with_core)
+{
+    struct node *node = member->node;
+    struct succession *state = &member->succession;
+    member_core_free(member);
+    member->timer_count = member->peers_changed_count = member->orderer = 0;
+    member->timer_next_ns = INT64_MAX;
+    member->held.size = member->held_at = member->to_self.size = member->results.size = 0;
+    member->again = member->state_queued = false;
+    member->cutting = (struct cutting){.asked = member->saving.asked};
+    member_requests_take_back(member);
+    state->checkpoint_orphaned = member->checkpointing.writer != NULL;
+    state->stopped = state->unpromised = false;
+    state->stop_position = state->begin_position = 0;
+    state->say_ns = state->ask_ns = 0;
+    memset(state->votes, 0, sizeof state->votes);
+    if (with_core && !member_core_make(member))
+        node_fail(node, "there is no memory left for the new member of group %s (%s)", member->spec->name,
+                  ERROR_NO_MEMORY);
+    if (node->observer.succeeded != NULL)
+        node->observer.succeeded(node->observer.context, member->spec->group,
+                                 member_learns(member) ? NULL : member->spec);
+}
+
+void member_store_role(struct member *member, enum own_record type)
+{
+    struct buffer record = {.heap = member->node->heap};
+    invariant(buffer_grow(&record, 8) != NULL && known_write(node_known(member->node, member->spec->group), &record),
+              "a roster has room in the node's heap");
+    store_u64(record.data, member->state_index);
+    member->succession.begin_position = member_store_own(member, type, buffer_span(&record));
+    buffer_free(&record);
+}
+
+void member_give_part(struct member *member)
+{
+    const struct checkpoint_head *head = &member->checkpoint_head;
+    if (head->index <= member->spec->before)
+        return;
+    struct event event = {.kind = EVENT_RESTORE};
+    event.restore = (struct event_restore){.kind = RESTORE_PART,
+                                           .position = member->succession.begin_position + 1,
+                                           .index = head->index - member->spec->before,
+                                           .digest = head->digest,
+                                           .seal = head->seal,
+                                           .origin = PART_GIVEN,
+                                           .part = buffer_span(&member->succession.part)};
+    member_step(member, &event);
+}
+
+enum start_kind member_start_kind(const struct member *member)
+{
+    const struct roster *roster = &member->succession.plan.roster;
+    int place = roster_place(roster, member->spec->self);
+    if (!member->succession.unpromised || member->start.kind == START_AMNESIAC)
+        return member->start.kind;
+    return place >= 0 && member->node->identity.since <= roster->seats[place].start ? START_FIRST : START_AMNESIAC;
+}
+
+static void step_early(struct member *member)
+{
+    struct buffer early = member->succession.early;
+    struct header header;
+    buffer_init(&member->succession.early, early.heap);
+    for (size_t at = 0; at < early.size; at += HEADER_SIZE + header.length) {
+        header_decode(early.data + at, &header);
+        struct peer *from = node_peer_of(member->node, header.sender);
+        if (from != NULL && header.sequence == member->spec->instance)
+            node_step_message(member->node, from, early.data + at);
+    }
+    buffer_free(&early);
+}
+
+static void start_core(struct member *member, int64_t doubt_ns)
+{
+    struct node *node = member->node;
+    member->stored_told = wal_next_position(node->wal, member->spec->group) - 1;
+    member->start =
+        (struct event_start){.incarnation = node->incarnation, .position = member->stored_told, .doubt_ns = doubt_ns};
+    member_start(member);
+    for (uint32_t i = 0; i < member->spec->member_count; i++) {
+        struct peer *peer = node_peer_of(node, member->spec->members[i]);
+        if (peer == NULL || !peer->connected)
+            continue;
+        peer->suspicion = 0; /* who had it is gone */
+        member_step(member, &(struct event){.kind = EVENT_PEER, .peer = {peer->id, PEER_CONNECTED}});
+    }
+    step_early(member);
+}
+
+static bool may_begin(const struct member *member, const struct roster *known)
+{
+    const struct roster *roster = &member->succession.plan.roster;
+    bool at_checkpoint = member->state_index == member->checkpoint_index && member->checkpoint_head.part_size > 0;
+    return roster->instance == known->instance && roster_has(known, member->spec->self, SEAT_MEMBER) &&
+           (member->state_index == roster->index || at_checkpoint);
+}
+
+static void begin(struct member *member, const struct roster *known)
+{
+    struct node *node = member->node;
+    /* The last write of the start before may have held a BEGIN, and promises. */
+    bool doubts = node->began_torn && known->seats[roster_place(known, member->spec->self)].start != node->incarnation;
+    member_seat(member, known);
+    member_renew_core(member, true);
+    member_store_role(member, RECORD_BEGIN);
+    member->succession.unpromised = true;
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++) {
+        buffer_free(&member->succession.fellows[i].batch);
+        member->succession.fellows[i].taken = 0;
+    }
+    member_give_part(member);
+    start_core(member, doubts ? node->options->doubt_ns : 0);
+}
+
+static void end(struct member *member, const struct roster *known)
+{
+    if (member->succession.stop_position == 0)
+        (void)member_trail_store(member, RECORD_TRAIL);
+    member_renew_core(member, false);
+    member_seat_by_state(member);
+    member_store_role(member, RECORD_LEARN);
+    if (member->spec->instance == known->instance)
+        member_view_changed(member, known->instance, known->first);
+}
+
+/* ---- stopping ---- */
+
+void member_hears_stopped(struct member *member, uint32_t from, const struct say_stopped *stopped)
+{
+    int place = spec_member_place(member->spec, from);
+    if (place < 0 || place >= ROSTER_MEMBERS_MAX || member_learns(member) ||
+        stopped->instance != member->spec->instance || stopped->signature.size != PROOF_SIGNATURE_SIZE)
+        return;
+    member->succession.votes[place].given = true;
+    memcpy(member->succession.votes[place].signature, stopped->signature.data, PROOF_SIGNATURE_SIZE);
+}
+
+static void say_stopped(struct member *member, struct span roster)
+{
+    const struct group_spec *spec = member->spec;
+    uint8_t signature[PROOF_SIGNATURE_SIZE] = {0};
+    const struct say_stopped said = {spec->instance, span_of(signature, sizeof signature)};
+    if (spec_proven(spec))
+        node_sign_stop(member->node, spec->group, roster, signature);
+    member_hears_stopped(member, spec->self, &said);
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        if (spec->members[i] != spec->self)
+            succession_send(member->node, spec->group, spec->members[i], SAY_STOPPED, &said);
+    member->succession.say_ns = member->node->now_ns + spec->tuning.heartbeat_ns;
+}
+
+static void stop_turn(struct member *member)
+{
+    struct node *node = member->node;
+    const struct group_spec *spec = member->spec;
+    struct succession *state = &member->succession;
+    if (state->stop_position == 0) {
+        state->stop_position = member_trail_store(member, RECORD_STOPPED);
+        if (member->orderer == spec->self) /* followers hear of a commit with the next entry */
+            (void)member_say(member, &(struct word){.op = OP_READY}, NODE_COOKIE_OWN);
+    }
+    uint8_t bytes[ROSTER_BYTES_MAX + 4 + ROSTER_MEMBERS_MAX * CERTIFICATE_VOTE_SIZE];
+    struct span certificate = roster_encode(&state->plan.roster, bytes);
+    if (state->say_ns <= node->now_ns && wal_stored_position(node->wal, spec->group) >= state->stop_position)
+        say_stopped(member, certificate);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < spec->member_count; i++) {
+        if (!state->votes[i].given)
+            continue;
+        uint8_t *vote = bytes + certificate.size + 4 + count++ * CERTIFICATE_VOTE_SIZE;
+        store_u32(vote, spec->members[i]);
+        memcpy(vote + 4, state->votes[i].signature, PROOF_SIGNATURE_SIZE);
+    }
+    store_u32(bytes + certificate.size, count);
+    certificate.size += 4 + count * CERTIFICATE_VOTE_SIZE;
+    (void)node_take_certificate(node, spec->group, &certificate);
+}
+
+/* ---- each turn ---- */
+
+static bool is_outdated(const struct group_spec *spec, const struct roster *known)
+{
+    uint32_t members[ROSTER_MEMBERS_MAX];
+    return spec->instance < known->instance || roster_list(known, SEAT_MEMBER, members) != spec->member_count ||
+           memcmp(members, spec->members, spec->member_count * sizeof *members) != 0;
+}
+
+void member_instance_turn(struct member *member, const struct roster *known)
+{
+    if (member->succession.stopped && member->started)
+        stop_turn(member);
+    if (member->adopting.phase != ADOPT_NONE)
+        return;
+    bool outdated = !member_learns(member) && is_outdated(member->spec, known);
+    if (outdated && member->spec->served_by != NULL) {
+        member_seat(member, known);
+        member_renew_core(member, true);
+        start_core(member, 0);
+        return;
+    }
+    if (outdated)
+        end(member, known);
+    if (member_learns(member) && may_begin(member, known))
+        begin(member, known);
+}
+
+bool member_takes_instance(struct member *member, const struct header *header, const uint8_t *bytes)
+{
+    const struct group_spec *spec = member->spec;
+    struct buffer *early = &member->succession.early;
+    /* Where no proofs are laid out by members' places, a gateway need not know the instance. */
+    bool any = header->kind == HEADER_CLIENT && !spec_proven(spec);
+    if (!member_learns(member) &&
+        (header->sequence == spec->instance || (any && (header->sequence < spec->instance || spec->served_by != NULL))))
+        return true;
+    size_t size = HEADER_SIZE + (size_t)header->length;
+    if (header->sequence < spec->instance || early->size + size > EARLY_BYTES_MAX || !buffer_append(early, bytes, size))
+        node_reject(member->node, REJECT_INSTANCE);
+    return false;
+}
+
+bool member_refuses_state(struct member *member)
+{
+    const struct succession *state = &member->succession;
+    if (!state->stopped && !state->checkpoint_orphaned &&
+        wal_stored_position(member->node->wal, member->spec->group) >= state->begin_position)
+        return false;
+    member_queue_state(member, &(struct event_state){.kind = STATE_FAILED, .index = member->state_index},
+                       (struct span){0});
+    return true;
+}

@@ -1,0 +1,280 @@
+/* The newest roster that a node knows of each group. It may be ahead of the state here, and says which groups the node
+ * hosts and who its peers are; so it is noted beside the directory of groups (node_groups.c):
+ *
+ *   u64 mark, u32 count, then for each u32 group, u64 next position, u32 size, roster, chain */
+#include "base/panic.h"
+#include "base/time.h"
+#include "node/succession/succession.h"
+
+#define NOTE_MARK UINT64_MAX /* no directory has that version */
+enum { STRANGER_S = 2 };
+
+int node_known_place(const struct node *node, uint32_t group)
+{
+    for (uint32_t i = 0; i < node->known_count; i++)
+        if (node->known[i] != NULL && node->known[i]->group == group)
+            return (int)i;
+    return -1;
+}
+
+static bool is_dropped(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group) == NULL && group < node->directory.next_number &&
+           directory_find_number(&node->directory, group) == NULL;
+}
+
+static void forget_dropped(struct node *node)
+{
+    for (uint32_t i = 0; i < node->known_count; i++) {
+        if (node->known[i] == NULL || !is_dropped(node, node->known[i]->group))
+            continue;
+        buffer_free(&node->known[i]->chain);
+        heap_free(node->heap, node->known[i]);
+        node->known[i] = NULL;
+        for (uint32_t p = 0; p < node->peer_count; p++)
+            node->peers[p].roster_versions[i] = 0;
+    }
+}
+
+struct known *node_known(struct node *node, uint32_t group)
+{
+    int found = node_known_place(node, group);
+    if (found >= 0)
+        return node->known[found];
+    forget_dropped(node);
+    uint32_t place = 0;
+    while (place < node->known_count && node->known[place] != NULL)
+        place++;
+    struct known *known = heap_alloc_zero(node->heap, sizeof *known);
+    invariant(known != NULL && place < NODE_MEMBERS_MAX, "the rosters of all groups have room");
+    known->group = group;
+    buffer_init(&known->chain, node->heap);
+    node->known_count += place == node->known_count;
+    return node->known[place] = known;
+}
+
+const struct roster *node_known_roster(const struct node *node, uint32_t group)
+{
+    int place = node_known_place(node, group);
+    return place >= 0 && node->known[place]->roster.version > 0 ? &node->known[place]->roster : NULL;
+}
+
+void node_know(struct node *node, uint32_t group, const struct roster *roster)
+{
+    if (roster->version == 0 || roster->version <= node_known(node, group)->roster.version)
+        return;
+    struct known *known = node_known(node, group);
+    known->roster = *roster;
+    known->member_count = roster_list(roster, SEAT_MEMBER, known->members);
+    known->claim_count = 0;
+    node->known_changes++;
+    node->known_next_ns = 0;
+    /* The note waits for the disk: not while a successor is beginning. */
+    if (node->known_note_ns == INT64_MAX && node->options->groups[0].served_by == NULL)
+        node->known_note_ns = node->now_ns + node->options->groups[0].tuning.heartbeat_ns;
+    struct member *member = node_member_of(node, group);
+    if (member != NULL)
+        member->succession.next_ns = 0;
+}
+
+/* ---- looking in ---- */
+
+static void describe(const struct node *node, struct seat *seat)
+{
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    int place = cluster != NULL ? roster_place(cluster, seat->node) : -1;
+    if (place >= 0)
+        memcpy(seat->key, cluster->seats[place].key, sizeof seat->key);
+    else if (cluster == NULL && node->options->describe != NULL)
+        node->options->describe(node->options->describe_context, seat);
+}
+
+bool node_roster(const struct node *node, uint32_t group, struct roster *out)
+{
+    const struct roster *known = node_known_roster(node, group);
+    const struct member *member = node_member_of(node, group);
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    if (member == NULL && listed == NULL)
+        return false;
+    if (known != NULL) {
+        *out = *known;
+        return true;
+    }
+    if (member != NULL ? !roster_found(out, member->spec->members, member->spec->member_count, member->spec->k)
+                       : !roster_found(out, listed->members, listed->member_count, listed->k))
+        return false;
+    for (struct seat *seat = out->seats; seat < out->seats + out->seat_count; seat++) {
+        describe(node, seat);
+        if (member != node->members[0])
+            memset(seat->address, 0, sizeof seat->address);
+    }
+    return true;
+}
+
+uint64_t node_roster_changes(const struct node *node)
+{
+    return node->known_changes;
+}
+
+bool node_is_removed(const struct node *node)
+{
+    return node->removed;
+}
+
+bool node_has_seat(const struct node *node, const struct directory_group *group)
+{
+    const struct roster *roster = node_known_roster(node, group->number);
+    return roster != NULL ? roster_place(roster, node->options->id) >= 0
+                          : directory_has_member(group, node->options->id);
+}
+
+/* ---- bytes ---- */
+
+bool known_write(const struct known *known, struct buffer *out)
+{
+    uint8_t bytes[ROSTER_BYTES_MAX];
+    return buffer_append(out, bytes, roster_encode(&known->roster, bytes).size) &&
+           buffer_append(out, known->chain.data, known->chain.size);
+}
+
+bool node_known_read(struct node *node, uint32_t group, struct span bytes, struct roster *out)
+{
+    if (!roster_decode(&bytes, out))
+        return false;
+    struct known *known = node_known(node, group);
+    if (out->version >= known->roster.version) {
+        buffer_clear(&known->chain);
+        (void)buffer_append(&known->chain, bytes.data, bytes.size);
+    }
+    node_know(node, group, out);
+    return true;
+}
+
+static bool note_one(const struct node *node, const struct known *known, bool chained, struct buffer *out)
+{
+    const struct member *member = node_member_of(node, known->group);
+    bool leaves = member != NULL && member->home != NULL && roster_place(&known->roster, node->options->id) < 0;
+    size_t at = out->size;
+    if (buffer_grow(out, 16) == NULL || !known_write(known, out))
+        return false;
+    out->size -= chained ? 0 : known->chain.size;
+    store_u32(out->data + at, known->group);
+    store_u64(out->data + at + 4, leaves ? wal_next_position(node->wal, known->group) : known->next_position);
+    store_u32(out->data + at + 12, (uint32_t)(out->size - at - 16));
+    return true;
+}
+
+bool node_known_note(const struct node *node, struct buffer *out, size_t room)
+{
+    size_t at = out->size;
+    /* Where not all chains have room, those of the first groups do. */
+    for (uint32_t chains = node->known_count + 1; chains-- > 0;) {
+        uint32_t count = 0;
+        out->size = at;
+        if (buffer_grow(out, 12) == NULL)
+            return false;
+        for (uint32_t i = 0; i < node->known_count; i++)
+            if (node->known[i] != NULL && node->known[i]->roster.version > 0 &&
+                !note_one(node, node->known[i], count++ < chains, out))
+                return false;
+        store_u64(out->data + at, NOTE_MARK);
+        store_u32(out->data + at + 8, count);
+        if (count == 0)
+            out->size = at;
+        if (out->size <= room)
+            return true;
+    }
+    return false;
+}
+
+bool node_known_recall(struct node *node, struct span *rest)
+{
+    struct roster roster;
+    if (rest->size < 12 || load_u64(rest->data) != NOTE_MARK)
+        return true;
+    for (uint32_t count = load_u32(span_take(rest, 12) + 8); count > 0; count--) {
+        const uint8_t *head = count <= NODE_MEMBERS_MAX ? span_take(rest, 16) : NULL;
+        if (head == NULL || span_take(rest, load_u32(head + 12)) == NULL ||
+            !node_known_read(node, load_u32(head), span_of(head + 16, load_u32(head + 12)), &roster))
+            return false;
+        node_known(node, load_u32(head))->next_position = load_u64(head + 4);
+    }
+    node->known_note_ns = INT64_MAX;
+    return true;
+}
+
+bool node_known_is_noted(const struct node *node)
+{
+    return node->known_note_ns == INT64_MAX || node->undecided_count > 0;
+}
+
+/* ---- peers ---- */
+
+static bool has_left(const struct roster *cluster, uint32_t node)
+{
+    return node <= cluster->highest && roster_place(cluster, node) < 0;
+}
+
+static void seat_peer(struct node *node, const struct seat *seat)
+{
+    struct peer *peer = node_peer_of(node, seat->node);
+    if (peer == NULL && (peer = node_peer_add(node, seat->node)) == NULL)
+        return;
+    if (peer->client) {
+        peer->client = peer->stranger = peer->enrolled = false;
+        node_lives_recall(node, peer);
+        node->known_changes++;
+        if (peer->connected)
+            node_peer_greeted(node, peer);
+    }
+    if (seat_has_key(seat) && memcmp(peer->key, seat->key, sizeof peer->key) != 0)
+        node_peer_key(node, peer, seat->key);
+}
+
+void node_seat_peers(struct node *node)
+{
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    if (cluster == NULL)
+        return;
+    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
+        if (peer->client || !has_left(cluster, peer->id))
+            continue;
+        peer->client = peer->stranger = true; /* until it has heard so */
+        peer->stranger_ns = node->now_ns;
+        peer->since = 0;
+        node->known_changes++;
+    }
+    for (const struct seat *seat = cluster->seats; seat < cluster->seats + cluster->seat_count; seat++)
+        if (seat->node != node->options->id)
+            seat_peer(node, seat);
+}
+
+/* True: some stay. */
+static bool see_strangers_out(struct node *node)
+{
+    bool some = false;
+    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
+        if (peer->stranger && (!peer->connected || node->now_ns - peer->stranger_ns > STRANGER_S * NS_PER_S)) {
+            node_peer_remove(node, peer);
+            node->known_changes++;
+        }
+        some |= peer->stranger;
+    }
+    return some;
+}
+
+void node_known_turn(struct node *node)
+{
+    const struct group_spec *first = &node->options->groups[0];
+    const struct roster *cluster = node_known_roster(node, first->group);
+    forget_dropped(node);
+    node_seat_peers(node);
+    bool again = see_strangers_out(node);
+    again |= first->served_by == NULL && node_tell_rosters(node);
+    node->known_next_ns = again ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
+    if (cluster == NULL || first->served_by != NULL || !has_left(cluster, node->options->id) || node->failed ||
+        !(node->arriving || node_known_is_noted(node)))
+        return;
+    node->removed = true;
+    node_fail(node, "%s", "it was removed from its cluster, which needs its data directory no more", OK);
+}

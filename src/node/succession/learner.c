@@ -1,0 +1,253 @@
+/* A member without a core: it asks the others for the stream, stores and executes it, and hands its node's requests to
+ * them as a client does, whose answers it then finds itself. A new node is one, one that was away, and one that leaves.
+ *
+ * It asks all when nothing has come for a heartbeat, and otherwise only those who answer first. A delivery or a
+ * checkpoint is believed when more say the same than may lie, of the members or of those before the last STOP. */
+#include "node/succession/succession.h"
+
+enum { UNWRITTEN_BYTES_MAX = 8 << 20, ASKS_BEFORE_CHECKPOINT = 4 };
+
+void member_learn(struct member *member, const struct stream_delivery *delivery, uint64_t position)
+{
+    member_deliver(member, &(struct effect_deliver){.index = delivery->index,
+                                                    .time_ns = delivery->time_ns,
+                                                    .record = position,
+                                                    .bundle = delivery->bundle});
+    member->trail.stored_index = member->state_index;
+    member->succession.learnt_bytes += delivery->whole.size;
+}
+
+/* ---- believing ---- */
+
+/* Those who say the same. */
+struct witnesses {
+    uint32_t nodes[ROSTER_SEATS_MAX], count;
+};
+
+static bool are_enough(const struct member *member, const struct roster *known, const struct witnesses *witnesses)
+{
+    bool proven = spec_proven(member->spec);
+    uint32_t members = 0, former = 0;
+    for (uint32_t i = 0; i < witnesses->count; i++) {
+        members += roster_has(known, witnesses->nodes[i], SEAT_MEMBER);
+        former += roster_has(known, witnesses->nodes[i], SEAT_FORMER);
+    }
+    return members > liars_among(roster_list(known, SEAT_MEMBER, NULL), proven) ||
+           former > liars_among(known->former_count, proven);
+}
+
+/* What its batch has right behind the state. */
+static bool next_of(const struct member *member, struct fellow *fellow, struct stream_delivery *out)
+{
+    while (fellow->taken < fellow->batch.size) {
+        struct span rest = span_of(fellow->batch.data + fellow->taken, fellow->batch.size - fellow->taken);
+        if (!stream_next(&rest, out))
+            return false;
+        if (out->index > member->state_index)
+            return out->index == member->state_index + 1;
+        fellow->taken += out->whole.size;
+    }
+    return false;
+}
+
+static bool next_believed(struct member *member, const struct roster *known, struct stream_delivery *out)
+{
+    struct fellow *fellows = member->succession.fellows, *end = fellows + ROSTER_SEATS_MAX;
+    struct stream_delivery other;
+    for (struct fellow *first = fellows; first < end; first++) {
+        if (!next_of(member, first, out))
+            continue;
+        struct witnesses witnesses = {{first->node}, 1};
+        for (struct fellow *at = first + 1; at < end; at++)
+            if (next_of(member, at, &other) && span_equal(other.whole, out->whole))
+                witnesses.nodes[witnesses.count++] = at->node;
+        if (are_enough(member, known, &witnesses))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the stream ---- */
+
+/* In an instance that it is a member of, and that has not ended, its own core delivers. */
+static bool is_to_begin(const struct member *member, const struct roster *known)
+{
+    return member->spec->instance >= known->instance && spec_member_place(member->spec, member->spec->self) >= 0;
+}
+
+static bool takes_more(const struct member *member, const struct roster *known)
+{
+    const struct node *node = member->node;
+    return !node->failed && member->adopting.phase == ADOPT_NONE && !is_to_begin(member, known) &&
+           wal_room(node->wal) > 0 && wal_write_size(node->wal) < UNWRITTEN_BYTES_MAX;
+}
+
+static void ask(struct member *member, uint32_t node, uint64_t after, enum fill_want want)
+{
+    succession_send(member->node, member->spec->group, node, FILL_ASK, &(struct fill_ask){after, (uint8_t)want});
+}
+
+static void ask_all(struct member *member, const struct roster *known, uint64_t after, enum fill_want want)
+{
+    for (const struct seat *seat = known->seats; seat < known->seats + known->seat_count; seat++)
+        if ((seat->flags & (SEAT_MEMBER | SEAT_FORMER)) != 0 && seat->node != member->spec->self)
+            ask(member, seat->node, after, want);
+}
+
+static void take_batches(struct member *member, const struct roster *known)
+{
+    struct succession *state = &member->succession;
+    struct stream_delivery delivery;
+    uint64_t before = member->state_index;
+    while (takes_more(member, known) && next_believed(member, known, &delivery))
+        member_learn(member, &delivery, member_store_own(member, RECORD_LEARNT, delivery.whole));
+    bool went_on = member->state_index > before;
+    if (went_on) {
+        state->ask_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
+        state->asks_in_vain = 0;
+        state->next_ns = 0;
+    }
+    for (struct fellow *fellow = state->fellows; fellow < state->fellows + ROSTER_SEATS_MAX; fellow++) {
+        if (fellow->batch.size == 0 || next_of(member, fellow, &delivery))
+            continue;
+        buffer_free(&fellow->batch);
+        fellow->taken = 0;
+        if (went_on || spec_proven(member->spec))
+            ask(member, fellow->node, member->state_index, WANT_NEXT);
+    }
+}
+
+void member_hears_batch(struct member *member, struct fellow *from, const struct fill_batch *batch)
+{
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    if (!member_learns(member) || member->succession.begin_position == 0)
+        return;
+    from->batch.size = from->taken = from->offer.index = 0;
+    (void)buffer_append(&from->batch, batch->bytes.data, batch->bytes.size); /* else it is asked for again */
+    take_batches(member, known);
+    /* While it is behind, requests wait: it would not see their answers in time. */
+    if (batch->end <= member->state_index && batch->instance == known->instance &&
+        member->spec->instance == known->instance && !is_to_begin(member, known) &&
+        spec_member_place(member->spec, batch->orderer) >= 0)
+        member_view_changed(member, known->instance, batch->orderer);
+}
+
+/* ---- checkpoints ---- */
+
+void member_hears_offer(struct fellow *from, const struct fill_offer *offer)
+{
+    from->offer =
+        (struct checkpoint_head){.index = offer->index,
+                                 .digest = offer->digest,
+                                 .seal = {offer->size, {offer->seal0, offer->seal1, offer->seal2, offer->seal3}}};
+}
+
+/* A checkpoint takes records away that may be the only ones to say that an instance has ended. */
+static bool may_checkpoint(const struct member *member)
+{
+    return member->checkpointing.writer == NULL && member->adopting.phase == ADOPT_NONE && !member->state_queued &&
+           node_known_is_noted(member->node);
+}
+
+static bool fetch(struct member *member, const struct roster *known, const struct checkpoint_head *offer)
+{
+    const struct fellow *fellows = member->succession.fellows;
+    struct witnesses holders = {0};
+    for (const struct fellow *at = fellows; at < fellows + ROSTER_SEATS_MAX; at++)
+        if (at->offer.index == offer->index && at->offer.digest == offer->digest &&
+            memcmp(&at->offer.seal, &offer->seal, sizeof offer->seal) == 0)
+            holders.nodes[holders.count++] = at->node;
+    if (!are_enough(member, known, &holders))
+        return false;
+    member_store_role(member, RECORD_LEARN);
+    member_adopt_begin(member, &(struct effect_adopt){.holders = holders.nodes,
+                                                      .holder_count = holders.count,
+                                                      .index = offer->index,
+                                                      .digest = offer->digest,
+                                                      .seal = offer->seal});
+    return true;
+}
+
+/* True: there were some, and none could be taken. */
+static bool offers_fail(struct member *member, const struct roster *known)
+{
+    struct succession *state = &member->succession;
+    bool fail = false;
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX && state->asks_in_vain > 0 && may_checkpoint(member); i++) {
+        /* Not always the same one first: its file may be damaged. */
+        const struct checkpoint_head *offer = &state->fellows[(i + state->asks_in_vain) % ROSTER_SEATS_MAX].offer;
+        if (offer->index > member->state_index)
+            fail = !fetch(member, known, offer);
+    }
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX && member->adopting.phase != ADOPT_NONE; i++)
+        state->fellows[i].offer.index = 0;
+    return fail;
+}
+
+/* Not at a STOP whose instance may not have ended: who finds a roster in a checkpoint believes that it has. */
+static void write_checkpoint(struct member *member)
+{
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    if (known == NULL || !may_checkpoint(member) || member->state_index <= member->checkpoint_index ||
+        member->spec->instance > known->instance || is_to_begin(member, known))
+        return;
+    member->succession.learnt_bytes = 0;
+    uint64_t stored = wal_stored_position(member->node->wal, member->spec->group);
+    member_checkpoint_begin(member, &(struct effect_checkpoint){.keep_from = stored + 1});
+}
+
+void member_learner_turn(struct member *member, const struct roster *known)
+{
+    struct succession *state = &member->succession;
+    const struct tuning *tuning = &member->spec->tuning;
+    if (state->begin_position <= member->start.position) {
+        member_seat_by_state(member);
+        member_store_role(member, RECORD_LEARN);
+    }
+    take_batches(member, known);
+    if (member->orderer != 0 && member->view_number < known->instance && member->spec->instance == known->instance)
+        member_view_changed(member, known->instance, known->first);
+    if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes)
+        write_checkpoint(member);
+    if (state->ask_ns > member->node->now_ns)
+        return;
+    state->ask_ns = member->node->now_ns + tuning->heartbeat_ns;
+    bool stuck = offers_fail(member, known) && state->asks_in_vain >= ASKS_BEFORE_CHECKPOINT;
+    state->asks_in_vain++;
+    if (member->adopting.phase != ADOPT_NONE)
+        ask_all(member, known, member->adopting.index, WANT_HOLD);
+    else if (takes_more(member, known))
+        ask_all(member, known, member->state_index, stuck ? WANT_CHECKPOINT : WANT_ANSWER);
+}
+
+/* ---- in the place of a core ---- */
+
+static void forward(struct member *member, struct span bundle)
+{
+    const struct group_spec *spec = member->spec;
+    bool to_all = spec_proven(spec) || !node_reaches(member->node, member->orderer);
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        if (spec->members[i] != spec->self && (to_all || spec->members[i] == member->orderer))
+            member_send_client(member, spec->members[i], 0, CLIENT_REQUEST, &(struct client_bundle){bundle});
+}
+
+static void take_request(struct member *member, const struct event_request *request)
+{
+    if (request->kind == REQUEST_UPDATE)
+        forward(member, request->bytes);
+    else if (request->kind == REQUEST_READ)
+        lane_order_reads(member, request->first_number, request->count);
+    else if (request->kind == REQUEST_COUNT) /* nothing is delivered before so many have it */
+        member_count_answer(member, &(struct effect_reply){.first_number = request->first_number,
+                                                           .count_stored = member_quorum(member)});
+}
+
+void member_learner_event(struct member *member, const struct event *event)
+{
+    if (event->kind == EVENT_REQUEST && event->request.origin == 0)
+        take_request(member, &event->request);
+    else if (event->kind == EVENT_STORED && event->stored.cut != 0)
+        write_checkpoint(member);
+    else if (event->kind == EVENT_STATE && event->state.kind == STATE_ADOPTED)
+        member->succession.ask_ns = member->succession.asks_in_vain = 0;
+}

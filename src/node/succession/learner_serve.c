@@ -1,0 +1,66 @@
+/* Filling learners: a question is answered by one batch of the stream, as soon as there is one; or by the checkpoint
+ * that has taken its place. */
+#include "node/succession/succession.h"
+
+enum { BATCH_BYTES_MAX = 256 << 10 };
+
+static void offer_checkpoint(struct member *member, uint32_t to)
+{
+    const struct checkpoint_head *head = &member->checkpoint_head;
+    const uint64_t *seal = head->seal.digest;
+    uint32_t group = member->spec->group;
+    /* A learner's has no part, so no core can begin with it. */
+    if (head->part_size == 0 && head->index > node_known_roster(member->node, group)->index)
+        return;
+    const struct fill_offer offer = {head->index, head->digest, head->seal.size, seal[0], seal[1], seal[2], seal[3]};
+    (void)node_stream_read(member->node, group, head->index, 0, &(struct buffer){0});
+    succession_send(member->node, group, to, FILL_OFFER, &offer);
+}
+
+static void answer(struct member *member, struct fellow *to)
+{
+    struct node *node = member->node;
+    const struct group_spec *spec = member->spec;
+    const struct peer *peer = node_peer_of(node, to->node);
+    to->waits = false;
+    if (peer == NULL || !peer->connected || peer->large_bytes > 0) /* the last one is still on its way */
+        return;
+    struct buffer bytes = node_buffer_take(node);
+    size_t most = spec->tuning.append_bytes_max / 2 < BATCH_BYTES_MAX ? spec->tuning.append_bytes_max / 2 + 1
+                                                                      : BATCH_BYTES_MAX;
+    int error = node_stream_read(node, spec->group, to->after, most, &bytes);
+    const struct fill_batch batch = {member->state_index, spec->instance, member_learns(member) ? 0 : member->orderer,
+                                     buffer_span(&bytes)};
+    if (error == OK)
+        succession_send(node, spec->group, to->node, FILL_BATCH, &batch);
+    else
+        offer_checkpoint(member, to->node);
+    to->waits = error == OK && bytes.size == 0;
+    node_buffer_give(node, &bytes);
+}
+
+void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask)
+{
+    if (ask->want == WANT_HOLD) {
+        (void)node_stream_read(member->node, member->spec->group, ask->after, 0, &(struct buffer){0});
+        return;
+    }
+    /* Only the checkpoints of one instance are the same at all its members. */
+    if (ask->want == WANT_CHECKPOINT && !member_learns(member) && member->checkpoint_index <= member->spec->before)
+        member->cutting.asked = member->touched = true;
+    from->after = ask->after;
+    from->waits = member->succession.awaited = true;
+    if (ask->want != WANT_NEXT)
+        answer(member, from);
+}
+
+void member_serve_learners(struct member *member)
+{
+    struct succession *state = &member->succession;
+    state->awaited = false;
+    for (struct fellow *fellow = state->fellows; fellow < state->fellows + ROSTER_SEATS_MAX; fellow++) {
+        if (fellow->waits && fellow->after < member->state_index)
+            answer(member, fellow);
+        state->awaited |= fellow->waits;
+    }
+}

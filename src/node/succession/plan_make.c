@@ -1,0 +1,235 @@
+/* What operators ask for (node_members.h): checked against what this node knows and sees, and said as a PLAN. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "node/succession/succession.h"
+
+static bool refuse(char *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static bool refuse(char *why, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why, NODE_WHY_SIZE, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static bool open_roster(const struct member *member, struct roster *out, char *why)
+{
+    if (member == NULL || member->spec->served_by != NULL)
+        return refuse(why, "ERR this node is no member of that group; ask one that is");
+    const char *name = member->spec->name;
+    if (!member->trail.kept)
+        return refuse(why, "ERR group %s agrees by %s, whose members cannot change", name, member->protocol->name);
+    if (member_level(member) < LEVEL_OPERATED)
+        return refuse(why, "ERR group %s is at level %u, and members change from level %u on; upgrade all nodes first",
+                      name, member_level(member), LEVEL_OPERATED);
+    if (!node_roster(member->node, member->spec->group, out))
+        return refuse(why, "ERR members change only in groups of at most %u", ROSTER_MEMBERS_MAX);
+    return true;
+}
+
+static bool say(struct member *member, const struct roster *roster, uint64_t cookie, char *why)
+{
+    uint8_t bytes[ROSTER_BYTES_MAX];
+    return member_say_anyway(member, &(struct word){.op = OP_PLAN, .bytes = roster_encode(roster, bytes)}, cookie) ||
+           refuse(why, "TRYAGAIN too many commands are under way at this node");
+}
+
+static bool refuse_seats(char *why)
+{
+    return refuse(why, "ERR a group has at most %u members and learners together; remove one first", ROSTER_SEATS_MAX);
+}
+
+bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    const struct peer *peer = node_peer_of(node, seat->node);
+    struct roster roster = {0};
+    if (!open_roster(node->members[0], &roster, why))
+        return false;
+    if (roster_place(&roster, seat->node) < 0 && seat->node <= roster.highest)
+        return refuse(why, "ERR no node's number is used again; take one above %u", roster.highest);
+    if (peer != NULL && peer->client && !peer->stranger)
+        return refuse(why, "ERR %u is the number of a gateway; take another", seat->node);
+    struct seat *given = roster_seat(&roster, seat->node);
+    if (given == NULL)
+        return refuse_seats(why);
+    if (seat_has_key(seat))
+        memcpy(given->key, seat->key, sizeof given->key);
+    memcpy(given->address, seat->address, sizeof given->address - 1);
+    return say(node->members[0], &roster, cookie, why);
+}
+
+bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    struct roster roster = {0};
+    if (!open_roster(node->members[0], &roster, why))
+        return false;
+    if (roster_has(&roster, id, SEAT_MEMBER | SEAT_PLANNED))
+        return refuse(why, "ERR node %u is a member, or is planned to be; plan the members without it", id);
+    if (roster_place(&roster, id) >= 0)
+        roster_seat(&roster, id)->flags |= SEAT_LEAVES;
+    return say(node->members[0], &roster, cookie, why);
+}
+
+static bool plan_seats(const struct member *member, const struct member_plan *plan, struct roster *roster, char *why)
+{
+    const struct node *node = member->node;
+    struct roster cluster;
+    if (plan->member_count > ROSTER_MEMBERS_MAX || !node_roster(node, node->members[0]->spec->group, &cluster))
+        return refuse(why, "ERR members change only in clusters of at most %u", ROSTER_MEMBERS_MAX);
+    for (struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++) {
+        seat->flags &= ~(uint32_t)SEAT_PLANNED;
+        if (member != node->members[0] && (seat->flags & SEAT_MEMBER) == 0)
+            seat->flags |= SEAT_LEAVES;
+    }
+    for (uint32_t i = 0; i < plan->member_count; i++) {
+        int place = roster_place(&cluster, plan->members[i]);
+        if (place < 0)
+            return refuse(why, "ERR the cluster has no node %u; start it with --join first", plan->members[i]);
+        struct seat *seat = roster_seat(roster, plan->members[i]);
+        if (seat == NULL)
+            return refuse_seats(why);
+        seat->flags |= SEAT_PLANNED;
+        memcpy(seat->key, cluster.seats[place].key, sizeof seat->key);
+        if (spec_proven(member->spec) && node->options->describe != NULL && !seat_has_key(seat))
+            return refuse(why, "ERR group %s masks lies, and node %u has no key", member->spec->name, seat->node);
+    }
+    return true;
+}
+
+static bool plan_k(const struct member *member, uint32_t k, struct roster *roster, char *why)
+{
+    bool proven = spec_proven(member->spec);
+    uint32_t count = roster_list(roster, SEAT_PLANNED, NULL), masked = masked_among(count, proven);
+    bool grows = roster->k == masked_among(roster_list(roster, SEAT_MEMBER, NULL), proven) && masked > roster->k;
+    roster->planned_k = k != PLAN_K_KEPT ? k : grows ? masked : roster->k;
+    return roster->planned_k <= masked ||
+           refuse(
+               why,
+               "ERR group %s is to mask k = %u failures, and with %u of its members %s masks %u; add a member first, or say --k %u",
+               member->spec->name, roster->planned_k, count, member->protocol->name, masked, masked);
+}
+
+static bool enough_are_up(const struct member *member, const struct roster *roster, char *why)
+{
+    uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_PLANNED, planned), up = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (node_reaches(member->node, planned[i]))
+            up++;
+        else if (planned[i] == roster->planned_first || !roster_has(roster, planned[i], SEAT_MEMBER))
+            return refuse(why, "ERR node %u cannot be reached; start it first", planned[i]);
+    }
+    uint32_t quorum = quorum_among(count, spec_proven(member->spec));
+    return up >= quorum ||
+           refuse(
+               why,
+               "ERR only %u of the %u members that group %s would have are up, and a quorum is %u; start or replace the others first",
+               up, count, member->spec->name, quorum);
+}
+
+static bool changes_nothing(const struct member *member, const struct roster *roster)
+{
+    uint32_t either = roster_list(roster, SEAT_MEMBER | SEAT_PLANNED, NULL);
+    return roster_list(roster, SEAT_MEMBER, NULL) == either && roster_list(roster, SEAT_PLANNED, NULL) == either &&
+           roster->planned_k == roster->k && (roster->planned_first == 0 || roster->planned_first == member->orderer);
+}
+
+static bool make(const struct member *member, const struct member_plan *plan, struct roster *out, char *why)
+{
+    if (!open_roster(member, out, why) || !plan_seats(member, plan, out, why))
+        return false;
+    out->planned_k = out->planned_first = 0;
+    if (plan->member_count == 0)
+        return true;
+    out->planned_first = plan->first;
+    if (plan->first != 0 && !roster_has(out, plan->first, SEAT_PLANNED))
+        return refuse(why, "ERR node %u is no member of group %s, so it cannot lead it", plan->first,
+                      member->spec->name);
+    if (!plan_k(member, plan->k, out, why))
+        return false;
+    return changes_nothing(member, out) ? make(member, &(struct member_plan){0}, out, why)
+                                        : enough_are_up(member, out, why);
+}
+
+/* Of the present members, or of the next where there is a plan. */
+static bool will_have(const struct roster *roster, uint32_t node)
+{
+    return roster_has(roster, node, roster_list(roster, SEAT_PLANNED, NULL) > 0 ? SEAT_PLANNED : SEAT_MEMBER);
+}
+
+static bool is_within(const struct roster *cluster, const struct roster *group, enum seat_flag who, const char *name,
+                      char *why)
+{
+    for (const struct seat *seat = group->seats; seat < group->seats + group->seat_count; seat++)
+        if ((seat->flags & who) != 0 && !will_have(cluster, seat->node))
+            return refuse(
+                why, "ERR node %u would be in group %s and not in default, which a node joins first and leaves last",
+                seat->node, name);
+    return true;
+}
+
+static bool keeps_order(const struct member *member, const struct roster *roster, char *why)
+{
+    const struct node *node = member->node;
+    struct roster other;
+    if (member != node->members[0])
+        return !node_roster(node, node->members[0]->spec->group, &other) ||
+               is_within(&other, roster, SEAT_PLANNED, member->spec->name, why);
+    for (const struct directory_group *group = node->directory.groups;
+         group < node->directory.groups + node->directory.count; group++)
+        if (node_roster(node, group->number, &other) &&
+            !is_within(roster, &other, SEAT_MEMBER | SEAT_PLANNED, group->name, why))
+            return false;
+    return true;
+}
+
+bool node_plan_check(const struct node *node, const struct member_plan *plan, char why[NODE_WHY_SIZE])
+{
+    struct roster roster = {0};
+    return make(node_member_of(node, plan->group), plan, &roster, why);
+}
+
+bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    struct member *member = node_member_of(node, plan->group);
+    struct roster roster = {0};
+    return make(member, plan, &roster, why) && (plan->member_count == 0 || keeps_order(member, &roster, why)) &&
+           say(member, &roster, cookie, why);
+}
+
+/* To whoever has stored most, if the others are a quorum without this node. */
+static bool plan_transfer(struct member *member)
+{
+    struct member_plan plan = {.group = member->spec->group, .k = PLAN_K_KEPT};
+    struct member_progress progress;
+    struct roster roster = {0};
+    char why[NODE_WHY_SIZE];
+    if (spec_proven(member->spec) || !open_roster(member, &roster, why) || roster_list(&roster, SEAT_PLANNED, NULL) > 0)
+        return false;
+    uint64_t most = 0;
+    uint32_t up = 0;
+    for (uint32_t place = 0; node_member_progress(member->node, plan.group, place, &progress); place++) {
+        if (!node_reaches(member->node, progress.node) || (up++ > 0 && progress.stored_index <= most))
+            continue;
+        most = progress.stored_index;
+        plan.first = progress.node;
+    }
+    plan.member_count = roster_list(&roster, SEAT_MEMBER, plan.members);
+    return up >= member_quorum(member) && node_plan(member->node, &plan, NODE_COOKIE_OWN, why);
+}
+
+bool node_step_down(struct node *node)
+{
+    bool under_way = false;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        bool leads = member->orderer == node->options->id;
+        if (leads && !member->succession.steps_down)
+            member->succession.steps_down = plan_transfer(member);
+        if (!leads && member->orderer != 0)
+            member->succession.steps_down = false;
+        under_way |= member->succession.steps_down;
+    }
+    return under_way;
+}

@@ -1,0 +1,117 @@
+/* Saying what a plan lacks, again and again until it shows in the state: so it goes on after any crash. */
+#include "base/time.h"
+#include "node/succession/succession.h"
+
+enum { SILENCE_S = 3 /* each node is asked for the time once a second */, GONE_TIMEOUTS = 10 };
+
+bool node_reaches(const struct node *node, uint32_t id)
+{
+    const struct peer *peer = node_peer_of(node, id);
+    return id == node->options->id ||
+           (peer != NULL && peer->connected && node->now_ns - peer->last_heard_ns < SILENCE_S * NS_PER_S);
+}
+
+/* And has been up ever since. */
+static bool is_ready(const struct member *member, uint32_t id)
+{
+    const struct node *node = member->node;
+    if (!node_reaches(node, id))
+        return false;
+    uint64_t start = id == node->options->id ? node->incarnation : node_peer_of(node, id)->incarnation;
+    return plan_ready(&member->succession.plan, id) == start;
+}
+
+bool node_is_filled(const struct node *node, uint32_t group, uint32_t id)
+{
+    const struct member *member = node_member_of(node, group);
+    return member != NULL && plan_ready(&member->succession.plan, id) != 0;
+}
+
+/* Who is to order first, once all new members are ready, and a quorum; else 0. Old ones that are up get a moment. */
+static uint32_t first_of_successor(const struct member *member)
+{
+    const struct roster *roster = &member->succession.plan.roster;
+    uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_PLANNED, planned), ready = 0, lowest = 0;
+    int64_t waited_ns = member->node->now_ns - member->succession.planned_ns;
+    bool patient = waited_ns < 5 * member->spec->tuning.election_timeout_ns + node_late_ns(member->node);
+    for (uint32_t i = count; i-- > 0;) {
+        if (is_ready(member, planned[i])) {
+            ready++;
+            lowest = planned[i];
+        } else if (!roster_has(roster, planned[i], SEAT_MEMBER) ||
+                   (patient && node_reaches(member->node, planned[i]))) {
+            return 0;
+        }
+    }
+    if (ready < quorum_among(count, spec_proven(member->spec)))
+        return 0;
+    if (is_ready(member, roster->planned_first))
+        return roster->planned_first;
+    return is_ready(member, member->orderer) ? member->orderer : lowest;
+}
+
+/* A seat in the first group is what makes it a peer. */
+static bool is_needed_elsewhere(const struct member *member, uint32_t id)
+{
+    const struct node *node = member->node;
+    for (uint32_t i = 0; member == node->members[0] && i < node->directory.count; i++) {
+        const struct directory_group *group = &node->directory.groups[i];
+        const struct roster *roster = node_known_roster(node, group->number);
+        if (roster != NULL ? roster_place(roster, id) >= 0 : directory_has_member(group, id))
+            return true;
+    }
+    return false;
+}
+
+static bool is_idle(const struct lane *lane)
+{
+    return lane->first_incomplete == lane->next_number;
+}
+
+static bool may_leave(const struct member *member, uint32_t id)
+{
+    const struct node *node = member->node;
+    const struct peer *peer = node_peer_of(node, id);
+    if (is_needed_elsewhere(member, id))
+        return false;
+    if (id == node->options->id)
+        return member->succession.let_go && is_idle(&member->lanes[0]) && is_idle(&member->lanes[1]);
+    int64_t patience_ns = GONE_TIMEOUTS * member->spec->tuning.election_timeout_ns;
+    bool gone = peer == NULL || (!peer->connected && node->now_ns - peer->lost_ns > patience_ns);
+    return gone && !member_learns(member) && member_is_speaker(member);
+}
+
+static struct word word_due(const struct member *member)
+{
+    const struct plan *plan = &member->succession.plan;
+    const struct roster *roster = &plan->roster;
+    uint32_t self = member->spec->self;
+    if (roster_has(roster, self, SEAT_PLANNED) && !is_ready(member, self) && node_known_is_noted(member->node))
+        return (struct word){.op = OP_READY, .number = plan->index};
+    uint32_t first = !member_learns(member) && member_is_speaker(member) ? first_of_successor(member) : 0;
+    if (first != 0)
+        return (struct word){.op = OP_STOP, .who = first, .number = plan->index};
+    for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++)
+        if ((seat->flags & SEAT_LEAVES) != 0 && may_leave(member, seat->node))
+            return (struct word){.op = OP_LEAVE, .who = seat->node, .number = roster->instance};
+    return (struct word){0};
+}
+
+void member_plan_turn(struct member *member)
+{
+    struct succession *state = &member->succession;
+    if (!roster_has(node_known_roster(member->node, member->spec->group), member->spec->self, SEAT_LEAVES))
+        state->let_go = false;
+    if (state->stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
+        return;
+    struct word word = word_due(member);
+    if (word.op != 0 && !member_has_said(member, &word) && member_repeats(member, &state->say_ns))
+        (void)member_say(member, &word, NODE_COOKIE_OWN);
+}
+
+void node_let_go(struct node *node, uint32_t group)
+{
+    struct member *member = node_member_of(node, group);
+    if (member != NULL)
+        member->succession.let_go = true;
+}

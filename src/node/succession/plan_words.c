@@ -1,0 +1,187 @@
+/* The words that change a roster, in their place in the order.
+ *
+ *     OP_PLAN    the seats and the plan of a roster (bytes) replace those of its version
+ *     OP_READY   the speaker is filled for the plan that was made at an index (number)
+ *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first
+ *     OP_LEAVE   a learner (who) gives up the seat that it has in an instance (number) */
+#include "node/succession/succession.h"
+
+#define PLAN_MARK UINT32_C(0x4e414c50)
+enum { PLAN_HEAD_SIZE = 12 + 8 * ROSTER_MEMBERS_MAX };
+
+static const char done[] = "+OK\r\n";
+static const char pending[] = "+PENDING\r\n";
+static const char outdated[] = "-TRYAGAIN the members of the group, or its plan, have changed meanwhile\r\n";
+static const char malformed[] = "-ERR a malformed plan\r\n";
+
+static int planned_place(const struct plan *plan, uint32_t node)
+{
+    uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(&plan->roster, SEAT_PLANNED, planned);
+    while (count > 0 && planned[count - 1] != node)
+        count--;
+    return (int)count - 1;
+}
+
+uint64_t plan_ready(const struct plan *plan, uint32_t node)
+{
+    int place = planned_place(plan, node);
+    return place < 0 ? 0 : plan->ready[place];
+}
+
+static void changed(struct member *member)
+{
+    struct roster *roster = &member->succession.plan.roster;
+    roster->version = member->speech.delivery->index;
+    node_know(member->node, member->spec->group, roster);
+}
+
+/* Who is a member only STOP changes. */
+static bool take_over(struct roster *roster, const struct roster *wanted, bool proven)
+{
+    const uint32_t wishes = SEAT_PLANNED | SEAT_LEAVES;
+    for (const struct seat *wish = wanted->seats; wish < wanted->seats + wanted->seat_count; wish++) {
+        struct seat *seat = roster_seat(roster, wish->node);
+        if (seat == NULL)
+            return false;
+        seat->flags = (seat->flags & ~wishes) | (wish->flags & wishes);
+        if (seat->flags & (SEAT_MEMBER | SEAT_PLANNED))
+            seat->flags &= ~(uint32_t)SEAT_LEAVES;
+        memcpy(seat->key, wish->key, sizeof seat->key);
+        memcpy(seat->address, wish->address, sizeof seat->address);
+    }
+    roster->planned_k = wanted->planned_k;
+    roster->planned_first = wanted->planned_first;
+    uint32_t count = roster_list(roster, SEAT_PLANNED, NULL);
+    return count == 0 || (count <= ROSTER_MEMBERS_MAX && roster->planned_k <= masked_among(count, proven));
+}
+
+static const char *execute_plan(struct member *member, const struct word *word)
+{
+    const struct group_spec *spec = member->spec;
+    struct plan *plan = &member->succession.plan;
+    struct roster wanted, next = plan->roster;
+    struct span rest = word->bytes;
+    uint8_t before[ROSTER_BYTES_MAX], after[ROSTER_BYTES_MAX];
+    if (!roster_decode(&rest, &wanted) ||
+        (next.version == 0 && !roster_found(&next, spec->members, spec->member_count, spec->k)))
+        return malformed;
+    bool fits = take_over(&next, &wanted, spec_proven(spec));
+    if (fits && wanted.instance == next.instance &&
+        span_equal(roster_encode(&plan->roster, before), roster_encode(&next, after)))
+        return done;
+    if (wanted.version != next.version)
+        return outdated;
+    if (!fits)
+        return malformed;
+    if (!member_believes(member, word))
+        return pending;
+    *plan = (struct plan){.roster = next, .index = member->speech.delivery->index};
+    member->succession.say_ns = 0;
+    member->succession.planned_ns = member->node->now_ns;
+    changed(member);
+    return done;
+}
+
+static void execute_ready(struct member *member, const struct word *word, uint64_t incarnation)
+{
+    struct plan *plan = &member->succession.plan;
+    uint32_t origin = member->speech.delivery->origin;
+    int place = planned_place(plan, origin);
+    if (place < 0 || word->number != plan->index)
+        return;
+    plan->ready[place] = incarnation;
+    if (origin == member->spec->self)
+        member->succession.say_ns = 0;
+}
+
+static void execute_stop(struct member *member, const struct word *word)
+{
+    const struct plan *plan = &member->succession.plan;
+    uint32_t count = roster_list(&plan->roster, SEAT_PLANNED, NULL), ready = 0;
+    for (uint32_t i = 0; i < count; i++)
+        ready += plan->ready[i] != 0;
+    if (word->number == plan->index && planned_place(plan, word->who) >= 0 &&
+        ready >= quorum_among(count, spec_proven(member->spec)) && member_believes(member, word))
+        member->succession.stopping = word->who;
+}
+
+static void execute_leave(struct member *member, const struct word *word)
+{
+    struct roster *roster = &member->succession.plan.roster;
+    if (word->number != roster->instance || !roster_has(roster, word->who, SEAT_LEAVES) ||
+        (member->speech.delivery->origin != word->who && !member_believes(member, word)))
+        return;
+    member_view_leave(member, word->who);
+    roster_unseat(roster, word->who);
+    changed(member);
+}
+
+const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation)
+{
+    member->succession.next_ns = 0;
+    if (member->succession.stopping != 0)
+        return outdated;
+    if (word->op == OP_PLAN)
+        return execute_plan(member, word);
+    if (word->op == OP_READY)
+        execute_ready(member, word, incarnation);
+    else if (word->op == OP_STOP)
+        execute_stop(member, word);
+    else
+        execute_leave(member, word);
+    return done;
+}
+
+static void succeed_seat(const struct session_table *table, struct seat *seat)
+{
+    bool was = seat->flags & SEAT_MEMBER, will_be = seat->flags & SEAT_PLANNED;
+    seat->flags = (will_be ? SEAT_MEMBER : was ? SEAT_LEAVES : seat->flags & SEAT_LEAVES) | (was ? SEAT_FORMER : 0);
+    for (uint32_t i = 0; i < table->count; i++)
+        if (table->sessions[i].node == seat->node)
+            seat->start = table->sessions[i].incarnation;
+}
+
+void member_plan_fulfil(struct member *member, int64_t time_ns)
+{
+    struct succession *state = &member->succession;
+    struct roster next = state->plan.roster;
+    next.former_count = roster_list(&next, SEAT_MEMBER, NULL);
+    for (uint32_t i = 0; i < next.seat_count; i++)
+        succeed_seat(&member->sessions, &next.seats[i]);
+    next.instance++;
+    next.version = next.index = member->state_index;
+    next.time_ns = time_ns;
+    next.k = next.planned_k;
+    next.first = state->stopping;
+    next.planned_k = next.planned_first = 0;
+    state->plan = (struct plan){.roster = next};
+    state->stopping = 0;
+    state->say_ns = 0;
+    state->stopped = !member_learns(member);
+    if (member_learns(member))
+        member_seat_by_state(member);
+}
+
+bool plan_write(const struct plan *plan, struct buffer *out)
+{
+    if (plan->roster.version == 0)
+        return true;
+    uint8_t bytes[PLAN_HEAD_SIZE + ROSTER_BYTES_MAX];
+    store_u32(bytes, PLAN_MARK);
+    store_u64(bytes + 4, plan->index);
+    for (uint32_t i = 0; i < ROSTER_MEMBERS_MAX; i++)
+        store_u64(bytes + 12 + 8 * i, plan->ready[i]);
+    return buffer_append(out, bytes, PLAN_HEAD_SIZE + roster_encode(&plan->roster, bytes + PLAN_HEAD_SIZE).size);
+}
+
+bool plan_read(struct plan *plan, struct span *rest)
+{
+    *plan = (struct plan){0};
+    if (rest->size < PLAN_HEAD_SIZE || load_u32(rest->data) != PLAN_MARK)
+        return true;
+    const uint8_t *head = span_take(rest, PLAN_HEAD_SIZE);
+    plan->index = load_u64(head + 4);
+    for (uint32_t i = 0; i < ROSTER_MEMBERS_MAX; i++)
+        plan->ready[i] = load_u64(head + 12 + 8 * i);
+    return roster_decode(rest, &plan->roster);
+}

@@ -1,0 +1,133 @@
+/* Succession's messages, and its part of a turn. */
+#include "node/succession/succession.h"
+
+static const struct field ask_fields[] = {MESSAGE_FIELDS(fill_ask, FILL_ASK_FIELDS)};
+static const struct field batch_fields[] = {MESSAGE_FIELDS(fill_batch, FILL_BATCH_FIELDS)};
+static const struct field offer_fields[] = {MESSAGE_FIELDS(fill_offer, FILL_OFFER_FIELDS)};
+static const struct field stopped_fields[] = {MESSAGE_FIELDS(say_stopped, SAY_STOPPED_FIELDS)};
+static const struct field roster_fields[] = {MESSAGE_FIELDS(say_roster, SAY_ROSTER_FIELDS)};
+static const struct message_type messages[SUCCESSION_MESSAGES_END] = {
+    [FILL_ASK] = MESSAGE_TYPE_PROVEN("ASK", fill_ask, ask_fields, PROOF_PAIR),
+    [FILL_BATCH] = MESSAGE_TYPE_PROVEN("BATCH", fill_batch, batch_fields, PROOF_PAIR),
+    [FILL_OFFER] = MESSAGE_TYPE_PROVEN("OFFER", fill_offer, offer_fields, PROOF_PAIR),
+    [SAY_STOPPED] = MESSAGE_TYPE_PROVEN("STOPPED", say_stopped, stopped_fields, PROOF_PAIR),
+    [SAY_ROSTER] = MESSAGE_TYPE("ROSTER", say_roster, roster_fields),
+};
+
+void member_succession_init(struct member *member)
+{
+    struct succession *state = &member->succession;
+    struct heap *heap = member->node->heap;
+    state->spec = *member->spec;
+    state->early.heap = state->part.heap = state->replay.heap = heap;
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
+        state->fellows[i].batch.heap = heap;
+    member->trail.kept = member->spec->served_by == NULL && speech_suits(member->protocol);
+}
+
+void member_succession_free(struct member *member)
+{
+    struct succession *state = &member->succession;
+    buffer_free(&state->early);
+    buffer_free(&state->part);
+    buffer_free(&state->replay);
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
+        buffer_free(&state->fellows[i].batch);
+    heap_free(member->node->heap, member->trail.steps);
+}
+
+uint64_t member_store_own(struct member *member, enum own_record type, struct span bytes)
+{
+    uint64_t position = 0;
+    int error = wal_append(member->node->wal, member->spec->group, RECORD_SLOT_OWN, (uint16_t)type, (struct span){0},
+                           bytes, &position);
+    if (error < 0)
+        node_fail(member->node, "the log cannot take a record: %s (%s)", "log", error);
+    return position;
+}
+
+struct fellow *member_fellow(struct member *member, uint32_t node)
+{
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    struct fellow *vacant = NULL;
+    if (known == NULL || roster_place(known, node) < 0)
+        return NULL;
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++) {
+        struct fellow *fellow = &member->succession.fellows[i];
+        if (fellow->node == node)
+            return fellow;
+        if (vacant == NULL && roster_place(known, fellow->node) < 0)
+            vacant = fellow;
+    }
+    buffer_free(&vacant->batch);
+    *vacant = (struct fellow){.node = node, .batch = vacant->batch};
+    return vacant;
+}
+
+void succession_send(struct node *node, uint32_t group, uint32_t to, enum succession_message type, const void *body)
+{
+    node_send_own(node, group, to, (uint16_t)type, &messages[type], body);
+}
+
+void succession_receive(struct node *node, struct peer *from, const struct header *header, struct span body)
+{
+    union {
+        struct fill_ask ask;
+        struct fill_batch batch;
+        struct fill_offer offer;
+        struct say_stopped stopped;
+        struct say_roster roster;
+    } said;
+    const struct message_type *type = &messages[header->type];
+    struct member *member = node_member_of(node, header->group);
+    bool hosted = member != NULL && member->trail.kept && member->started && !from->client;
+    struct fellow *fellow = hosted ? member_fellow(member, from->id) : NULL;
+    struct span proof;
+    if (header->type != SAY_ROSTER && fellow == NULL)
+        node_reject(node, REJECT_ROLE);
+    else if (header->incarnation < from->incarnation)
+        node_reject(node, REJECT_INCARNATION);
+    else if (header->type != SAY_ROSTER && !member_take_proof(member, type, header, &body, &proof))
+        node_reject(node, REJECT_PROOF);
+    else if (!message_decode(type, body, &said))
+        node_reject(node, REJECT_BODY);
+    else if (header->type == SAY_ROSTER)
+        node_hears_roster(node, from, header->group, &said.roster);
+    else if (header->type == SAY_STOPPED)
+        member_hears_stopped(member, from->id, &said.stopped);
+    else if (header->type == FILL_ASK)
+        member_hears_ask(member, fellow, &said.ask);
+    else if (header->type == FILL_BATCH)
+        member_hears_batch(member, fellow, &said.batch);
+    else
+        member_hears_offer(fellow, &said.offer);
+}
+
+static bool is_at_rest(const struct member *member, const struct roster *known)
+{
+    return !member_learns(member) && !member->succession.stopped && known->instance == member->spec->instance &&
+           roster_list(known, SEAT_PLANNED | SEAT_LEAVES, NULL) == 0;
+}
+
+void member_succession_turn(struct member *member)
+{
+    struct succession *state = &member->succession;
+    struct node *node = member->node;
+    if (state->awaited)
+        member_serve_learners(member);
+    if (member->trail.release_ns != 0 && member->trail.release_ns <= node->now_ns)
+        member_trail_release(member);
+    if (state->next_ns > node->now_ns && !state->stopped && !member_learns(member))
+        return;
+    const struct roster *known = node_known_roster(node, member->spec->group);
+    state->next_ns = INT64_MAX;
+    if (known == NULL)
+        return;
+    member_instance_turn(member, known);
+    if (member->started && member_learns(member))
+        member_learner_turn(member, known);
+    if (member->started && member->trail.kept)
+        member_plan_turn(member);
+    if (state->next_ns == INT64_MAX && !is_at_rest(member, known))
+        state->next_ns = node->now_ns + member->spec->tuning.heartbeat_ns;
+}

@@ -1,0 +1,89 @@
+/* What members and nodes keep for succession.h. */
+#ifndef LOCKSTEP_NODE_SUCCESSION_SUCCESSION_STATE_H
+#define LOCKSTEP_NODE_SUCCESSION_SUCCESSION_STATE_H
+
+#include "base/buffer.h"
+#include "node/succession/roster.h"
+#include "storage/checkpoint.h"
+
+enum { TRAIL_HOLDS_MAX = 32 };
+
+/* Where the bundles lie that were delivered since the last checkpoint. */
+struct trail {
+    bool kept; /* the group has a stream */
+    struct trail_step {
+        uint64_t index, position; /* 0: the bundle is empty */
+        int64_t time_ns;
+    } * steps;
+    uint32_t count, capacity;
+    uint64_t stored_index; /* up to here the log tells the steps */
+    struct trail_hold {
+        uint64_t after, read_to;
+        int64_t until_ns;
+    } holds[TRAIL_HOLDS_MAX];
+    int64_t release_ns; /* records are held beyond the checkpoint until then at least; 0: none are */
+};
+
+/* Replicated, like the sessions. */
+struct plan {
+    struct roster roster;               /* version 0: there is none */
+    uint64_t index;                     /* at which it was made */
+    uint64_t ready[ROSTER_MEMBERS_MAX]; /* of each planned member, the start in which it was filled; or 0 */
+};
+
+/* Another node, to one that is filled by it or fills it. */
+struct fellow {
+    uint32_t node;
+    bool waits; /* for what follows */
+    uint64_t after;
+    struct buffer batch; /* that it has sent, */
+    size_t taken;
+    struct checkpoint_head offer; /* or the checkpoint that it has instead; index 0: none */
+};
+
+struct succession {
+    struct plan plan;
+    struct group_spec spec; /* the member's, from the first roster on; the service's always */
+    uint32_t members[ROSTER_MEMBERS_MAX];
+    int64_t next_ns; /* of its next turn */
+    int64_t say_ns, planned_ns;
+    bool let_go, steps_down;
+
+    uint32_t stopping; /* STOP is in the bundle that executes now: who is to order first */
+    bool stopped;      /* the state is at the STOP of the core's instance */
+    uint64_t stop_position;
+    struct stop_vote {
+        bool given;
+        uint8_t signature[PROOF_SIGNATURE_SIZE];
+    } votes[ROSTER_MEMBERS_MAX];
+
+    uint64_t begin_position;  /* of the core's BEGIN, if that was met or stored in this start */
+    bool unpromised;          /* and the core had stored nothing behind it when it started */
+    bool checkpoint_orphaned; /* who asked for it is gone */
+    struct buffer early;      /* messages of an instance that has not begun here */
+    struct buffer part;       /* of the checkpoint that was loaded last */
+    struct buffer replay;     /* while it is restored: positions of node/'s own records */
+
+    struct fellow fellows[ROSTER_SEATS_MAX];
+    bool awaited; /* by some of them */
+    int64_t ask_ns;
+    uint32_t asks_in_vain;
+    uint64_t learnt_bytes; /* since its last checkpoint */
+};
+
+/* The newest roster of a group that a node knows. */
+struct known {
+    uint32_t group;
+    struct roster roster; /* version 0: none is believed yet */
+    uint32_t members[ROSTER_MEMBERS_MAX], member_count;
+    struct buffer chain; /* the last STOPs with their signatures, where lies are masked */
+    /* Of a group that the node has left, and may join again: its records and requests go on from these. */
+    uint64_t next_position, next_number;
+    uint32_t claim_count;
+    struct claim {
+        uint32_t node;
+        uint8_t digest[SHA256_SIZE];
+    } claims[2 * ROSTER_MEMBERS_MAX];
+};
+
+#endif

@@ -1,0 +1,209 @@
+/* The trail: where the bundles lie that a member has executed since its checkpoint. The stream (node_stream.h) is read
+ * along it, and when a core ends it is stored, since only the core knew which of its records count.
+ *
+ * As a record it is index, position and time of each step, less those of the step before: zigzag, seven bits a byte. */
+#include "base/array.h"
+#include "base/panic.h"
+#include "base/time.h"
+#include "node/succession/succession.h"
+
+enum { STEP_SIZE_MAX = 30, HELD_BYTES_MAX = 1 << 30 /* beside as many as the data has */ };
+
+void member_trail_add(struct member *member, const struct effect_deliver *deliver)
+{
+    struct trail *trail = &member->trail;
+    if (trail->count == trail->capacity)
+        invariant(array_reserve(member->node->heap, &trail->steps, &trail->capacity, trail->count + 1),
+                  "the trail has room in the node's heap");
+    trail->steps[trail->count++] = (struct trail_step){deliver->index, deliver->record, deliver->time_ns};
+}
+
+/* Of the first step behind that index. */
+static uint32_t place_after(const struct trail *trail, uint64_t index)
+{
+    uint32_t low = 0, high = trail->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (trail->steps[middle].index <= index)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* ---- holding ---- */
+
+/* A reader that goes on takes its hold along; one that has read nothing keeps its own. */
+static void hold(struct member *member, uint64_t after, uint64_t read_to)
+{
+    struct trail_hold *holds = member->trail.holds, *chosen = holds;
+    for (struct trail_hold *at = holds; at < holds + TRAIL_HOLDS_MAX; at++) {
+        if (read_to == 0 ? at->read_to == 0 && at->after == after : at->after <= after && after <= at->read_to) {
+            chosen = at;
+            break;
+        }
+        if (at->until_ns < chosen->until_ns)
+            chosen = at;
+    }
+    *chosen = (struct trail_hold){after, read_to, member->node->now_ns + STREAM_HOLD_S * NS_PER_S};
+}
+
+static uint64_t held_after(const struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t after = member->checkpoint_index;
+    for (const struct trail_hold *at = member->trail.holds; at < member->trail.holds + TRAIL_HOLDS_MAX; at++)
+        if (at->until_ns > node->now_ns && at->after < after)
+            after = at->after;
+    uint64_t most = HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
+    bool room = !wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, most, 0) == 0;
+    return room ? after : member->checkpoint_index;
+}
+
+void member_trail_release(struct member *member)
+{
+    struct trail *trail = &member->trail;
+    uint32_t gone = place_after(trail, held_after(member));
+    trail->count -= gone;
+    if (gone > 0)
+        memmove(trail->steps, trail->steps + gone, trail->count * sizeof *trail->steps);
+    uint32_t held = place_after(trail, member->checkpoint_index);
+    uint64_t keep_from = member->checkpoint_head.keep_from;
+    for (uint32_t i = 0; i < held; i++)
+        if (trail->steps[i].position != 0 && trail->steps[i].position < keep_from)
+            keep_from = trail->steps[i].position;
+    trail->release_ns = held > 0 ? member->node->now_ns + NS_PER_S : 0;
+    wal_release(member->node->wal, member->spec->group, keep_from);
+}
+
+/* ---- the stream ---- */
+
+bool stream_next(struct span *rest, struct stream_delivery *out)
+{
+    struct span behind = *rest;
+    struct bundle bundle;
+    const uint8_t *head = span_take(&behind, STREAM_HEAD_SIZE);
+    if (head == NULL || span_take(&behind, load_u32(head + 16)) == NULL)
+        return false;
+    *out = (struct stream_delivery){.index = load_u64(head),
+                                    .time_ns = (int64_t)load_u64(head + 8),
+                                    .bundle = span_of(head + STREAM_HEAD_SIZE, load_u32(head + 16)),
+                                    .whole = span_of(head, rest->size - behind.size)};
+    if (!bundle_open(out->bundle, &bundle))
+        return false;
+    out->last = out->index + (bundle.count > 0 ? bundle.count - 1 : 0);
+    *rest = behind;
+    return true;
+}
+
+static int append_delivery(struct member *member, const struct trail_step *step, struct buffer *out)
+{
+    struct span bundle = {0};
+    if (step->position != 0 && member_bundle_at(member, step->position, &bundle) < 0)
+        return ERROR_NOT_FOUND;
+    uint8_t *at = buffer_grow(out, STREAM_HEAD_SIZE + bundle.size);
+    if (at == NULL)
+        return ERROR_NO_MEMORY;
+    store_u64(at, step->index);
+    store_u64(at + 8, (uint64_t)step->time_ns);
+    store_u32(at + 16, (uint32_t)bundle.size);
+    if (bundle.size > 0)
+        memcpy(at + STREAM_HEAD_SIZE, bundle.data, bundle.size);
+    return OK;
+}
+
+int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t bytes, struct buffer *out)
+{
+    struct member *member = node_member_of(node, group);
+    if (member == NULL || !member->trail.kept)
+        return ERROR_NOT_FOUND;
+    const struct trail *trail = &member->trail;
+    uint32_t first = place_after(trail, after), place = first;
+    if (after < member->state_index && (place == trail->count || trail->steps[place].index != after + 1))
+        return ERROR_NOT_FOUND;
+    for (; place < trail->count && out->size < bytes; place++) {
+        if (place > first && wal_record_size(node->wal, group, trail->steps[place].position) > bytes)
+            break; /* a large one goes alone */
+        int error = append_delivery(member, &trail->steps[place], out);
+        if (error < 0)
+            return error;
+    }
+    uint64_t read_to = place < trail->count ? trail->steps[place].index - 1 : member->state_index;
+    hold(member, after, bytes == 0 ? 0 : read_to > after ? read_to : after);
+    return OK;
+}
+
+/* ---- as a record ---- */
+
+static void put_change(struct buffer *out, uint64_t from, uint64_t to)
+{
+    uint64_t change = to - from, bits = (change << 1) ^ (0 - (change >> 63));
+    for (; bits > 0x7f; bits >>= 7)
+        out->data[out->size++] = (uint8_t)(bits | 0x80);
+    out->data[out->size++] = (uint8_t)bits;
+}
+
+static uint64_t take_change(struct span *rest)
+{
+    uint64_t bits = 0;
+    const uint8_t *byte;
+    for (unsigned shift = 0; shift < 64 && (byte = span_take(rest, 1)) != NULL; shift += 7) {
+        bits |= (uint64_t)(*byte & 0x7f) << shift;
+        if (*byte < 0x80)
+            break;
+    }
+    return (bits >> 1) ^ (0 - (bits & 1));
+}
+
+uint64_t member_trail_store(struct member *member, enum own_record type)
+{
+    struct trail *trail = &member->trail;
+    struct buffer record = {.heap = member->node->heap};
+    struct trail_step last = {0};
+    uint64_t told = trail->stored_index > member->checkpoint_index ? trail->stored_index : member->checkpoint_index;
+    for (uint32_t i = place_after(trail, told); i < trail->count; last = trail->steps[i++]) {
+        invariant(buffer_reserve(&record, STEP_SIZE_MAX), "the trail's record has room in the node's heap");
+        put_change(&record, last.index, trail->steps[i].index);
+        put_change(&record, last.position, trail->steps[i].position);
+        put_change(&record, (uint64_t)last.time_ns, (uint64_t)trail->steps[i].time_ns);
+    }
+    uint64_t position = member_store_own(member, type, buffer_span(&record));
+    trail->stored_index = member->state_index;
+    buffer_free(&record);
+    return position;
+}
+
+/* The next one that the state lacks. */
+static bool next_step(const struct member *member, struct span *rest, struct trail_step *step)
+{
+    while (rest->size > 0) {
+        step->index += take_change(rest);
+        step->position += take_change(rest);
+        step->time_ns = (int64_t)((uint64_t)step->time_ns + take_change(rest));
+        if (step->index > member->state_index)
+            return true;
+    }
+    return false;
+}
+
+static bool is_whole(struct member *member, struct span record)
+{
+    struct trail_step step = {0};
+    struct span bundle;
+    while (next_step(member, &record, &step))
+        if (step.position != 0 && member_bundle_at(member, step.position, &bundle) < 0)
+            return false;
+    return true;
+}
+
+void member_trail_replay(struct member *member, struct span record)
+{
+    struct trail_step step = {0};
+    if (!is_whole(member, record))
+        return;
+    while (next_step(member, &record, &step) && step.index == member->state_index + 1)
+        member_deliver(member,
+                       &(struct effect_deliver){.index = step.index, .time_ns = step.time_ns, .record = step.position});
+    member->trail.stored_index = member->state_index;
+}
