@@ -3,8 +3,7 @@
 
 A program outside is built from what pkg-config and CMake's find_package say of an installation in a folder, and with
 FetchContent from a git repository, each with the shared library and with the archive; then it must start and count.
-What only lockstep's own tests and its program need is hidden from the build that fetches. That one stays in the build
-folder, so that the library is compiled there once.
+What only lockstep's own tests and its program need is hidden from the build that fetches.
 """
 
 import os
@@ -22,13 +21,13 @@ LIBRARY_NEEDS = ["libuv", "libisal", "liblzf", "libsodium", "libssl", "libcrypto
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES C)
 {find}
-add_executable(shared {source}/examples/embed.c)
+add_executable(shared embed.c)
 target_link_libraries(shared PRIVATE lockstep::lockstep)
-add_executable(static {source}/examples/embed.c)
+add_executable(static embed.c)
 target_link_libraries(static PRIVATE lockstep::static)
-add_executable(check_shared {source}/examples/check_history.c)
+add_executable(check_shared check_history.c)
 target_link_libraries(check_shared PRIVATE lockstep::check)
-add_executable(check_static {source}/examples/check_history.c)
+add_executable(check_static check_history.c)
 target_link_libraries(check_static PRIVATE lockstep::check_static)
 """
 FETCH = """include(FetchContent)
@@ -97,9 +96,9 @@ def checkers(work, prefix):
 
 
 def by_cmake(folder, find, **environment):
-    os.makedirs(folder, exist_ok=True)
+    shutil.copytree(f"{SOURCE}/examples", folder)
     with open(f"{folder}/CMakeLists.txt", "w", encoding="utf-8") as file:
-        file.write(PROJECT.format(find=find, source=SOURCE))
+        file.write(PROJECT.format(find=find))
     run("cmake", "-G", "Ninja", "-S", folder, "-B", f"{folder}/build", environment=environment)
     run("cmake", "--build", f"{folder}/build", "--target", "shared", "static", environment=environment)
     counts(f"{folder}/build/shared", True)
@@ -132,10 +131,9 @@ def main():
         by_pkg_config(work, prefix)
         by_cmake(f"{work}/found", "find_package(lockstep 0.1 REQUIRED)", CMAKE_PREFIX_PATH=prefix)
         checkers(work, prefix)
-        repository = f"{BUILD}/fetched/repository"
-        shutil.rmtree(repository, ignore_errors=True)
+        repository = f"{work}/repository"
         commit = repository_of_this_tree(repository)
-        by_cmake(f"{BUILD}/fetched", FETCH.format(repository=repository, commit=commit),
+        by_cmake(f"{work}/fetched", FETCH.format(repository=repository, commit=commit),
                  PKG_CONFIG_LIBDIR=only_what_the_library_needs(f"{work}/packages"))
     print("programs outside build with the library, start and count")
 
