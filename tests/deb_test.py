@@ -21,7 +21,8 @@ from pathlib import Path
 import machines
 
 SOURCE = Path(__file__).resolve().parent.parent
-STEP = re.compile(r"^<!-- [^\n]*deb_test.py on (each|any|the first) machine -->\n```sh\n(.*?)^```$", re.M | re.S)
+STEP = re.compile(r"^<!-- [^\n]*deb_test.py on (each|the first|the client's) machine -->\n```sh\n(.*?)^```$", re.M | re.S)
+SCP = re.compile(r"^scp (.*) 10\.0\.0\.(\d):(\S+)$", re.M)
 INSTALL = "apt-get install -y --reinstall ./lockstep_*.deb"
 ASK = "redis-cli -e -p 7001"
 LOG = "/var/log/lockstep/lockstep.log"
@@ -116,6 +117,8 @@ def an_upgrade_keeps_connections(machine):
         assert client.recv(100) == b"+OK\r\n"
         machine.run(INSTALL)
         assert service(machine, "MainPID") not in (before, "0")
+        client.sendall(b"CLIENT GETNAME\r\n")
+        assert client.recv(100) == b"$5\r\nearly\r\n"
     assert "777" in machine.run(f"{ASK} CONFIG GET timeout")
 
 
@@ -156,17 +159,37 @@ def library(packages):
         assert "run number 3" in machine.run("dpkg --remove liblockstep0; build/static counted; ./archive counted")
 
 
+def type_step(machine, script, three):
+    """The machines have no sshd, so what a step ends with by scp is copied from here."""
+    machine.run(SCP.sub("", script).replace("N=1\n", f"N={machine.number}\n"))
+    for files, number, folder in SCP.findall(script):
+        for file in machine.run(f"realpath -e {files}").split():
+            shutil.copy(machine.path(file), three[int(number) - 1].path(folder))
+
+
+def reload_takes_a_new_certificate(machine):
+    before = service(machine, "MainPID")
+    machine.run("lockstep certificates --renew node-1 --days 3; cp tls/node-1.crt /etc/lockstep")
+    machine.run("systemctl reload lockstep")
+    machine.insist(f"{ASK} -h {machine.address} --tls --cacert tls/ca.crt --cert tls/client.crt --key tls/client.key "
+                   r"INFO tls | grep -E 'expires_in_seconds:[0-9]{6}\b'")
+    assert service(machine, "MainPID") == before
+
+
 def the_page(packages):
     with contextlib.ExitStack() as stack:
         three = [stack.enter_context(machine_with(packages, number)) for number in (1, 2, 3)]
+        first = three[0]
         for where, script in STEP.findall((SOURCE / "docs/installing.md").read_text()):
-            if where == "any":
+            if where == "the client's":
                 trial = f'redis-cli() {{ command redis-cli -e "$@"; }}\n{script}'
-                assert three[1].insist(trial).endswith("OK\nhello")
+                assert first.insist(trial).endswith("OK\nhello")
             else:
-                for machine in three if where == "each" else three[:1]:
-                    machine.run(script.replace("N=1\n", f"N={machine.number}\n"))
-        assert three[2].insist(trial.replace("hello", "again")).endswith("OK\nagain")
+                for machine in three if where == "each" else [first]:
+                    type_step(machine, script, three)
+        reload_takes_a_new_certificate(first)
+        assert first.insist(trial.replace("hello", "again")).endswith("OK\nagain")
+        assert "PONG" not in first.attempt(f"{ASK} -h {three[1].address} PING").stdout
 
 
 def lintian(packages):
