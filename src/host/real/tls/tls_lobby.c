@@ -1,13 +1,14 @@
 /* Clients' handshakes (tls_lobby.h). */
 #include "host/real/tls/tls_lobby.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "host/real/clock.h"
 
-enum { SLICE_MS = 2 };
+enum { SLICE_MS = 2, CROWD = 256 };
 
 struct tls_guest {
     uv_poll_t poll; /* first: libuv's callbacks get a pointer to it. Not active: the guest waits for its slice */
@@ -75,6 +76,17 @@ static bool begin(struct tls_guest *guest)
     return guest->stream != NULL;
 }
 
+/* Each handshake takes some 40 KiB, which malloc would keep for ever. */
+static void tidy(struct tls_lobby *lobby)
+{
+    if (!lobby->was_crowded || lobby->count > 0)
+        return;
+    lobby->was_crowded = false;
+#ifdef __GLIBC__
+    malloc_trim(0);
+#endif
+}
+
 static void on_poll(uv_poll_t *poll, int status, int events);
 
 static void serve(struct tls_guest *guest)
@@ -105,6 +117,7 @@ static void on_work(uv_idle_t *work)
             return;
     }
     uv_idle_stop(work);
+    tidy(lobby);
 }
 
 static void on_poll(uv_poll_t *poll, int status, int events)
@@ -126,6 +139,7 @@ static void on_timer(uv_timer_t *timer)
         refuse(oldest, why);
     if (oldest != NULL)
         uv_timer_start(timer, on_timer, oldest->deadline_ms - now_ms, 0);
+    tidy(lobby);
 }
 
 static void make_room(struct tls_lobby *lobby, uint32_t room)
@@ -154,6 +168,7 @@ void tls_lobby_enter(struct tls_lobby *lobby, int fd, const struct socket_addres
     guest->deadline_ms = uv_now(loop) + lobby->patience_ms;
     TAILQ_INSERT_TAIL(&lobby->guests, guest, row);
     uv_poll_start(&guest->poll, UV_READABLE, on_poll);
+    lobby->was_crowded = lobby->was_crowded || lobby->count >= CROWD;
     if (lobby->count++ == 0)
         uv_timer_start(&lobby->timer, on_timer, lobby->patience_ms, 0);
 }

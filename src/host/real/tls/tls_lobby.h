@@ -24,6 +24,7 @@ struct tls_lobby {
     void (*complain)(void *context, const char *sentence);
 
     uint32_t count;
+    bool was_crowded;
     uint64_t failed;
     TAILQ_HEAD(, tls_guest) guests;
     uv_idle_t work;
