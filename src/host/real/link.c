@@ -433,6 +433,16 @@ static void read_greeting(struct link *link)
         refuse(link, why);
 }
 
+void link_broken(struct link *link, const char *why)
+{
+    /* The other side closes a stale connection right after it has answered on the next, which may not be read yet. */
+    struct link *next = link->peer->dialing;
+    if (next != NULL && next->greeting_sent > 0)
+        read_greeting(next);
+    if (!link->closed)
+        peer_lost(link->peer, why);
+}
+
 static void on_events(struct link *link, int events)
 {
     if (link->connecting && (events & UV_WRITABLE) != 0) {

@@ -90,7 +90,8 @@ void peer_read(struct peer *peer)
         if (count < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (count <= 0) {
-            peer_lost(peer, count == 0 ? "it was closed by the other side" : wire_error(peer->link->tls, errno));
+            link_broken(peer->link,
+                        count == 0 ? "it was closed by the other side" : wire_error(peer->link->tls, errno));
             return;
         }
         peer->filled += (size_t)count;
@@ -125,7 +126,7 @@ static void peer_flush(struct peer *peer)
             return;
         ssize_t sent = wire_send(peer->link->fd, peer->link->tls, output.data, output.size);
         if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-            peer_lost(peer, strerror(errno));
+            link_broken(peer->link, strerror(errno));
             return;
         }
         if (sent > 0) {
@@ -173,6 +174,7 @@ void peer_adopt(struct peer *peer, struct link *link, const struct greeting *gre
         snprintf(peer->known, sizeof peer->known, "%s", link->address);
     }
     peer_dial_end(peer);
+    peer_dial_in_turn(peer); /* should this one become stale */
     link->peer = peer;
     peer->link = link;
     peer->blocked = false;

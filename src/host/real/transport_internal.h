@@ -95,6 +95,8 @@ struct transport {
 struct link *link_open(struct transport *transport, int fd, struct peer *peer, const struct socket_address *address);
 /* Closes and, later, frees it. The peer forgets it; the node is told if it was up. */
 void link_close(struct link *link);
+/* It was up, and cannot be read or written any more: it is closed, and its peer lost unless another takes over. */
+void link_broken(struct link *link, const char *why);
 /* Asks for writability as well as readability, or no longer. */
 void link_want_write(struct link *link, bool wanted);
 /* Something was sent on it: it will be seen whether that is answered. */
