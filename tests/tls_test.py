@@ -245,7 +245,8 @@ class OneNode(Case):
         self.client.config_rewrite()
         self.server.terminate()
         self.assertEqual(self.server.wait(), 0)
-        pathlib.Path("leaf.key").write_text(run("openssl", "pkey", "-in", "leaf.key", "-aes128", "-passout", "pass:hush"))
+        locked = run("openssl", "pkey", "-in", "leaf.key", "-aes128", "-passout", "pass:hush")
+        pathlib.Path("leaf.key").write_text(locked)
         self.assertIn("passphrase", run(PROGRAM, "server", "--config", "conf", status=1))
         self.assertIn("all users see", run(PROGRAM, "server", "--tls-key-file-pass", "hush", status=2))
         self.port = self.plain
@@ -271,8 +272,8 @@ class OneNode(Case):
         self.assertLess(text("log").count("no TLS"), 10)
 
     def test_import_from_a_redis_of_another_ca_and_export(self):
-        self.spawn("redis.log", "redis-server", *flags("port", 0, "bind", "127.0.0.1", "tls-port", self.spare, "save", "",
-                   "repl-diskless-sync-delay", 0, *files("other/node-1", "other/ca.crt")))
+        self.spawn("redis.log", "redis-server", *flags("port", 0, "bind", "127.0.0.1", "tls-port", self.spare,
+                   "save", "", "repl-diskless-sync-delay", 0, *files("other/node-1", "other/ca.crt")))
         source, value = secure(self.spare, "other/client", "other/ca.crt"), random.randbytes(1 << 20)
         until(lambda: source.set("before", value))
         moving = self.spawn("import.log", PROGRAM, "import", "--replace", "-p", self.port, *CLIENT, *flags(
@@ -333,9 +334,12 @@ class Clusters(Case):
         self.assertEqual(peers(clients[0]), (0, 0, 0))
         value = random.randbytes(6 << 20)
         until(lambda: clients[2].set("large", value))
-        configure(clients[0], "tls-cluster", "yes", *files("tls/node-1"))
+        issue("serving", f"{NODE_NAME}\nextendedKeyUsage=serverAuth")
+        self.refused(clients[0], "clientAuth", "tls-cluster", "yes", *files("serving"))
+        configure(clients[0], "tls-cluster", "yes", *files("serving"), "tls-client-cert-file", "tls/node-1.crt",
+                  "tls-client-key-file", "tls/node-1.key")
         until(lambda: clients[0].get("large") == value)
-        configure(clients[0], *files("other/node-1", "other/ca.crt"))
+        configure(clients[0], *files("other/node-1", "other/ca.crt"), "tls-client-cert-file", "")
         until(lambda: peers(clients[0]) == (0, 0, 0) and peers(clients[2]) == (1, 0, 0))
 
     def test_clients_are_told_ports_of_their_kind(self):
@@ -369,8 +373,8 @@ class Clusters(Case):
         self.assertEqual(peers(clients[2]), (0, 0, 0))
 
     def test_up_prints_a_command_that_works(self):
-        self.spawn("up.log", PROGRAM, "up", "--tls", *flags("port", free_ports(5), "nodes", 4, "protocol", "pbft", "data",
-                   "my data", "log-size", "16mb"))
+        self.spawn("up.log", PROGRAM, "up", "--tls", *flags("port", free_ports(5), "nodes", 4, "protocol", "pbft",
+                   "data", "my data", "log-size", "16mb"))
         until(lambda: "ready: " in text("up.log"))
         command = shlex.split(text("up.log").split("ready: ")[1].splitlines()[0])
         until(lambda: run(*command, "SET", "key", 1) == "OK\n" and "tls_encrypted_peers:4" in run(*command, "INFO"))
