@@ -372,6 +372,7 @@ static void greetings_are_refused_with_a_reason(void **state)
     };
     cases[1].header.position = LEVEL_NEWEST + 1;
     cases[2].header.sender = 9;
+    own[strlen((const char *)own) + 1 + 2] = STANDING_NEW; /* a member would be heard as a stranger */
     cases[3].header.kind = HEADER_MESSAGE;
     cases[4].header.length = NODE_GREETING_SIZE_MAX;
     cases[5].header.magic++;

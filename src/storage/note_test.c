@@ -97,8 +97,8 @@ static void test_every_damaged_bit_is_seen(void **state)
     assert_int_equal(take(&got), ERROR_CORRUPT);
 }
 
-/* What is longer than a block lies in two; what fits into one is written as before there were two. */
-static void test_a_note_of_two_blocks(void **state)
+/* What is longer than a block lies in several; what fits into one is of version 1. */
+static void test_a_note_of_several_blocks(void **state)
 {
     (void)state;
     enum { FITS_ONE = DISK_ALIGNMENT - 32 };
@@ -116,8 +116,8 @@ static void test_a_note_of_two_blocks(void **state)
         assert_true(span_equal(got, span_of(long_bytes, size)));
     }
     file = disk_testing_file(&disk, "note");
-    assert_int_equal(file->size, 2 * DISK_ALIGNMENT);
-    for (size_t at = 0; at < (size_t)2 * DISK_ALIGNMENT; at += at % DISK_ALIGNMENT < 64 ? 1 : 97) {
+    assert_int_equal(file->size, NOTE_BYTES_MAX + 32);
+    for (size_t at = 0; at < file->size; at += at % DISK_ALIGNMENT < 64 ? 1 : 97) {
         file->seen[at] ^= 4;
         assert_int_equal(take(&got), ERROR_CORRUPT);
         file->seen[at] ^= 4;
@@ -194,7 +194,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_it_is_read_as_written, setup, teardown),
         cmocka_unit_test_setup_teardown(test_it_belongs_to_one_node, setup, teardown),
         cmocka_unit_test_setup_teardown(test_every_damaged_bit_is_seen, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_note_of_two_blocks, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_note_of_several_blocks, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_failed_or_cut_write_leaves_the_old_one, setup, teardown),
         cmocka_unit_test_setup_teardown(test_checkpoints_of_a_group_are_found_and_removed, setup, teardown),
     };
