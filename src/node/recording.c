@@ -108,6 +108,8 @@ static void put_group(struct recorder *recorder, const struct group_spec *spec)
     put_tuning(recorder, &spec->tuning);
     put_u32(recorder, spec->member_count);
     for (uint32_t i = 0; i < spec->member_count; i++) put_u32(recorder, spec->members[i]);
+    put_u32(recorder, spec->instance);
+    put_u32(recorder, spec->first);
     item_end(recorder);
 }
 
@@ -248,6 +250,10 @@ static void on_event(void *context, uint32_t group, const struct event *event)
     recorder->effect_count = 0;
     recorder->effect_hash = 0;
     if (recorder->full) return;
+    const struct group_spec **renewed = &recorder->renewed[spec - recorder->options->groups];
+    if (*renewed != NULL)
+        put_group(recorder, *renewed);
+    *renewed = NULL;
     item_begin(recorder, RECORDING_MARK_STEP);
     put_u32(recorder, group);
     put_u64(recorder, recorder->node != NULL ? node_next_position(recorder->node, group) : 0);
@@ -281,8 +287,16 @@ static void on_stepped(void *context, uint32_t group)
     item_end(recorder);
 }
 
+static void on_succeeded(void *context, uint32_t group, const struct group_spec *spec)
+{
+    struct recorder *recorder = context;
+    const struct group_spec *given = spec_of(recorder, group);
+    if (given != NULL)
+        recorder->renewed[given - recorder->options->groups] = spec;
+}
+
 struct node_observer recorder_observer(struct recorder *recorder)
 {
     return (struct node_observer){
-        .context = recorder, .event = on_event, .effect = on_effect, .stepped = on_stepped};
+        .context = recorder, .event = on_event, .effect = on_effect, .stepped = on_stepped, .succeeded = on_succeeded};
 }

@@ -5,8 +5,9 @@
  * the number of effects and their hash are kept, to notice where a replay differs.
  *
  * The form, all integers little-endian: an item is u32 size, u32 CRC32C of the rest, and `size` bytes that begin with
- * the item's kind. The first item is the head, then a group item for each group, then steps. The last item may be cut,
- * as a recorder that is killed leaves it. This file does no I/O: the host writes what `out` gathers. */
+ * the item's kind. The first item is the head, then a group item for each group, then steps; another group item stands
+ * before the first step of a core that succeeds one. The last item may be cut, as a recorder that is killed leaves it.
+ * This file does no I/O: the host writes what `out` gathers. */
 #ifndef LOCKSTEP_NODE_RECORDING_H
 #define LOCKSTEP_NODE_RECORDING_H
 
@@ -32,6 +33,7 @@ struct recorder {
     bool full;               /* the heap had no room: what follows is missing, so nothing more is recorded */
     bool passes;             /* the step under way is of a group of the directory, which is not recorded: the head names
                                 the groups of the node's options */
+    const struct group_spec *renewed[RECORDING_GROUPS_MAX]; /* of cores that have not been stepped yet */
     size_t item_at;          /* where the step under way began in `out` */
     uint32_t effect_count;
     uint64_t effect_hash;
@@ -65,6 +67,7 @@ struct recording_group {
 struct recording_step {
     uint32_t group;
     uint64_t next_position;
+    struct span renewed; /* not empty: it is the first of a new core, see recording_group */
     struct event event; /* `body` is not decoded: see encoded; spans lie in the recording */
     struct span encoded; /* of EVENT_MESSAGE and RESTORE_RECORD: the body */
     uint32_t effect_count;
@@ -77,6 +80,9 @@ enum recording_item { RECORDING_END, RECORDING_STEP, RECORDING_CUT, RECORDING_DA
  * take, or a negative error and a sentence in `why`. */
 int64_t recording_open(struct span bytes, struct recording_head *head, struct recording_group *groups, char *why,
                        size_t why_size);
+
+/* Reads a group item. 0, or a negative error and a sentence. */
+int recording_group(struct span item, struct recording_group *group, char *why, size_t why_size);
 
 /* The step at `*at`, which moves on. END: there is none any more; CUT: the last one is not whole; DAMAGED: its bytes are
  * not those that were written. */

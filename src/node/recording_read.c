@@ -117,7 +117,7 @@ static void take_tuning(struct reader *reader, struct tuning *tuning)
 #undef TAKE_TUNING
 }
 
-static int read_group(struct span item, struct recording_group *group, char *why, size_t why_size)
+int recording_group(struct span item, struct recording_group *group, char *why, size_t why_size)
 {
     struct reader reader = {.rest = item};
     bool marked = take_u8(&reader) == RECORDING_MARK_GROUP;
@@ -138,8 +138,12 @@ static int read_group(struct span item, struct recording_group *group, char *why
     if (!marked || spec->member_count > RECORDING_MEMBERS_MAX)
         return refuse(why, why_size, ERROR_CORRUPT, "a group of the recording is malformed");
     for (uint32_t i = 0; i < spec->member_count; i++) group->members[i] = take_u32(&reader);
+    if (reader.rest.size > 0) {
+        spec->instance = take_u32(&reader);
+        spec->first = take_u32(&reader);
+    }
     bool client = group->served_by[0] != 0;
-    if (reader.short_of || (spec_member_place(spec, spec->self) < 0) != client)
+    if (reader.short_of || (client && spec_member_place(spec, spec->self) >= 0))
         return refuse(why, why_size, ERROR_CORRUPT, "a group of the recording is malformed");
     return OK;
 }
@@ -156,7 +160,7 @@ int64_t recording_open(struct span bytes, struct recording_head *head, struct re
     for (uint32_t i = 0; error == OK && i < head->group_count; i++) {
         if (!next_item(bytes, &at, &item, &cut, &damaged))
             return refuse(why, why_size, ERROR_CORRUPT, "the recording ends before the groups of its node");
-        error = read_group(item, &groups[i], why, why_size);
+        error = recording_group(item, &groups[i], why, why_size);
     }
     return error == OK ? (int64_t)at : error;
 }
@@ -177,7 +181,7 @@ static void take_restore(struct reader *reader, struct recording_step *out)
     restore->slot = take_u8(reader);
     uint32_t type_or_origin = take_u32(reader);
     if (restore->kind == RESTORE_PART)
-        restore->origin = type_or_origin < PART_UNTOLD ? (enum part_origin)type_or_origin : PART_UNTOLD;
+        restore->origin = type_or_origin <= PART_GIVEN ? (enum part_origin)type_or_origin : PART_UNTOLD;
     else
         restore->type = (uint16_t)type_or_origin;
     restore->position = take_u64(reader);
@@ -276,10 +280,14 @@ enum recording_item recording_next(struct span bytes, size_t *at, struct recordi
 {
     struct span item;
     bool cut, damaged;
-    if (!next_item(bytes, at, &item, &cut, &damaged))
-        return cut ? RECORDING_CUT : damaged ? RECORDING_DAMAGED : RECORDING_END;
-    struct reader reader = {.rest = item};
     *out = (struct recording_step){0};
+    for (;; out->renewed = item) {
+        if (!next_item(bytes, at, &item, &cut, &damaged))
+            return cut ? RECORDING_CUT : damaged ? RECORDING_DAMAGED : RECORDING_END;
+        if (item.size == 0 || item.data[0] != RECORDING_MARK_GROUP)
+            break;
+    }
+    struct reader reader = {.rest = item};
     if (take_u8(&reader) != RECORDING_MARK_STEP) return RECORDING_DAMAGED;
     out->group = take_u32(&reader);
     out->next_position = take_u64(&reader);

@@ -31,6 +31,13 @@ static void on_stepped(void *context, uint32_t group)
     journal_stepped(keeper->journal);
 }
 
+static void on_succeeded(void *context, uint32_t group, const struct group_spec *spec)
+{
+    struct node_journal *keeper = context;
+    if (keeper->next.succeeded != NULL)
+        keeper->next.succeeded(keeper->next.context, group, spec);
+}
+
 static const void *member_of(void *context, uint32_t group, const struct group_spec **spec)
 {
     struct node_group_status status;
@@ -50,7 +57,8 @@ static bool begin(struct node_journal *keeper)
     if (keeper->journal == NULL)
         return false;
     keeper->next = node_observer_of(node);
-    node_set_observer(node, &(struct node_observer){keeper, on_event, on_effect, .stepped = on_stepped});
+    node_set_observer(
+        node, &(struct node_observer){keeper, on_event, on_effect, .stepped = on_stepped, .succeeded = on_succeeded});
     return true;
 }
 

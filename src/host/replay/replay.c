@@ -48,6 +48,8 @@ static int make_member(struct replay *replay, uint32_t place, char *why, size_t 
                  server_lacks ? group->served_by : group->protocol, group->service);
         return ERROR_NOT_FOUND;
     }
+    if (!client && spec_member_place(spec, spec->self) < 0)
+        return OK; /* a learner */
     size_t size = spec->protocol->heap_size(spec);
     void *region = heap_alloc(replay->heap, size);
     struct effects *effects = &member->effects;
@@ -57,11 +59,30 @@ static int make_member(struct replay *replay, uint32_t place, char *why, size_t 
     effects->scratch = heap_alloc(replay->heap, effects->scratch_size + HEAP_ALIGNMENT);
     if (region != NULL) member->heap = heap_init(region, size);
     if (member->heap != NULL && effects->list != NULL && effects->scratch != NULL)
-        member->self = spec->protocol->create(member->heap, spec, replay->head.seed);
+        member->self = spec->protocol->create(member->heap, spec, replay->head.seed + spec->instance);
     if (member->self != NULL) return OK;
     snprintf(why, why_size, "there is no memory for the member of group '%s', which needs %zu MiB", group->name,
              size >> 20);
     return ERROR_NO_MEMORY;
+}
+
+static void free_member(struct replay *replay, struct replayed *member)
+{
+    heap_free(replay->heap, member->heap); /* lies at the start of its region */
+    heap_free(replay->heap, member->effects.list);
+    heap_free(replay->heap, member->effects.scratch);
+    *member = (struct replayed){0};
+}
+
+static void renew_member(struct replay *replay, uint32_t place, struct span item)
+{
+    struct recording_group before = replay->groups[place];
+    char why[200];
+    free_member(replay, &replay->members[place]);
+    if (recording_group(item, &replay->groups[place], why, sizeof why) != OK ||
+        strcmp(before.protocol, replay->groups[place].protocol) != 0 ||
+        make_member(replay, place, why, sizeof why) != OK)
+        replay->groups[place] = before;
 }
 
 int replay_open(struct replay **out, struct span bytes, struct heap *heap, char *why, size_t why_size)
@@ -87,11 +108,8 @@ int replay_open(struct replay **out, struct span bytes, struct heap *heap, char 
 
 void replay_close(struct replay *replay)
 {
-    for (uint32_t i = 0; i < RECORDING_GROUPS_MAX; i++) {
-        heap_free(replay->heap, replay->members[i].heap); /* lies at the start of its region */
-        heap_free(replay->heap, replay->members[i].effects.list);
-        heap_free(replay->heap, replay->members[i].effects.scratch);
-    }
+    for (uint32_t i = 0; i < RECORDING_GROUPS_MAX; i++)
+        free_member(replay, &replay->members[i]);
     heap_free(replay->heap, replay);
 }
 
@@ -153,7 +171,10 @@ enum recording_item replay_step(struct replay *replay, replay_before *before, vo
     if (place < 0) return RECORDING_DAMAGED;
     const struct group_spec *spec = &replay->groups[place].spec;
     struct replayed *member = &replay->members[place];
-    if (!decode(replay, spec->protocol, &step)) return RECORDING_DAMAGED;
+    if (step.renewed.size > 0)
+        renew_member(replay, (uint32_t)place, step.renewed);
+    if (member->self == NULL || !decode(replay, spec->protocol, &step))
+        return RECORDING_DAMAGED;
     if (before != NULL) before(context, spec, member->self, &step.event);
     member->effects.count = 0;
     member->effects.scratch_used = 0;
@@ -163,11 +184,11 @@ enum recording_item replay_step(struct replay *replay, replay_before *before, vo
         .number = ++replay->steps,
         .spec = spec,
         .member = member->self,
+        .renewed = step.renewed.size > 0,
         .event = step.event,
         .effects = &member->effects,
         .recorded_count = step.effect_count,
-        .differs =
-            member->effects.count != step.effect_count || hash_effects(&member->effects) != step.effect_hash,
+        .differs = member->effects.count != step.effect_count || hash_effects(&member->effects) != step.effect_hash,
     };
     return RECORDING_STEP;
 }

@@ -32,6 +32,7 @@ struct replay_moment {
     struct event event; /* decoded; borrowed until the next step */
     const struct effects *effects; /* of the replay; the same */
     uint32_t recorded_count; /* of effects */
+    bool renewed;            /* the member is a new one, which succeeds that of the step before */
     bool differs;       /* the recorded member wanted something else */
 };
 

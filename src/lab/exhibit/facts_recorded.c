@@ -20,8 +20,12 @@ struct stream {
     bool ended;
 };
 
+enum { INSTANCES_MAX = 64 };
+
+/* One instance of it. */
 struct group {
-    const struct group_spec *spec; /* of the first member that was met */
+    struct group_spec spec; /* of the first member that was met */
+    uint32_t members[RECORDING_MEMBERS_MAX];
     struct facts_run *run;
     struct world_watch watch;
     struct map contents[FACT_PLACES_MAX]; /* by place: from positions to checksums of bundles */
@@ -31,7 +35,7 @@ struct group {
 struct judging {
     struct heap *heap;
     struct stream streams[TRACE_RECORDINGS_MAX];
-    struct group groups[RECORDING_GROUPS_MAX];
+    struct group groups[INSTANCES_MAX];
     uint32_t stream_count, group_count;
     struct buffer record;
     char why[200];
@@ -98,7 +102,7 @@ static const struct explore_property *property_of(const struct group_spec *spec)
 static struct group *group_of(struct judging *judging, const struct group_spec *spec)
 {
     for (uint32_t i = 0; i < judging->group_count; i++)
-        if (judging->groups[i].spec->group == spec->group)
+        if (judging->groups[i].spec.group == spec->group && judging->groups[i].spec.instance == spec->instance)
             return property_of(spec) != NULL ? &judging->groups[i] : NULL;
     return NULL;
 }
@@ -107,16 +111,17 @@ static int join(struct judging *judging, const struct group_spec *spec)
 {
     struct group *group = group_of(judging, spec);
     if (group != NULL) {
-        bool same = group->spec->protocol == spec->protocol && group->spec->member_count == spec->member_count &&
-                    memcmp(group->spec->members, spec->members, spec->member_count * sizeof *spec->members) == 0;
+        bool same = group->spec.protocol == spec->protocol && group->spec.member_count == spec->member_count &&
+                    memcmp(group->spec.members, spec->members, spec->member_count * sizeof *spec->members) == 0;
         return same ? OK : refuse(judging, "it is of another cluster: its group has other members or another protocol");
     }
     if (property_of(spec) == NULL)
         return OK;
-    if (judging->group_count == RECORDING_GROUPS_MAX)
-        return refuse(judging, "at most 16 groups are judged at a time");
+    if (judging->group_count == INSTANCES_MAX)
+        return refuse(judging, "at most 64 groups and their successors are judged at a time");
     group = &judging->groups[judging->group_count++];
-    group->spec = spec;
+    group->spec = *spec;
+    group->spec.members = memcpy(group->members, spec->members, spec->member_count * sizeof *spec->members);
     group->run = facts_run_create(judging->heap, property_of(spec), spec->member_count);
     if (group->run == NULL)
         return ERROR_NO_MEMORY;
@@ -127,9 +132,22 @@ static int join(struct judging *judging, const struct group_spec *spec)
     return OK;
 }
 
+/* In whichever instance it was. */
+static void stop(struct judging *judging, const struct group_spec *spec)
+{
+    for (struct group *group = judging->groups; group < judging->groups + judging->group_count; group++)
+        if (group->spec.group == spec->group && spec_member_place(&group->spec, spec->self) >= 0)
+            group->watch.stopped(group->run, (uint32_t)spec_member_place(&group->spec, spec->self));
+}
+
 static int judge(struct judging *judging, const struct replay_moment *moment, const char **broken)
 {
     const struct group_spec *spec = moment->spec;
+    int error = join(judging, spec);
+    if (error != OK)
+        return error;
+    if (moment->renewed)
+        stop(judging, spec);
     struct group *group = group_of(judging, spec);
     *broken = spec->protocol->check(moment->member);
     if (group == NULL || *broken != NULL)
@@ -142,7 +160,7 @@ static int judge(struct judging *judging, const struct replay_moment *moment, co
         view->context = &group->contents[place];
         view->content_at = content_at;
     }
-    bool is_new = moment->event.kind == EVENT_START && moment->event.start.kind == START_FIRST;
+    bool is_new = moment->event.kind == EVENT_START && moment->event.start.kind == START_FIRST && spec->instance == 0;
     if (is_new && (group->wrote >> place & 1) != 0)
         return refuse(judging, "it is of another cluster: its node begins a new group, and had one in an earlier "
                                "recording");
@@ -160,12 +178,8 @@ static int judge(struct judging *judging, const struct replay_moment *moment, co
 static void advance(struct judging *judging, struct stream *stream)
 {
     stream->ended = replay_step(stream->replay, NULL, NULL, &stream->moment) != RECORDING_STEP;
-    for (uint32_t i = 0; stream->ended && i < replay_head(stream->replay)->group_count; i++) {
-        const struct group_spec *spec = replay_group(stream->replay, i);
-        struct group *group = group_of(judging, spec);
-        if (group != NULL)
-            group->watch.stopped(group->run, (uint32_t)spec_member_place(spec, spec->self));
-    }
+    for (uint32_t i = 0; stream->ended && i < replay_head(stream->replay)->group_count; i++)
+        stop(judging, replay_group(stream->replay, i));
 }
 
 static int open_stream(struct judging *judging, const struct trace_recording *recording)
@@ -178,8 +192,6 @@ static int open_stream(struct judging *judging, const struct trace_recording *re
     struct stream *stream = &judging->streams[judging->stream_count++];
     stream->recording = recording;
     int error = replay_open(&stream->replay, recording->bytes, judging->heap, judging->why, sizeof judging->why);
-    for (uint32_t i = 0; error == OK && i < replay_head(stream->replay)->group_count; i++)
-        error = join(judging, replay_group(stream->replay, i));
     if (error != OK)
         return error;
     stream->node = replay_head(stream->replay)->node;

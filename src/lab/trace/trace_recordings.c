@@ -195,7 +195,8 @@ static int take(struct merging *merging, struct stream *stream)
     int error = OK;
     if (moment.event.kind != EVENT_RESTORE) { /* what a member finds on its disk is no step of the group */
         if (moment.event.kind == EVENT_START)
-            trace_add_mark(merging->trace, at_ns, stream->node, WORLD_MARK_UP, "starts");
+            trace_add_mark(merging->trace, at_ns, stream->node, WORLD_MARK_UP,
+                           moment.renewed ? "begins in the successor" : "starts");
         trace_add_event(merging->trace, at_ns, stream->node, moment.spec, &moment.event);
         error = add_effects(merging, stream, &moment, at_ns);
         trace_add_stepped(merging->trace, at_ns, stream->node, moment.spec, moment.member);
