@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +24,7 @@
 
 enum {
     WRITE_BEHIND_SIZE = 32 * 1024,
+    FREED_SIZE = 1 << 20, /* of a removed file at a time */
     ZEROS_SIZE = 1 << 20, /* one write of an allocation: large enough to be fast, small enough to let others in */
 };
 
@@ -217,6 +219,44 @@ static int remove_file(int directory, const char *name)
     return sync_directory(directory);
 }
 
+/* No other name and no other descriptor leads to it: a lease is granted only to who has a file open alone. */
+static bool is_abandoned(int fd, uint64_t *size)
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0 || status.st_nlink > 0)
+        return false;
+    *size = (uint64_t)status.st_size;
+    /* Should the lease be broken in this instant, SIGURG is ignored, where SIGIO would end the process. */
+    return fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
+           fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
+/* Freeing a large file at once holds the log's writes up for as long as the disk takes to discard its blocks. So the
+ * name goes first, and then a piece with each call. */
+static int remove_gradually(struct disk_job *job)
+{
+    int status = OK;
+    if (job->remains) {
+        job->size -= FREED_SIZE;
+        job->remains = ftruncate(job->remains_fd, (off_t)job->size) == 0;
+    } else {
+        job->remains_fd = openat(job->directory, job->name, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+        status = remove_file(job->directory, job->name);
+        job->remains = status == OK && job->remains_fd >= 0 && is_abandoned(job->remains_fd, &job->size);
+    }
+    job->remains = job->remains && job->size > FREED_SIZE;
+    if (!job->remains && job->remains_fd >= 0)
+        close(job->remains_fd);
+    return status;
+}
+
+void disk_job_give_up(struct disk_job *job)
+{
+    if (job->remains)
+        close(job->remains_fd);
+    job->status = ERROR_CLOSED;
+}
+
 /* What is written without being synced goes to the disk at once, a piece at a time: left to one sync at the end, a large
  * checkpoint would flood the disk, and the log's writes would wait behind all of it. Only a hint; DISK_SYNC promises. */
 static int write_behind(const struct disk_job *job)
@@ -228,7 +268,7 @@ static int write_behind(const struct disk_job *job)
     return status;
 }
 
-static int run(const struct disk_job *job)
+static int run(struct disk_job *job)
 {
     switch (job->op) {
     case DISK_WRITE_DURABLE: {
@@ -245,7 +285,7 @@ static int run(const struct disk_job *job)
     case DISK_RENAME:
         return rename_file(job->directory, job->name, job->name_to);
     case DISK_REMOVE:
-        return remove_file(job->directory, job->name);
+        return job->gradual ? remove_gradually(job) : remove_file(job->directory, job->name);
     }
     return ERROR_INVALID;
 }

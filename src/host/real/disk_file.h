@@ -21,12 +21,16 @@ struct disk_job {
     uint64_t size;
     char name[DISK_NAME_SIZE_MAX], name_to[DISK_NAME_SIZE_MAX];
     uint64_t token;
+    bool gradual; /* REMOVE: may leave `remains` */
+    bool remains; /* `size` bytes of the nameless file `remains_fd` are still to be freed */
+    int remains_fd;
     int status;           /* the result */
     int64_t elapsed_ns;   /* how long it took */
 };
 
-/* Runs the operation and fills in status and elapsed_ns. */
+/* Runs the operation and fills in status and elapsed_ns. While something remains, it is run again or given up. */
 void disk_job_run(struct disk_job *job);
+void disk_job_give_up(struct disk_job *job);
 
 /* The error code for an errno. */
 int disk_error_from_errno(int error);

@@ -1,4 +1,5 @@
 /* The real disk, in a directory of its own below the working directory. */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -237,6 +239,34 @@ static void stopping_drops_what_waits(void **state)
     assert_int_equal(fixture->completed, 0);
 }
 
+static void remove_and_wait(struct fixture *fixture, const char *name)
+{
+    assert_int_equal(submit(fixture, (struct disk_request){.op = DISK_REMOVE, .name = name}), DISK_PENDING);
+    wait_for(fixture, fixture->completed + 1);
+    assert_int_equal(fixture->statuses[fixture->completed - 1], OK);
+}
+
+/* A large file is freed piece by piece, which must not reach somebody's link to it, or a copy in the making. */
+static void removing_spares_what_others_hold(void **state)
+{
+    enum { SIZE = 3 << 20 };
+    struct fixture *fixture = *state;
+    struct stat status;
+    int directory = open(fixture->path, O_RDONLY);
+    allocate(fixture, "first", SIZE);
+    assert_int_equal(linkat(directory, "first", directory, "second", 0), 0);
+    remove_and_wait(fixture, "first");
+    int reader = openat(directory, "second", O_RDONLY);
+    remove_and_wait(fixture, "second");
+    assert_int_equal(fstat(reader, &status), 0);
+    assert_int_equal(status.st_size, SIZE);
+    allocate(fixture, "alone", SIZE);
+    remove_and_wait(fixture, "alone");
+    assert_int_equal(fstatat(directory, "alone", &status, 0), -1);
+    close(reader);
+    close(directory);
+}
+
 #define DISK_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -246,6 +276,7 @@ int main(void)
         DISK_TEST(a_small_durable_write_is_done_at_once),
         DISK_TEST(a_large_durable_write_goes_to_the_thread_and_is_not_overtaken),
         DISK_TEST(files_are_listed_renamed_and_removed),
+        DISK_TEST(removing_spares_what_others_hold),
         DISK_TEST(a_directory_has_one_user),
         DISK_TEST(stopping_drops_what_waits),
     };

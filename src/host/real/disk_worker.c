@@ -4,8 +4,11 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/error.h"
+
+enum { REST_FACTOR = 3, REST_NS_MAX = 3000000 };
 
 struct queue {
     struct disk_job *first, **end;
@@ -43,6 +46,13 @@ static struct disk_job *queue_take(struct queue *queue)
     return job;
 }
 
+/* Between the pieces of a job the disk is left to the log for most of the time. */
+static void rest_after(const struct disk_job *job)
+{
+    int64_t rest_ns = REST_FACTOR * job->elapsed_ns;
+    (void)nanosleep(&(struct timespec){.tv_nsec = rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX}, NULL);
+}
+
 static void *work(void *argument)
 {
     struct disk_worker *worker = argument;
@@ -54,14 +64,18 @@ static void *work(void *argument)
             break;
         struct disk_job *job = queue_take(&worker->waiting);
         pthread_mutex_unlock(&worker->lock);
+        job->gradual = true;
         disk_job_run(job);
+        if (job->remains)
+            rest_after(job);
         pthread_mutex_lock(&worker->lock);
-        queue_put(&worker->done, job);
-        worker->notify(worker->context);
+        queue_put(job->remains ? &worker->waiting : &worker->done, job);
+        if (!job->remains)
+            worker->notify(worker->context);
     }
     while (worker->waiting.first != NULL) {
         struct disk_job *job = queue_take(&worker->waiting);
-        job->status = ERROR_CLOSED;
+        disk_job_give_up(job);
         queue_put(&worker->done, job);
     }
     pthread_mutex_unlock(&worker->lock);
