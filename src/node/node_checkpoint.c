@@ -26,19 +26,22 @@ enum {
     CUT_AGAIN_MS = 10000, /* the same in any case; or when the log could not be cut as far as was wished */
 };
 
+static bool can_go_on(const struct checkpointing *state)
+{
+    return state->writer != NULL &&
+           (state->finishing ? checkpoint_wants_step(state->writer) : checkpoint_ready(state->writer));
+}
+
 bool member_checkpoint_busy(const struct member *member)
 {
     const struct checkpointing *state = &member->checkpointing;
-    if (state->writer == NULL) return false;
-    if (state->finishing) return checkpoint_wants_step(state->writer);
-    return checkpoint_ready(state->writer) && state->next_piece_ns <= member->node->now_ns;
+    return can_go_on(state) && state->next_piece_ns <= member->node->now_ns;
 }
 
 int64_t member_checkpoint_next_ns(const struct member *member)
 {
     const struct checkpointing *state = &member->checkpointing;
-    bool paced = state->writer != NULL && !state->finishing && checkpoint_ready(state->writer);
-    return paced ? state->next_piece_ns : INT64_MAX;
+    return can_go_on(state) ? state->next_piece_ns : INT64_MAX;
 }
 
 /* ---- the log's size ---- */
@@ -263,18 +266,20 @@ static bool add_piece(struct member *member, int *error)
 void member_checkpoint_drive(struct member *member)
 {
     struct checkpointing *state = &member->checkpointing;
-    if (state->writer == NULL) return;
+    if (!member_checkpoint_busy(member))
+        return;
     int result = 0;
+    state->next_piece_ns = member->node->now_ns + PIECE_INTERVAL_US * NS_PER_US;
     if (state->finishing) {
         result = checkpoint_step(state->writer);
-    } else if (checkpoint_ready(state->writer) && state->next_piece_ns <= member->node->now_ns) {
-        state->next_piece_ns = member->node->now_ns + PIECE_INTERVAL_US * NS_PER_US;
+    } else {
         if (state->piece.size == 0 && !state->service_done)
             state->service_done = !member->service->checkpoint_next(member->service_self, &state->piece, PIECE_BYTES);
         bool empty = add_piece(member, &result);
         if (result == 0 && empty && state->service_done) {
             close_service(member);
             state->finishing = true;
+            state->next_piece_ns = 0; /* only a file that is read back in several parts has to wait */
             result = checkpoint_finish(state->writer, &state->head);
         }
     }
