@@ -267,6 +267,7 @@ struct member {
     struct agreed agreed;
     int64_t tick_at_ns;
     bool tick_pending;
+    uint8_t tick_doublings;   /* of the number that are proposed together */
     int64_t tick_again_at_ns; /* monotone: no tick is proposed before */
     struct upkeep {
         bool evicting, reports; /* what there is to propose (node_memory.c) */

@@ -294,6 +294,8 @@ static void advance(struct member *member, struct lane *lane)
 static void tick_answered(struct member *member, enum answer_kind kind)
 {
     member->tick_pending = false;
+    if (kind != ANSWER_VALUE || member->tick_at_ns > member_time_ns(member))
+        member->tick_doublings = 0;
     if (kind != ANSWER_VALUE) member->tick_again_at_ns = member->node->now_ns + AGAIN_DELAY_MS * NS_PER_MS;
 }
 
@@ -623,19 +625,33 @@ void member_answers_from_sessions(struct member *member)
     }
 }
 
-void member_submit_tick(struct member *member)
+static bool submit_tick(struct node *node, uint32_t group)
 {
-    struct node *node = member->node;
-    member->tick_again_at_ns = node->now_ns + AGAIN_DELAY_MS * NS_PER_MS;
-    if (!node_request_room(node, member->spec->group, false)) return;
-    struct buffer *out = node_request_begin(node, member->spec->group, false);
+    if (!node_request_room(node, group, false))
+        return false;
+    struct buffer *out = node_request_begin(node, group, false);
     size_t at = command_begin(out, OP_TICK, 0, 0);
     if (at == SIZE_MAX) {
-        node_request_abandon(node, member->spec->group, false);
-        return;
+        node_request_abandon(node, group, false);
+        return false;
     }
     command_end(out, at);
-    node_request_commit(node, member->spec->group, false, 0);
-    member->tick_pending = true;
-    member->tick_again_at_ns = 0;
+    node_request_commit(node, group, false, 0);
+    return true;
+}
+
+/* A service that stays behind, as when many keys expire, gets more and more ticks in one bundle, and then pauses
+ * between them. One after the other they would keep the disk busy, with a block of the log for each. */
+void member_submit_tick(struct member *member)
+{
+    enum { DOUBLINGS_MAX = 4, PAUSE_MS = 2 };
+    struct node *node = member->node;
+    if (member->tick_at_ns > member->state_time_ns)
+        member->tick_doublings = 0;
+    for (uint32_t i = 0; i < 1u << member->tick_doublings && submit_tick(node, member->spec->group); i++)
+        member->tick_pending = true;
+    int64_t pause_ms = !member->tick_pending ? AGAIN_DELAY_MS : member->tick_doublings == DOUBLINGS_MAX ? PAUSE_MS : 0;
+    member->tick_again_at_ns = node->now_ns + pause_ms * NS_PER_MS;
+    if (member->tick_doublings < DOUBLINGS_MAX)
+        member->tick_doublings++;
 }

@@ -297,7 +297,7 @@ static void tally_deliver(void *self, const struct delivery *delivery, struct se
     switch (delivery->command.op) {
     case OP_TICK:
         tally->ticks++;
-        out->tick_at_ns = SERVICE_NO_TICK;
+        out->tick_at_ns = tally->ticks < tally->ticks_wanted ? delivery->time_ns : SERVICE_NO_TICK;
         reply_simple(out->reply, "OK");
         return;
     case TALLY_ADD: tally->total += delivery->read ? 0 : number; break;

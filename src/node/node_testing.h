@@ -88,6 +88,7 @@ enum tally_op {
 };
 
 struct tally {
+    uint32_t ticks_wanted; /* until it has had so many, the next is due at once */
     struct heap *heap;
     int64_t total;
     uint64_t padding, ticks;

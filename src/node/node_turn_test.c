@@ -198,6 +198,17 @@ static void ticks_come_when_they_are_wanted(void **state)
     assert_int_equal(machine->answer_count, 1); /* a tick's answer goes nowhere */
 }
 
+static void many_ticks_come_together_and_with_pauses(void **state)
+{
+    struct machine *machine = started(state);
+    machine_tally(machine)->ticks_wanted = 200;
+    machine_request(machine, false, TALLY_WAKE, wall_ns(machine) + machine->bench->now_ns, 1);
+    bench_advance(machine->bench, NS_PER_MS);
+    assert_int_equal(machine_tally(machine)->ticks, 1 + 2 + 4 + 8 + 16);
+    bench_advance(machine->bench, 30 * NS_PER_MS);
+    assert_in_range(machine_tally(machine)->ticks, 200, 215);
+}
+
 static void only_who_orders_ticks(void **state)
 {
     struct machine *machine = started(state);
@@ -304,6 +315,7 @@ int main(void)
         TEST(each_waits_for_its_own_position),
         TEST(nothing_that_waits_survives_a_crash),
         TEST(ticks_come_when_they_are_wanted),
+        TEST(many_ticks_come_together_and_with_pauses),
         TEST(only_who_orders_ticks),
         TEST(a_refused_tick_waits),
         TEST(disarmed_and_moved_timers_do_not_fire),
