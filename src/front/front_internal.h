@@ -5,6 +5,7 @@
  *     front_resolve.c      a parsed command: table, arity, function
  *     front_execute.c      its way: order, encoding for the node
  *     front_answer.c       an answer of the node: to its slot
+ *     front_trial.c        writes that are tried as reads
  *     front_connection.c   PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE
  *     front_login.c        AUTH; the password
  *     front_client.c       CLIENT
@@ -112,7 +113,7 @@ struct latency {
 };
 
 struct slowlog {
-    struct slow_entry *youngest;
+    struct slow_entry *youngest, *oldest;
     uint32_t count, count_max;
     int64_t slower_ns; /* what takes so long is noted; INT64_MAX: nothing */
     uint64_t next_id;

@@ -1,6 +1,6 @@
-/* SLOWLOG: the last commands that took longer than slowlog-log-slower-than, each kept as the answer that GET gives of
- * it. What a command's time is says front_stats.c; so this names what clients waited for, also when a disk or another
- * node was slow, and not the command. */
+/* SLOWLOG: the last commands that took longer than slowlog-log-slower-than. What a command's time is says
+ * front_stats.c; so this names what clients waited for, also when a disk or another node was slow, and not the command.
+ * Under overload that is every command: noting one only copies, and GET makes the text. */
 #include "base/number.h"
 #include "base/time.h"
 #include "front/front_internal.h"
@@ -9,12 +9,93 @@
 enum { WORDS_MAX = 32, WORD_SIZE_MAX = 128, GET_USUAL = 10 }; /* of an entry, as Redis shortens them */
 
 struct slow_entry {
-    struct slow_entry *older;
-    size_t size;
-    uint8_t bytes[];
+    struct slow_entry *older, *younger; /* valid as far as the log's count reaches */
+    uint64_t id;
+    int64_t wall_ns, took_ns;
+    struct span peer, client; /* they lie behind the words */
+    enum slow_name name;
+    uint32_t count; /* of the command's words, with its name */
+    uint16_t op;
+    uint8_t words[]; /* the first WORDS_MAX: u32 size, then at most WORD_SIZE_MAX bytes */
 };
 
 /* ---- noting ---- */
+
+/* The commands of a transaction are whole commands themselves, behind what is watched; their names say enough. */
+static struct span inner_name(struct span argument)
+{
+    struct command inner;
+    const struct command_spec *spec = command_next(&argument, &inner) ? command_by_op(inner.op) : NULL;
+    return span_string(spec != NULL ? spec->name : "");
+}
+
+void front_slowlog_trim(struct front *front, uint32_t count_max)
+{
+    struct slowlog *slowlog = &front->slowlog;
+    for (; slowlog->count > count_max; slowlog->count--) {
+        struct slow_entry *entry = slowlog->oldest;
+        slowlog->oldest = entry->younger;
+        heap_free(front->heap, entry);
+    }
+}
+
+static uint8_t *put_word(uint8_t *at, struct span word, size_t kept)
+{
+    store_u32(at, (uint32_t)word.size);
+    if (kept > 0)
+        memcpy(at + ARGUMENT_HEADER_SIZE, word.data, kept);
+    return at + ARGUMENT_HEADER_SIZE + kept;
+}
+
+/* Returns the size. */
+static size_t put_words(uint8_t *out, struct span rest, bool transaction)
+{
+    uint8_t *at = out;
+    struct span word;
+    if (transaction)
+        (void)argument_next(&rest, &word);
+    for (uint32_t i = 0; i < WORDS_MAX && argument_next(&rest, &word); i++) {
+        word = transaction ? inner_name(word) : word;
+        at = put_word(at, word, word.size < WORD_SIZE_MAX ? word.size : WORD_SIZE_MAX);
+    }
+    return (size_t)(at - out);
+}
+
+void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name,
+                        int64_t took_ns)
+{
+    struct front *front = connection->front;
+    struct slowlog *slowlog = &front->slowlog;
+    if (slowlog->count_max == 0)
+        return;
+    uint8_t words[WORDS_MAX * (ARGUMENT_HEADER_SIZE + WORD_SIZE_MAX)];
+    bool transaction = command->op == OP_EXEC && name != NAME_GIVEN;
+    size_t size = put_words(words, command->arguments, transaction);
+    struct span peer = span_string(connection->peer);
+    struct span client = span_string(connection->name != NULL ? connection->name : "");
+    struct slow_entry *entry = heap_alloc(front->heap, sizeof *entry + size + peer.size + client.size);
+    if (entry == NULL)
+        return;
+    *entry = (struct slow_entry){.id = slowlog->next_id++,
+                                 .wall_ns = front->wall_ns,
+                                 .took_ns = took_ns,
+                                 .op = command->op,
+                                 .name = name,
+                                 .count = command->argc + (name != NAME_GIVEN) - transaction};
+    memcpy(entry->words, words, size);
+    entry->peer = span_of(memcpy(entry->words + size, peer.data, peer.size), peer.size);
+    entry->client = span_of(memcpy(entry->words + size + peer.size, client.data, client.size), client.size);
+    if (slowlog->count++ == 0) {
+        slowlog->oldest = entry;
+    } else {
+        entry->older = slowlog->youngest;
+        entry->older->younger = entry;
+    }
+    slowlog->youngest = entry;
+    front_slowlog_trim(front, slowlog->count_max);
+}
+
+/* ---- the command ---- */
 
 static void reply_number(struct buffer *reply, uint64_t number)
 {
@@ -33,14 +114,6 @@ static void reply_word(struct front *front, struct buffer *reply, struct span wo
     (void)reply_bulk(reply, buffer_span(&front->text));
 }
 
-/* The commands of a transaction are whole commands themselves, behind what is watched; their names say enough. */
-static struct span inner_name(struct span argument)
-{
-    struct command inner;
-    const struct command_spec *spec = command_next(&argument, &inner) ? command_by_op(inner.op) : NULL;
-    return span_string(spec != NULL ? spec->name : "");
-}
-
 /* A subcommand's own name is among the arguments. */
 static void reply_name(struct front *front, struct buffer *reply, uint16_t op, bool upper)
 {
@@ -51,22 +124,19 @@ static void reply_name(struct front *front, struct buffer *reply, uint16_t op, b
     (void)reply_bulk(reply, buffer_span(&front->text));
 }
 
-static void reply_words(struct front *front, struct buffer *reply, const struct command *command, enum slow_name name)
+static void reply_words(struct front *front, struct buffer *reply, const struct slow_entry *entry)
 {
-    bool named = name == NAME_GIVEN;
-    bool transaction = command->op == OP_EXEC && !named;
-    struct span rest = command->arguments, word;
-    uint32_t count = command->argc + !named - transaction;
-    if (transaction)
-        (void)argument_next(&rest, &word);
-    uint32_t shown = count > WORDS_MAX ? WORDS_MAX - 1 : count;
+    uint32_t count = entry->count, shown = count > WORDS_MAX ? WORDS_MAX - 1 : count;
     (void)reply_array(reply, count > WORDS_MAX ? WORDS_MAX : count);
-    if (!named) {
-        reply_name(front, reply, command->op, name == NAME_UPPER);
+    if (entry->name != NAME_GIVEN) {
+        reply_name(front, reply, entry->op, entry->name == NAME_UPPER);
         shown--;
     }
-    for (uint32_t i = 0; i < shown && argument_next(&rest, &word); i++)
-        reply_word(front, reply, transaction ? inner_name(word) : word);
+    for (const uint8_t *at = entry->words; shown > 0; shown--) {
+        struct span word = span_of(at + ARGUMENT_HEADER_SIZE, load_u32(at));
+        reply_word(front, reply, word);
+        at = word.data + (word.size < WORD_SIZE_MAX ? word.size : WORD_SIZE_MAX);
+    }
     if (count <= WORDS_MAX)
         return;
     buffer_clear(&front->text);
@@ -74,57 +144,16 @@ static void reply_words(struct front *front, struct buffer *reply, const struct 
     (void)reply_bulk(reply, buffer_span(&front->text));
 }
 
-static void forget_from(struct front *front, struct slow_entry **place)
+static void reply_entry(struct front *front, struct buffer *reply, const struct slow_entry *entry)
 {
-    while (*place != NULL) {
-        struct slow_entry *entry = *place;
-        *place = entry->older;
-        heap_free(front->heap, entry);
-        front->slowlog.count--;
-    }
+    (void)reply_array(reply, 6);
+    reply_number(reply, entry->id);
+    reply_number(reply, (uint64_t)(entry->wall_ns / NS_PER_S));
+    reply_number(reply, (uint64_t)(entry->took_ns / NS_PER_US));
+    reply_words(front, reply, entry);
+    (void)reply_bulk(reply, entry->peer);
+    (void)reply_bulk(reply, entry->client);
 }
-
-void front_slowlog_trim(struct front *front, uint32_t count_max)
-{
-    struct slow_entry **place = &front->slowlog.youngest;
-    for (uint32_t i = 0; i < count_max && *place != NULL; i++)
-        place = &(*place)->older;
-    forget_from(front, place);
-}
-
-void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name,
-                        int64_t took_ns)
-{
-    struct front *front = connection->front;
-    struct slowlog *slowlog = &front->slowlog;
-    if (slowlog->count_max == 0)
-        return;
-    struct buffer entry;
-    buffer_init(&entry, front->heap);
-    (void)reply_array(&entry, 6);
-    reply_number(&entry, slowlog->next_id);
-    reply_number(&entry, (uint64_t)(front->wall_ns / NS_PER_S));
-    reply_number(&entry, (uint64_t)(took_ns / NS_PER_US));
-    reply_words(front, &entry, command, name);
-    (void)reply_bulk(&entry, span_string(connection->peer));
-    (void)reply_bulk(&entry, span_string(connection->name != NULL ? connection->name : ""));
-    struct slow_entry *kept = NULL;
-    if (resp_value_size(buffer_span(&entry)) == entry.size) /* else the heap is full, and parts are missing */
-        kept = heap_alloc(front->heap, sizeof *kept + entry.size);
-    if (kept != NULL) {
-        kept->size = entry.size;
-        memcpy(kept->bytes, entry.data, entry.size);
-        kept->older = slowlog->youngest;
-        slowlog->youngest = kept;
-        slowlog->count++;
-        slowlog->next_id++;
-        if (slowlog->count > slowlog->count_max)
-            front_slowlog_trim(front, slowlog->count_max);
-    }
-    buffer_free(&entry);
-}
-
-/* ---- the command ---- */
 
 void front_slowlog_get(struct front_call *call, struct buffer *reply)
 {
@@ -142,7 +171,7 @@ void front_slowlog_get(struct front_call *call, struct buffer *reply)
     (void)reply_array(reply, given);
     const struct slow_entry *entry = slowlog->youngest;
     for (uint64_t i = 0; i < given; i++, entry = entry->older)
-        (void)reply_append(reply, span_of(entry->bytes, entry->size));
+        reply_entry(call->front, reply, entry);
 }
 
 void front_slowlog_len(struct front_call *call, struct buffer *reply)
