@@ -63,8 +63,8 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
                   f"`appendfsync always`. Medians of {bench.options.rounds} turns of about "
                   f"{bench.options.seconds / TURNS_A_POINT:.2f} s, one system right after the other. \"Relative\" is "
                   "a write's ratio over that of SET, or a read's over that of GET: below 1, the command is further "
-                  "from Redis than they are. SADD, SPOP, ZADD and ZPOPMIN change nothing in this list: Redis then "
-                  "writes nothing, while lockstep has ordered the command before it knows.",
+                  "from Redis than they are. SADD, SPOP, ZADD and ZPOPMIN change nothing in this list: neither "
+                  "system writes them to its disk.",
                   ["command"] + [cell for pipeline in PIPELINES
                                  for cell in (f"lockstep, -P {pipeline}", "redis", "ratio", "relative")],
                   [[test] + [cell for rates in found for cell in cells(rates, test)] for test in TESTS])

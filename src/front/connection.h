@@ -35,7 +35,7 @@ enum slot_meaning {
 };
 
 struct slot {
-    uint8_t *bytes; /* an answer that came before its turn */
+    uint8_t *bytes; /* an answer that came before its turn; or the command of a trial that failed */
     size_t size;
     uint8_t kind, meaning;
     uint16_t op;
@@ -52,6 +52,7 @@ enum connection_list {
     LIST_ROOM,      /* stopped because the node's window is full */
     LIST_WAITING,   /* in WAIT */
     LIST_POSTPONED, /* stopped until some time (front_pause.c) */
+    LIST_TRIED,     /* has trials that failed (front_trial.h) */
     LIST_COUNT,
 };
 
@@ -128,6 +129,8 @@ struct connection {
     uint32_t slot_capacity; /* a power of two, or 0 */
     uint32_t head, tail;
     uint32_t reads, updates; /* unanswered, with the node */
+    uint32_t trials;         /* writes among the reads (front_trial.h): none, or all */
+    uint32_t trial_rest;     /* chances for a trial that it still lets pass */
     uint32_t pending;        /* cookies out */
     uint32_t group;          /* of the requests that are with the node: those of another wait for their answers */
     uint32_t stall_group;    /* whose window is full (STALL_ROOM_…) */

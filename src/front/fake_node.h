@@ -59,6 +59,7 @@ struct node {
     uint32_t room[2];   /* requests that may be unanswered */
     bool hold[2];       /* answer nothing of that lane */
     bool hold_counts;
+    bool updating; /* what is executed came through the log */
     bool no_local_reads, leaderless, follower;
     struct directory directory;
     uint32_t hosted;    /* bits of groups beside 0 that have a member here */
@@ -163,6 +164,20 @@ static inline void fake_exec(struct node *node, const struct command *command, s
     }
 }
 
+/* A string stands for a list of one element. */
+static inline void fake_pop(const struct node *node, struct fake_entry *entry, struct buffer *reply)
+{
+    if (entry == NULL) {
+        (void)reply_null(reply);
+    } else if (!node->updating) {
+        (void)reply_error(reply, "ERR a command that writes was delivered as a read");
+    } else {
+        (void)reply_bulk(reply, span_of(entry->value, entry->value_size));
+        free(entry->value);
+        entry->value = NULL;
+    }
+}
+
 static inline void fake_increment(struct node *node, struct span key, struct buffer *reply)
 {
     const struct fake_entry *entry = fake_find(node, key, false);
@@ -193,6 +208,9 @@ static inline void fake_execute(struct node *node, const struct command *command
             (void)reply_null(reply);
         else
             (void)reply_bulk(reply, span_of(entry->value, entry->value_size));
+        return;
+    case OP_LPOP:
+        fake_pop(node, fake_find(node, key, false), reply);
         return;
     case OP_INCR:
         node->last_flags = command->flags;
@@ -248,7 +266,9 @@ static inline void fake_answer_one(struct node *node, bool read, const struct fa
         answer.kind = node->refuse_kind;
         answer.bytes = span_string(node->refuse);
     } else {
+        node->updating = !read;
         fake_execute(node, &command, &reply);
+        node->updating = false;
         answer.bytes = buffer_span(&reply);
     }
     node->answering = command.whole;

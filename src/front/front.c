@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "front/front_internal.h"
+#include "front/front_trial.h"
 
 enum {
     SWEEP_PLACES = 16,          /* connections looked at in a turn */
@@ -378,6 +379,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_latency_turn(front);
     if (front->handover.arrives)
         handover_arrive_turn(front);
+    trials_turn(front);
     resume_all(front);
     if (front->handover.leaves)
         handover_leave_turn(front);

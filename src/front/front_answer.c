@@ -3,6 +3,7 @@
 #include "base/panic.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "front/front_trial.h"
 #include "front/resp_writer.h"
 
 enum { SEQUENCE_MASK = (1 << 24) - 1, PLACE_MASK = (1 << 20) - 1 };
@@ -94,6 +95,7 @@ void front_ordered(void *context, uint64_t cookie)
     if (slot->kind != SLOT_READ)
         return;
     slot->kind = SLOT_UPDATE;
+    connection->trials -= slot->meaning == MEANING_WRITE;
     connection->reads--;
     connection->updates++;
     if (connection->stall != STALL_NONE)
@@ -155,17 +157,19 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
     uint32_t sequence;
-    bool found = find_slot(connection, cookie, &sequence);
-    if (found && connection->errand == NULL && connection_slot(connection, sequence)->kind != SLOT_WAIT)
-        count_answer(connection, connection_slot(connection, sequence), answer);
+    const struct slot *slot = find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence) : NULL;
+    if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
+        if (connection->trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
+            return;
+        count_answer(connection, slot, answer);
+    }
     if (connection->gone) {
         if (connection->pending == 0)
             connection_free(connection);
         return;
     }
-    if (!found)
+    if (slot == NULL)
         return; /* a count for a WAIT that has timed out */
-    const struct slot *slot = connection_slot(connection, sequence);
     if (slot->kind == SLOT_WAIT) {
         front_wait_answer(connection, sequence, answer);
     } else if (slot->kind == SLOT_ERRAND) {

@@ -8,6 +8,8 @@
 #include "base/panic.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "front/front_trial.h"
+#include "service/kv/kv_futile.h"
 
 /* ---- encoding ---- */
 
@@ -97,7 +99,9 @@ bool front_may_submit(struct connection *connection, uint32_t group, bool read)
         front_stall(connection, STALL_BARRIER);
         return false;
     }
-    if (!read && connection->reads > 0) {
+    if (read ? connection->trials > 0 : connection->reads > 0) {
+        if (connection->trials > 0)
+            connection->trial_rest = TRIAL_REST;
         front_stall(connection, STALL_ORDER);
         return false;
     }
@@ -164,12 +168,13 @@ static enum front_outcome submit(struct front_call *call)
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
     read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
-    if (!front_may_submit(connection, group, read))
+    bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
+    if (!tried && !front_may_submit(connection, group, read))
         return FRONT_STALL;
     if (front_encoded_size(&call->words, 1) > front->command_bytes_max)
         return too_large(call);
 
-    bool by_log = !read || connection->updates > 0;
+    bool by_log = !(read || tried) || connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
     if (!front_encode_call(bundle, call)) {
         node_request_abandon(front->node, group, !by_log);
@@ -185,6 +190,7 @@ static enum front_outcome submit(struct front_call *call)
     }
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
+    connection->trials += tried;
     return FRONT_DONE;
 }
 

@@ -12,6 +12,7 @@
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/wait/kv_wait.h"
 #include "service/kv/kv_evict.h"
+#include "service/kv/kv_futile.h"
 
 enum { COLLECT_BYTES = 32 << 10 }; /* of discarded memory freed with each update, and twice its own size */
 
@@ -77,8 +78,8 @@ void kv_execute(struct kv_call *call, const struct command *command)
         kv_call_error(call, "ERR unknown command of the key-value service");
         return;
     }
-    if (call->read && (call->spec->kind == COMMAND_UPDATE || function == kv_exec)) {
-        kv_call_error(call, "ERR a command that writes was delivered as a read");
+    if (call->read && (call->spec->kind == COMMAND_UPDATE || function == kv_exec) && !kv_is_futile(call)) {
+        (void)kv_call_failed(call, "ERR a command that writes was delivered as a read");
         return;
     }
     if (function != kv_exec && !command_arity_suits(call->spec, (uint64_t)command->argc + 1)) {
