@@ -50,6 +50,11 @@ static void change(struct model *model, struct random *random, unsigned head, bo
 {
     uint64_t size_max = random_below(random, 500) == 0 ? VALUE_MAX : random_below(random, 2) == 0 ? 400 : 2, rank;
     struct plain fresh = {(uint32_t)random_below(random, MODEL_MAX), (uint32_t)random_below(random, size_max)};
+    if (model->count > 0 && random_below(random, 8) == 0) { /* the ends have a way of their own */
+        uint32_t beyond = (uint32_t)random_below(random, 2), first = model->plain[0].number;
+        fresh.number = random_below(random, 2) == 0 ? first - beyond : model->plain[model->count - 1].number + beyond;
+        fresh.number %= MODEL_MAX;
+    }
     struct item_key key = key_of(fresh.number, head);
     bool found = items_search(&model->items, &key, &rank, NULL);
     struct plain *at = model->plain + rank;

@@ -48,11 +48,8 @@ static void *resize(struct item_pool *pool, void *block, size_t size)
     return block;
 }
 
-/* A node that may be written to. */
-static struct item_node *own(struct item_pool *pool, struct item_node *node)
+static struct item_node *unshare(struct item_pool *pool, struct item_node *node)
 {
-    if (node->users == 1)
-        return node;
     size_t size = node->height == 0 ? sizeof(struct item_leaf) + bytes_below(node) : sizeof(struct item_branch);
     struct item_node *copy = resize(pool, NULL, size);
     memcpy(copy, node, size);
@@ -61,6 +58,12 @@ static struct item_node *own(struct item_pool *pool, struct item_node *node)
         as_branch(copy)->children[i].node->users++;
     release(pool, node);
     return copy;
+}
+
+/* A node that may be written to. */
+static inline struct item_node *own(struct item_pool *pool, struct item_node *node)
+{
+    return node->users == 1 ? node : unshare(pool, node);
 }
 
 struct items items_copy(const struct items *items)
@@ -94,14 +97,17 @@ void items_lodge(struct items *items, struct item_node *place)
 
 /* ---- leaves ---- */
 
-/* Moves offsets and adds to each, four at a time: none of them overflows. */
-static void offsets_move(uint16_t *to, const uint16_t *from, size_t count, uint64_t by)
+/* Moves offsets and adds to each, many at a time. */
+static inline void offsets_move(uint16_t *to, const uint16_t *from, size_t count, uint64_t by)
 {
+    if (count == 0)
+        return;
     memmove(to, from, count * sizeof *to);
-    for (uint64_t four; count >= 4; count -= 4, to += 4) {
-        memcpy(&four, to, sizeof four);
-        four += by * UINT64_C(0x0001000100010001);
-        memcpy(to, &four, sizeof four);
+#pragma GCC unroll 4
+    for (uint16_t eight __attribute__((vector_size(16))); count >= 8; count -= 8, to += 8) {
+        memcpy(&eight, to, sizeof eight);
+        eight += (uint16_t)by;
+        memcpy(to, &eight, sizeof eight);
     }
     for (; count > 0; count--, to++)
         *to = (uint16_t)(*to + by);
@@ -272,6 +278,41 @@ static void tidy(struct item_pool *pool, struct item_branch *branch, size_t plac
         at += !join(pool, branch, at);
 }
 
+/* ---- the ends of a long row, where queues work: mostly one leaf changes, and no branch its shape ---- */
+
+static struct item_child *end_child(const struct item_node *node, bool last)
+{
+    return &as_branch(node)->children[last ? node->count - 1 : 0];
+}
+
+/* What the parent of the first or last leaf knows of it. NULL: the row is short, or a branch on the way is shared. */
+static inline struct item_child *end_leaf(const struct item_node *node, bool last)
+{
+    if (node == NULL || node->height == 0 || as_branch(node)->bytes < 2 * LEAF_BYTES)
+        return NULL;
+    for (; node->users == 1; node = end_child(node, last)->node)
+        if (node->height == 1)
+            return end_child(node, last);
+    return NULL;
+}
+
+/* Puts a leaf in the place of that one. The last must still begin with the same item. */
+static inline void end_replace(struct item_node *node, bool last, struct item_child *end, struct item_node *leaf)
+{
+    uint64_t count = leaf->count - end->count, bytes = bytes_below(leaf) - end->bytes;
+    uint64_t prefix = last ? 0 : prefix_of(leaf_item(leaf, 0).key);
+    end->node = leaf;
+    for (struct item_child *child; node != leaf; node = child->node) {
+        child = end_child(node, last);
+        as_branch(node)->count += count;
+        as_branch(node)->bytes += bytes;
+        child->count += count;
+        child->bytes += bytes;
+        if (!last)
+            child->prefix = prefix;
+    }
+}
+
 /* ---- rows ---- */
 
 static struct pieces insert(struct item_pool *pool, struct item_node *node, uint64_t rank, const struct fresh *item)
@@ -301,6 +342,12 @@ void items_insert(struct items *items, uint64_t rank, const struct item_key *key
     size_t key_size = item.key->head_size + item.key->tail.size;
     for (item.size = 1 + key_size + value.size; key_size >= 0x80; key_size >>= 7)
         item.size++;
+    bool last = rank == count_below(items->root);
+    struct item_child *end = last || rank == 0 ? end_leaf(items->root, last) : NULL;
+    if (end != NULL && leaf_takes(end->node, &item)) {
+        end_replace(items->root, last, end, leaf_put(items->pool, end->node, last ? end->count : 0, &item));
+        return;
+    }
     struct pieces top = insert(items->pool, items->root, rank, &item);
     items->root = top.nodes[0];
     if (top.count == 1)
@@ -336,6 +383,12 @@ void items_erase(struct items *items, uint64_t rank, uint64_t count)
 {
     invariant(count <= count_below(items->root) && rank <= count_below(items->root) - count,
               "ITEMS what is erased lies in its row");
+    bool last = rank + count == count_below(items->root);
+    struct item_child *end = last || rank == 0 ? end_leaf(items->root, last) : NULL;
+    if (end != NULL && count > 0 && count < end->count) {
+        end_replace(items->root, last, end, leaf_erase(items->pool, end->node, last ? end->count - count : 0, count));
+        return;
+    }
     if (count > 0)
         items->root = erase(items->pool, items->root, rank, count);
     while (items->root != NULL && items->root->height > 0 && items->root->count == 1) {

@@ -186,6 +186,8 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot);
 struct items kv_store_take_row(struct kv *kv, struct spot *spot);
 void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum kv_type type, enum kv_encoding encoding,
                        int64_t deadline_ms);
+/* The entry was changed where it lies, which neither a checkpoint nor the undoing of a script must mind. */
+void kv_store_changed(struct kv *kv, const struct spot *spot);
 
 /* A block that is entered nowhere: a string without deadline, whose key and value the caller fills. NULL: no room. */
 struct entry *kv_store_block(struct kv *kv, size_t key_size, size_t value_size, int64_t deadline_ms);

@@ -48,14 +48,10 @@ static void charge(struct kv *kv, uint32_t db, uint64_t before, uint64_t after)
     kv->databases[db]->bytes += after - before;
 }
 
-/* The row of a spot's block begins or ceases to count, in the accounting and among those with fields that expire. */
-static void count_row(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
+static void count_fields(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
 {
     struct items row = entry_items(kv, entry), *due = &kv->databases[spot->db]->due;
-    uint64_t bytes = row_charge(row), rank;
-    charge(kv, spot->db, counts ? 0 : bytes, counts ? bytes : 0);
-    if (entry->type != TYPE_HASH)
-        return;
+    uint64_t rank;
     int64_t due_ms = kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding);
     if (due_ms == KV_NEVER)
         return;
@@ -67,6 +63,15 @@ static void count_row(struct kv *kv, const struct spot *spot, const struct entry
     else
         items_erase(due, rank, 1);
     kv->timed |= 1u << spot->db;
+}
+
+/* The row of a spot's block begins or ceases to count, in the accounting and among those with fields that expire. */
+static inline void count_row(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
+{
+    uint64_t bytes = row_charge(entry_items(kv, entry));
+    charge(kv, spot->db, counts ? 0 : bytes, counts ? bytes : 0);
+    if (entry->type == TYPE_HASH && entry->encoding == ENCODING_INDEXED)
+        count_fields(kv, spot, entry, counts);
 }
 
 /* ---- blocks ---- */
@@ -125,7 +130,7 @@ static size_t room_for_row(uint32_t db, size_t key_size, const struct items *row
     return size > 0 ? entry_padding(key_size) + size : ENTRY_ROOT_SIZE;
 }
 
-static void set_row(struct entry *entry, struct items row, size_t room)
+static inline void set_row(struct entry *entry, struct items row, size_t room)
 {
     set_value_size(entry, ENTRY_ROOT_SIZE);
     entry_set_root(entry, row.root);
@@ -335,15 +340,35 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
     return row;
 }
 
+void kv_store_changed(struct kv *kv, const struct spot *spot)
+{
+    spot->entry->use = kv_use_next(kv, spot, kv->index);
+    spot->entry->version = kv->index;
+    note_changed(kv, spot);
+}
+
+/* The block that a row was taken out of can have it back as it is. */
+static bool awaits_row(const struct kv *kv, const struct entry *entry, size_t room, int64_t deadline_ms)
+{
+    return entry != NULL && entry->type != TYPE_STRING && entry_root(entry) == NULL && !kv->undo.running &&
+           entry_deadline_ms(entry) == deadline_ms &&
+           block_suits(entry, entry_block_size(entry->key_size, room, entry_has_field(entry)));
+}
+
 void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum kv_type type, enum kv_encoding encoding,
                        int64_t deadline_ms)
 {
     size_t room = room_for_row(spot->db, spot->key.size, &row);
-    struct entry *entry = shape(kv, spot, room, deadline_ms, false, UINT64_MAX);
-    invariant(entry != NULL, "KV-STORE room for a row was seen to");
+    struct entry *entry = spot->entry;
+    if (awaits_row(kv, entry, room, deadline_ms)) {
+        kv_store_changed(kv, spot);
+    } else {
+        entry = shape(kv, spot, room, deadline_ms, false, UINT64_MAX);
+        invariant(entry != NULL, "KV-STORE room for a row was seen to");
+        charge(kv, spot->db, room, ENTRY_ROOT_SIZE);
+    }
     entry_set_type(entry, type, encoding);
     set_row(entry, row, room);
-    charge(kv, spot->db, room, ENTRY_ROOT_SIZE);
     count_row(kv, spot, entry, true);
 }
 

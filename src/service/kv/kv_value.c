@@ -46,6 +46,20 @@ struct items *kv_value_edit(struct kv_value *value)
     return &value->items;
 }
 
+void kv_value_assign(struct kv_value *value, uint64_t rank, struct span bytes)
+{
+    const struct entry *entry = value->spot.entry;
+    bool in_place = !value->edited && entry != NULL && entry->lodges && !value->kv->undo.running &&
+                    !checkpoint_wants(value->kv, &value->spot);
+    struct span old = in_place ? items_at(&value->items, rank).value : (struct span){0};
+    if (old.size == 0 || old.size != bytes.size) {
+        items_assign(kv_value_edit(value), rank, bytes);
+        return;
+    }
+    memmove((uint8_t *)(uintptr_t)old.data, bytes.data, bytes.size);
+    value->overwritten = true;
+}
+
 static void settle(struct kv_value *value, int64_t deadline_ms, const char *event)
 {
     struct kv *kv = value->kv;
@@ -69,8 +83,14 @@ static void settle(struct kv_value *value, int64_t deadline_ms, const char *even
 
 void kv_value_done(struct kv_value *value, const char *event)
 {
-    if (value->edited)
+    if (value->edited) {
         settle(value, spot_deadline_ms(&value->spot), event);
+    } else if (value->overwritten) {
+        kv_store_changed(value->kv, &value->spot);
+        if (event != NULL)
+            kv_notify(value->kv, &value->spot, CLASS_OF_TYPE[value->type], event);
+    }
+    value->overwritten = false;
 }
 
 struct kv_value kv_value_fresh(struct kv *kv, enum kv_type type)

@@ -20,6 +20,7 @@ struct kv_value {
     struct items items; /* to be read at any time */
     enum kv_type type;
     enum kv_encoding encoding; /* ENCODING_PACKED when absent; may be set while it is edited */
+    bool overwritten;          /* in its entry's block, by kv_value_assign */
     bool edited;
 };
 
@@ -33,6 +34,8 @@ struct kv_value kv_value_own(struct kv *kv, const char *name);
 
 /* The items, to be changed; as often as one likes. It counts as a modification, so it is called only for one. */
 struct items *kv_value_edit(struct kv_value *value);
+/* Edits it by items_assign; a short row stays where it is if the size does. */
+void kv_value_assign(struct kv_value *value, uint64_t rank, struct span bytes);
 /* If it was edited: stores it, notifies the event (NULL: none) in its type's class, and "del" if it is gone. The value
  * stays valid, spans of its items do not. */
 void kv_value_done(struct kv_value *value, const char *event);

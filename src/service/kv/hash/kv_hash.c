@@ -94,7 +94,9 @@ static void move_deadline(struct items *row, struct span name, int64_t from_ms, 
 
 static void put_item(struct kv_value *hash, const struct place *place, struct span stored)
 {
-    if (place->taken)
+    if (place->taken && hash->encoding == ENCODING_PACKED)
+        kv_value_assign(hash, place->rank, stored);
+    else if (place->taken)
         items_assign(kv_value_edit(hash), place->rank, stored);
     else
         items_insert(kv_value_edit(hash), place->rank, &place->key, stored);

@@ -10,8 +10,8 @@ static void name_encoding(struct kv_value *list, bool shrunk)
     int64_t size = list->kv->settings[KV_LIST_SIZE];
     uint64_t count_max = size < 0 ? UINT64_MAX : size == 0 ? 1 : (uint64_t)size;
     uint64_t bytes_max = size >= 0 ? 8192 : UINT64_C(2048) << (size < -5 ? 5 : -size);
-    uint64_t share = list->encoding == ENCODING_PACKED ? 1 : 2;
-    bool fits = items_count(&list->items) <= count_max / share && items_bytes(&list->items) <= bytes_max / share;
+    bool halved = list->encoding != ENCODING_PACKED;
+    bool fits = items_bytes(&list->items) <= bytes_max >> halved && items_count(&list->items) <= count_max >> halved;
     list->encoding = fits ? ENCODING_PACKED : ENCODING_INDEXED;
 }
 

@@ -6,7 +6,9 @@ uint32_t kv_zadd_options(struct kv_call *call, struct kv_zadd *add)
 {
     for (uint32_t count = 0;; count++) {
         struct span rest = call->rest, word = kv_call_next(call);
-        bool *option = kv_argument_is(word, "NX")     ? &add->nx
+        bool numeric = word.size > 0 && word.data[0] <= '9';
+        bool *option = numeric                        ? NULL
+                       : kv_argument_is(word, "NX")   ? &add->nx
                        : kv_argument_is(word, "XX")   ? &add->xx
                        : kv_argument_is(word, "GT")   ? &add->gt
                        : kv_argument_is(word, "LT")   ? &add->lt
