@@ -2,6 +2,7 @@
 
 import itertools
 import multiprocessing
+import statistics
 import time
 from collections.abc import Callable
 from multiprocessing.connection import Connection
@@ -39,12 +40,14 @@ def p999_ms(latencies: list[float]) -> float:
 class Trial:
     """All events, on one system."""
 
-    def __init__(self, bench: Bench, system: System) -> None:
+    def __init__(self, bench: Bench, system: System, rounds: int) -> None:
         self.bench, self.system, self.port = bench, system, system.port()
         self.client = Client(self.port)
-        self.window_s: float = bench.options.seconds / 2
+        self.window_s: float = bench.options.seconds / 3
+        self.rounds = rounds
         self.batches: int = max(1, bench.options.elements // BATCH)
-        self.cells: dict[str, list[str]] = {}
+        self.quiet: list[float] = []
+        self.events: dict[str, list[float]] = {}
 
     def watch(self, name: str, act: Callable[[], object], lead_up: Callable[[], object] = lambda: None) -> None:
         """Latencies in a quiet window, and from the act on until it is over, for a window at least."""
@@ -66,9 +69,14 @@ class Trial:
         except (EOFError, OSError) as error:
             raise Failure(f"{name}: the other client has failed") from error
         process.join()
-        before = p999_ms([latency for due, latency in samples if due < quiet_until])
-        during = p999_ms([latency for due, latency in samples if due >= begin])
-        self.cells[name] = [f"{before:,.1f}", f"{during:,.1f}", f"{during - before:+,.1f}"]
+        self.quiet.append(p999_ms([latency for due, latency in samples if due < quiet_until]))
+        self.events.setdefault(name, []).append(p999_ms([latency for due, latency in samples if due >= begin]))
+
+    def rise(self, name: str) -> str:
+        return f"{statistics.median(self.events[name]) - statistics.median(self.quiet):+,.1f}"
+
+    def noise(self) -> str:
+        return f"{statistics.median(self.quiet):.1f} (from {min(self.quiet):.1f} to {max(self.quiet):.1f})"
 
     def fill(self, key: str) -> None:
         add, count = ADD_AND_COUNT[key]
@@ -101,7 +109,7 @@ class Trial:
 
     def mass_expiry(self, count: int) -> None:
         """The deadline is chosen before the keys are written; if that took too long, once more."""
-        size, filling_s, deadline = self.client.ask("DBSIZE"), count / 200000, 0.0
+        size, filling_s, deadline = self.client.ask("DBSIZE"), count / 400000, 0.0
         while time.time() + self.window_s + 0.1 > deadline:
             begin = time.time()
             deadline = begin + 1.3 * filling_s + self.window_s + 0.5
@@ -111,33 +119,42 @@ class Trial:
         self.watch(f"{count:,} keys expire at once", lambda: self.wait_for_size(size),
                    lambda: time.sleep(max(0.0, deadline - 0.05 - time.time())))
 
-    def run(self) -> dict[str, list[str]]:
+    def run(self) -> None:
         if self.system.name == "redis":
             self.client.ask("CONFIG SET auto-aof-rewrite-percentage 0")
-        for key in ADD_AND_COUNT:
-            self.fill(key)
-        self.watch("SSCAN of the set, SCAN", self.scan)
-        self.watch("LRANGE in the list's middle", self.page)
-        self.watch("checkpoint (BGSAVE on each node)", self.checkpoint)
-        for key in ADD_AND_COUNT:
-            self.watch(f"DEL of the {key}", lambda: self.client.expect(f"DEL {key}", 1))
-        for key in ADD_AND_COUNT:
-            self.fill(key)
-            self.watch(f"the {key} expires", lambda: self.expire(key))
-        self.mass_expiry(self.bench.options.million)
-        return self.cells
+        for _ in range(self.rounds):
+            self.mass_expiry(self.bench.options.million)
+        for _ in range(self.rounds):
+            self.fill("list")
+            self.watch("LRANGE in the list's middle", self.page)
+            self.watch("the list expires", lambda: self.expire("list"))
+        self.fill("list")
+        self.watch("checkpoint of the list", self.checkpoint)
+        self.watch("DEL of the list", lambda: self.client.expect("DEL list", 1))
+        self.fill("set")
+        for _ in range(self.rounds):
+            self.watch("SSCAN of the set, SCAN", self.scan)
+            self.watch("checkpoint of the set", self.checkpoint)
+        self.watch("DEL of the set", lambda: self.client.expect("DEL set", 1))
+        self.fill("set")
+        self.watch("the set expires", lambda: self.expire("set"))
 
 
 def measure(bench: Bench, kinds: list[type[System]]) -> None:
-    found = []
-    for kind in kinds:
+    trials = []
+    for kind, rounds in zip(kinds, (bench.options.rounds, 1)):
         with bench.running(kind) as system:
-            found.append(Trial(bench, system).run())
+            trials.append(Trial(bench, system, rounds))
+            trials[-1].run()
+    own, other = trials
     bench.section("Large values and the other clients",
-                  f"A set and a list of {bench.options.elements:,} elements each, on three nodes of lockstep and on "
+                  f"A list, then a set, of {bench.options.elements:,} elements, on three nodes of lockstep and on "
                   "one Redis (`appendfsync always`, no lazy freeing). Another client sends "
                   f"{REQUESTS_A_SECOND:,} SETs and GETs a second: its p99.9 in milliseconds, counted from when each "
-                  f"was due, over {bench.options.seconds / 2:g} s before an event, and during it, for as long at "
-                  "least. Each event is measured once.",
-                  ["event", "lockstep, before", "during", "rise", "redis, before", "during", "rise"],
-                  [[name] + [cell for cells in found for cell in cells[name]] for name in found[0]])
+                  f"was due, during a whole event and for {own.window_s:.1f} s at least. A checkpoint is BGSAVE on all "
+                  "nodes at once. The rise is the median of an event's runs less that of the quiet windows, one "
+                  f"before each run: {own.noise()} for lockstep, {other.noise()} for Redis, which runs each event "
+                  "once.",
+                  ["event", "lockstep, each run", "rise", "redis, rise"],
+                  [[name, " / ".join(f"{each:,.1f}" for each in runs), own.rise(name), other.rise(name)]
+                   for name, runs in own.events.items()])
