@@ -98,11 +98,28 @@ static void ask_some(struct world *world, struct client *client, uint32_t node)
         ask(world, client, node, "EXEC");
 }
 
+/* In half of the runs the first client is a worker. Its writes mostly change nothing, so its node tries them as reads;
+ * the others' mixed pipelines soon put their nodes off that. */
+static bool is_worker(const struct world *world, const struct client *client)
+{
+    return client == world->clients && world_key(world->options.seed, KEY_CLIENTS, 1, 1) % 2 == 0;
+}
+
+static void poll_queues(struct world *world, struct client *client, uint32_t node)
+{
+    static const char *const polls[] = {"LPOP " FAMILIES_CHECKED "list", "RPOP " FAMILIES_CHECKED "list",
+                                        "ZPOPMIN " FAMILIES_CHECKED "zset", "SADD " FAMILIES_CHECKED "set $m"};
+    for (uint64_t left = client->failures == 0 ? 1 + random_below(&client->random, 4) : 1; left > 0; left--)
+        ask(world, client, node, polls[random_below(&client->random, sizeof polls / sizeof polls[0])]);
+}
+
 void families_ask(struct world *world, struct client *client, uint32_t node)
 {
     uint64_t drawn = random_below(&client->random, 100);
-    if (world->healed && !client->wrote_after_heal) /* a write that needs no memory */
-        ask(world, client, node, client->database == 0 ? "LPOP " FAMILIES_CHECKED "list" : "SELECT 0");
+    if (world->healed && !client->wrote_after_heal) /* a write that needs no memory, and is always ordered */
+        ask(world, client, node, client->database == 0 ? "ZMPOP 1 " FAMILIES_CHECKED "zset MAX" : "SELECT 0");
+    else if (is_worker(world, client) && client->database == 0 && !world->processes[node - 1].turned)
+        poll_queues(world, client, node);
     else if (client->database == DATABASE_UNKNOWN || drawn < (client->database == 0 ? 6 : 15))
         ask(world, client, node, "SELECT 0|0|1|1|2|3");
     else if (drawn >= 90)
