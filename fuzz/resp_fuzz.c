@@ -60,7 +60,7 @@ static uint8_t *run(const struct front_options *options, const uint8_t *data, si
 /* These commands tell how much was received, kept or sent meanwhile, which depends on the cuts. */
 static bool tells_of_buffers(const uint8_t *data, size_t size)
 {
-    static const char *const words[] = {"client", "info", "config", "lockstep"};
+    static const char *const words[] = {"client", "info", "config", "lockstep", "acl"};
     for (size_t at = 0; at < size; at++)
         for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
             if (size - at >= strlen(words[i])) {

@@ -34,10 +34,11 @@ static bool setting_read(struct config *config, const struct config_line *line, 
 {
     uint32_t at = config->host.setting_count;
     if (at == SETTINGS_MAX) {
-        snprintf(why, why_size, "more than %d parameters of CONFIG SET", SETTINGS_MAX);
+        snprintf(why, why_size, "more than %d parameters of CONFIG SET and users; an aclfile takes more", SETTINGS_MAX);
         return false;
     }
-    config->settings[at] = (struct front_setting){line->name, config_line_join(line, ' ')};
+    char between = strcmp(line->name, "user") == 0 ? '\n' : ' '; /* a password may have spaces */
+    config->settings[at] = (struct front_setting){line->name, config_line_join(line, between)};
     config->places[at] = config_text_add(&config->texts, line->place, strlen(line->place));
     if (config->places[at] == NULL)
         return false;
@@ -56,7 +57,7 @@ static bool line_read(void *context, const struct config_line *line, char *why, 
     struct config *config = context;
     const char *name = line->name, *command = config->command->name;
     const struct option *option = subcommand_option(config->command, name, strlen(name));
-    if (option == NULL && front_is_setting(name, strlen(name)))
+    if (option == NULL && (front_is_setting(name, strlen(name)) || strcmp(name, "user") == 0))
         return setting_read(config, line, why, why_size);
     const char *value = config_line_join(line, option != NULL && option->kind == OPTION_LIST ? ',' : ' ');
     if (option == NULL)
@@ -74,7 +75,7 @@ static bool line_read(void *context, const struct config_line *line, char *why, 
         snprintf(why, why_size,
                  "%s takes one value, not '%s': with spaces it stands in quotes, and a comment has a line "
                  "of its own",
-                 name, value);
+                 name, strcmp(name, "requirepass") == 0 ? "***" : value);
     else {
         int size = snprintf(why, why_size, "%s ", name);
         return option_set(&config->host, option, value, why + size, why_size - (size_t)size);

@@ -88,6 +88,13 @@ const struct option config_options[] = {
     {"tls-ciphersuites", 0, OPTION_TEXT, "LIST", AT(tls[TLS_CIPHERSUITES]), .help = "of TLSv1.3"},
     {"tls-prefer-server-ciphers", 0, OPTION_TEXT, "yes|no", AT(tls[TLS_PREFER_SERVER_CIPHERS]),
      .help = "this node's order of ciphers decides (default: no)"},
+    {"aclfile", 0, OPTION_TEXT, "FILE", AT(acl_file),
+     .help = "lines `user NAME RULE ...`: the users of a cluster that has none yet; ACL LOAD and ACL SAVE use it too"},
+    {"acl-overwrite", 0, OPTION_YES_NO, "yes|no", AT(acl_overwrite),
+     .help = "at this start the users of the aclfile, or of `user` lines, replace those of the cluster: the way back "
+             "in when no password is known"},
+    {"core-dumps", 0, OPTION_YES_NO, "yes|no", AT(core_dumps),
+     .help = "a crash may write the memory of the process to a file, with its passwords, keys and data"},
     {"request-timeout", 0, OPTION_TIME, "TIME", AT(request_timeout_ns), NS_PER_MS, 3600 * NS_PER_S,
      .help = "without progress after which an unanswered command gets the error INDETERMINATE: it may or may not have "
              "been executed, or may yet be"},

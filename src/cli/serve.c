@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "cli/build.h"
 #include "cli/cli.h"
+#include "cli/secrets.h"
 #include "cli/serve.h"
 #include "cli/systemd.h"
 #include "cli/takeover.h"
@@ -243,6 +244,8 @@ int serve(const struct subcommand *command, int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow (ulimit -f) is one without room */
     raise_descriptor_limit();
+    if (!config_host_options(config)->core_dumps)
+        secrets_forbid_dumps();
     int result = run_until_done(command->name, config);
     config_free(config);
     return result;

@@ -45,11 +45,12 @@ struct service_log {
     void (*write)(void *context, struct span line); /* may be NULL */
 };
 
-/* Counts what scripts of this node's clients call, for INFO. Both functions, or neither. */
+/* Counts what scripts of this node's clients call, for INFO. All functions, or none. */
 struct service_tally {
     void *context;
     void (*command)(void *context, uint16_t op, bool executed, bool failed);
     void (*error)(void *context, struct span beginning); /* of one that no client is answered with */
+    void (*denied)(void *context, struct span user, unsigned kind, struct span object); /* service/users/user.h */
 };
 
 struct service_out {
@@ -149,6 +150,8 @@ struct service {
     uint64_t (*item_count)(const void *self);
     /* NULL: it has none. */
     void (*figures)(const void *self, struct service_figures *out);
+    /* Of a service that keeps users (service/users/kv_users.h); else NULL. Asked each turn. */
+    uint64_t (*users_version)(void *self);
     /* Once a turn: a little work that changes nothing of the state, such as freeing memory. May be NULL. */
     void (*tidy)(void *self);
 

@@ -116,10 +116,8 @@ static void output_changed(struct connection *connection)
 {
     connection_list_add(connection, LIST_READY);
     uint64_t unsent = connection->output.size - connection->output_sent;
-    if (unsent > connection->front->options.output_bytes_max) {
-        connection->front->counters.closed_slow++;
-        connection_break(connection);
-    }
+    if (unsent > connection->output_bytes_max)
+        connection_break_slow(connection);
 }
 
 /* One RESP3 value in the connection's protocol. */
@@ -134,31 +132,30 @@ static bool write_value(struct buffer *out, struct span value, bool resp3, bool 
  * that a client that never reads gathers little, and is closed for it. */
 static bool has_room(const struct connection *connection, size_t size)
 {
-    uint64_t limit = connection->front->options.output_bytes_max;
+    uint64_t limit = connection->output_bytes_max;
     return size <= ANSWER_SMALL || connection->output.size - connection->output_sent + size <= limit;
 }
 
-/* Stands for an answer that finds no room. */
-static struct span dropped_answer(const struct front *front, char text[ANSWER_SMALL])
+/* Stands for an answer that finds no room, which is counted. */
+static struct span dropped_answer(const struct connection *connection, char text[ANSWER_SMALL])
 {
     int size = snprintf(text, ANSWER_SMALL,
                         "-ERR the command was executed, but its answer would make more than "
-                        "client-output-buffer-max %llu bytes wait for this client, and was dropped\r\n",
-                        (unsigned long long)front->options.output_bytes_max);
+                        "%s %llu bytes wait for this client, and was dropped\r\n",
+                        limits_output_name(connection), (unsigned long long)connection->output_bytes_max);
+    connection->front->counters.over_limit[USER_OUTPUT]++;
+    front_count_error(connection->front, span_string(text));
     return span_of(text, (size_t)size);
 }
 
 static void write_instead(struct connection *connection)
 {
     char text[ANSWER_SMALL];
-    struct span error = dropped_answer(connection->front, text);
-    front_count_error(connection->front, error);
-    if (buffer_append(&connection->output, error.data, error.size)) {
+    struct span error = dropped_answer(connection, text);
+    if (buffer_append(&connection->output, error.data, error.size))
         output_changed(connection);
-    } else {
-        connection->front->counters.closed_slow++;
-        connection_break(connection);
-    }
+    else
+        connection_break_slow(connection);
 }
 
 static void write_output(struct connection *connection, struct span value, bool resp3, bool null_array)
@@ -187,12 +184,10 @@ static void write_raw(struct connection *connection, struct span bytes)
 
 void connection_push(struct connection *connection, struct span value)
 {
-    if (has_room(connection, value.size) && write_value(&connection->output, value, connection->resp3, false)) {
+    if (has_room(connection, value.size) && write_value(&connection->output, value, connection->resp3, false))
         output_changed(connection);
-    } else {
-        connection->front->counters.closed_slow++;
-        connection_break(connection);
-    }
+    else
+        connection_break_slow(connection);
 }
 
 /* ---- answers ---- */
@@ -236,20 +231,19 @@ static void answer_early(struct connection *connection, struct slot *slot, struc
     struct front *front = connection->front;
     buffer_clear(&front->other);
     char text[ANSWER_SMALL];
-    struct span bytes = dropped_answer(front, text);
-    if (value.size <= front->options.output_bytes_max &&
+    struct span bytes;
+    if (value.size <= connection->output_bytes_max &&
         write_value(&front->other, value, slot->resp3, slot->meaning == MEANING_EXEC))
         bytes = buffer_span(&front->other);
     else
-        front_count_error(front, bytes);
+        bytes = dropped_answer(connection, text);
     slot->bytes = heap_alloc(front->heap, bytes.size);
     if (slot->bytes != NULL) {
         memcpy(slot->bytes, bytes.data, bytes.size);
         slot->size = bytes.size;
         return;
     }
-    front->counters.closed_slow++;
-    connection_break(connection);
+    connection_break_slow(connection);
 }
 
 static bool is_error(struct span value)
@@ -331,8 +325,16 @@ void connection_break(struct connection *connection)
     connection_list_remove(connection, LIST_RUNNABLE);
     connection_list_remove(connection, LIST_ROOM);
     connection_list_remove(connection, LIST_POSTPONED);
+    connection_list_remove(connection, LIST_USERS);
+    rights_bind(connection, &connection->front->rights.nobody);
     if (!connection->gone)
         connection_list_add(connection, LIST_READY);
+}
+
+void connection_break_slow(struct connection *connection)
+{
+    connection->front->counters.closed_slow++;
+    connection_break(connection);
 }
 
 void connection_end(struct connection *connection)
@@ -364,7 +366,7 @@ void connection_free(struct connection *connection)
     buffer_free(&connection->output);
     heap_free(front->heap, connection->slots);
     char *texts[] = {connection->peer, connection->local, connection->name, connection->library_name,
-                     connection->library_version};
+                     connection->library_version, connection->login.name};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         heap_free(front->heap, texts[i]);
     struct connection_place *place = &front->places[connection->place];
@@ -403,6 +405,7 @@ void *connection_host_data(const struct connection *connection)
 void connection_share(struct connection *connection)
 {
     connection->shared = true;
+    front_login_begin(connection);
 }
 
 bool connection_wants_read(const struct connection *connection)

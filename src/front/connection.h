@@ -53,6 +53,7 @@ enum connection_list {
     LIST_WAITING,   /* in WAIT */
     LIST_POSTPONED, /* stopped until some time (front_pause.c) */
     LIST_TRIED,     /* has trials that failed (front_trial.h) */
+    LIST_USERS,     /* stopped until the cluster has told its users (rights/rights_learn.c) */
     LIST_COUNT,
 };
 
@@ -74,6 +75,7 @@ enum stall {
     STALL_ROOM_UPDATE, /* that for updates */
     STALL_HANDOVER,    /* it is on its way between two processes */
     STALL_TIME,        /* postponed */
+    STALL_USERS,       /* waits for the cluster's users */
     STALL_OUTPUT,      /* much waits to be sent, or will as soon as it is answered */
 };
 
@@ -111,6 +113,19 @@ struct wait {
 enum lack {
     LACKS_DATABASE = 1 << 0, /* its last SELECT was refused */
     LACKS_LOGIN = 1 << 1,
+    LACKS_FREEDOM = 1 << 2, /* each command is held against rights and limits; it follows from the login */
+};
+
+/* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
+struct login {
+    struct known_user *user; /* rights/rights.h; never NULL */
+    char *name;              /* NULL: "default" */
+    bool on_trial;           /* the users were not confirmed when it gave the password of this hash */
+    uint8_t hash[USER_HASH_SIZE];
+    uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
+    int64_t until_ns;
+    uint64_t paid_command;
+    int64_t paid_ns;
 };
 
 struct connection {
@@ -123,7 +138,8 @@ struct connection {
     const struct resp_limits *limits;
     struct buffer output;
     size_t output_sent;
-    size_t answer_size; /* of its larger answers lately */
+    uint64_t output_bytes_max; /* unsent */
+    size_t answer_size;        /* of its larger answers lately */
 
     struct slot *slots; /* NULL while nothing is unanswered for long */
     uint32_t slot_capacity; /* a power of two, or 0 */
@@ -178,6 +194,7 @@ struct connection {
     bool last_upper;
     uint16_t last_op; /* the present command's, while there is one */
     struct connection_link links[LIST_COUNT];
+    struct login login;
 };
 
 /* Bytes that wait to be sent, and will when all is answered, as far as that can be guessed from the answers before. */
@@ -215,6 +232,8 @@ void connection_push(struct connection *connection, struct span value);
 
 /* Closes it at once; what is not sent is dropped. */
 void connection_break(struct connection *connection);
+/* The same, counted as one that did not take its output. */
+void connection_break_slow(struct connection *connection);
 
 /* No more input is taken; it closes when all is answered and sent. */
 void connection_end(struct connection *connection);

@@ -408,6 +408,12 @@ bool node_read_local(struct node *node, uint32_t group, struct span bytes, struc
     return true;
 }
 
+bool node_users_version(const struct node *node, uint64_t *out)
+{
+    *out = 0;
+    return !node->no_local_reads;
+}
+
 int64_t node_clock_error_ns(const struct node *node, uint32_t id)
 {
     (void)node;

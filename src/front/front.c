@@ -73,6 +73,10 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     struct node_group_status status;
     if (node_group_status(node, 0, &status) && status.spec->tuning.command_bytes_max > 0)
         front->command_bytes_max = status.spec->tuning.command_bytes_max;
+    if (!rights_init(front)) {
+        heap_free(heap, front);
+        return NULL;
+    }
     front_stats_init(front);
     listening_init(front);
     front->slowlog = (struct slowlog){.count_max = SLOWLOG_LEN, .slower_ns = SLOWLOG_SLOWER_NS};
@@ -105,6 +109,7 @@ void front_destroy(struct front *front)
     front_slowlog_trim(front, 0);
     front_histograms_free(front);
     listening_free(front);
+    rights_free(front);
     resp_scratch_free(&front->parse);
     buffer_free(&front->value);
     buffer_free(&front->text);
@@ -188,6 +193,7 @@ struct connection *front_accept(struct front *front, const char *peer, const cha
     connection->created_ns = connection->active_ns = front->now_ns;
     front->counters.clients++;
     front->counters.connections++;
+    limits_check_address(connection);
     return connection;
 }
 
@@ -209,6 +215,8 @@ void front_disconnected(struct front *front, struct connection *connection)
 static void protocol_error(struct front *front, struct connection *connection)
 {
     front->counters.protocol_errors++;
+    front->counters.over_limit[USER_REQUEST] += front->parse.over_limit;
+    front->parse.over_limit = false;
     buffer_clear(&front->value);
     (void)reply_error(&front->value, front->parse.why);
     connection_answer_new(connection, buffer_span(&front->value));
@@ -259,6 +267,7 @@ void front_receive(struct front *front, struct connection *connection, const uin
     if (connection->stall != STALL_NONE) {
         if (!resp_parser_keep(&connection->parser, span_of(bytes, size)))
             connection_break(connection);
+        limits_check_input(connection);
         return;
     }
     process(front, connection, span_of(bytes, size));
@@ -293,6 +302,7 @@ void front_unstall(struct connection *connection)
     case STALL_NONE:
     case STALL_HANDOVER:
     case STALL_TIME:
+    case STALL_USERS:
     case STALL_ROOM_READ:
     case STALL_ROOM_UPDATE:
         return;
@@ -373,6 +383,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front->handed_in = false;
     front_look_at_memory(front);
     front_rates_turn(front);
+    rights_turn(front);
     front_wait_turn(front);
     front_upkeep_turn(front);
     front_pause_turn(front);
@@ -397,6 +408,8 @@ int64_t front_next_timer_ns(const struct front *front)
     if (listen_keys_over(front))
         return front->now_ns;
     int64_t next = front_wait_next_ns(front);
+    if (rights_next_ns(front) < next)
+        next = rights_next_ns(front);
     if (front->queues[LIST_POSTPONED].first != NULL && front->wake_ns < next)
         next = front->wake_ns;
     if (front->handover.patience_ns != 0 && front->handover.patience_ns < next)

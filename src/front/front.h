@@ -18,6 +18,7 @@
 #include "base/bytes.h"
 #include "base/heap.h"
 #include "node/node.h"
+#include "service/users/user.h"
 
 struct front;
 struct connection;
@@ -44,6 +45,19 @@ struct front_process {
     const char *system, *executable;                                  /* "Linux 6.1.0 x86_64"; NULL: not known */
 };
 
+/* What users need of a host. */
+struct front_users_host {
+    /* Whole files. NULL, or why not. */
+    const char *(*read)(const char *path, struct buffer *out);
+    const char *(*write)(const char *path, struct span bytes);
+    /* Stores the users for front_users_recall. False: it is asked again later. */
+    bool (*keep)(void *context, struct span table);
+    /* For the log: the cluster has other users than this node's options name. */
+    void (*differ)(void *context);
+    /* Bytes that nobody can guess. */
+    bool (*draw)(uint8_t *out, size_t size);
+};
+
 /* What the front asks its host about itself. Each may be NULL: then fields that would need it are not told. */
 struct front_host {
     void *context;
@@ -59,6 +73,7 @@ struct front_host {
     uint32_t (*clients)(void *context, uint32_t wanted);
     /* For the log: a parameter was set that changes nothing here. */
     void (*ignored)(void *context, const char *parameter);
+    const struct front_users_host *users;
     /* Writes what CONFIG SET has changed into the configuration file. False: `why` says why not. */
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);
 };
@@ -75,6 +90,9 @@ struct front_options {
     uint32_t process_id;
     bool lab;                      /* GROUP.CREATE takes protocols of lab maturity */
     const char *config_file;
+    const char *acl_file; /* NULL: none; needs host.users */
+    /* How long a command waits for the cluster to confirm the users. 0: the node's copy is trusted from the start. */
+    int64_t users_patience_ns;
     const char *commit;            /* of this build; may be NULL */
     const char *cluster_name;      /* for INFO and LOCKSTEP STATUS; may be NULL */
     const char *client_address;    /* of this node, "127.0.0.1:7001"; may be NULL */
@@ -95,6 +113,14 @@ bool front_is_setting(const char *name, size_t name_size);
 /* CONFIG SET of one parameter, before there are clients. False: `why` says why not. */
 bool front_set(struct front *front, const struct front_setting *setting, char *why, size_t why_size);
 
+/* Before there are clients, in this order. False: `why` says what is wrong.
+ * A `user` line of the configuration: its name and rules, with "\n" between them. */
+bool front_users_name(struct front *front, const char *words, char *why, size_t why_size);
+/* Reads the aclfile. The named users become the cluster's if it has none, or with `overwrite`. */
+bool front_users_begin(struct front *front, bool overwrite, char *why, size_t why_size);
+/* What the host was last given to keep; empty: it never was. */
+void front_users_recall(struct front *front, struct span kept);
+
 /* Must clients log in? */
 bool front_has_password(const struct front *front);
 
@@ -103,8 +129,17 @@ bool front_has_password(const struct front *front);
 struct connection *front_accept(struct front *front, const char *peer, const char *local, void *host_data);
 extern const char front_full_error[];
 void *connection_host_data(const struct connection *connection);
-/* It carries the commands of many callers, so none of them may wait for a key. */
+/* It carries the commands of many callers, so none of them may wait for a key. They are of the program that embeds
+ * the node, and need no login. */
 void connection_share(struct connection *connection);
+
+/* Has it proved to be its user? */
+bool connection_logged_in(const struct connection *connection);
+/* A zero follows it. */
+struct span connection_user(const struct connection *connection);
+/* Logs it in without a password, since it has proved that to an earlier process. False: there is no such user, or it
+ * may not do what the connection does; close it. One that turns out so later is closed then. */
+bool connection_log_in(struct connection *connection, struct span user);
 
 /* Bytes have arrived. They are consumed or kept; the caller's buffer is free afterwards. */
 void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size);
@@ -134,8 +169,10 @@ struct connection *front_next_resumed(struct front *front);
 
 struct front_counters {
     uint64_t connections, commands, protocol_errors, bytes_in, bytes_out, refused_connections, closed_slow;
-    uint64_t http_requests; /* of browsers and the like, whose connections were closed */
-    char http_from[64];     /* who sent the last one */
+    uint64_t denied[DENIED_LOGIN + 1];     /* by enum denial_kind */
+    uint64_t over_limit[USER_LIMIT_COUNT]; /* beside refused_connections and closed_slow */
+    uint64_t http_requests;                /* of browsers and the like, whose connections were closed */
+    char http_from[64];                    /* who sent the last one */
     uint32_t clients;
 };
 const struct front_counters *front_counters(const struct front *front);

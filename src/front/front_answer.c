@@ -127,7 +127,10 @@ static bool command_of(struct connection *connection, const struct slot *slot, s
 {
     if (connection->blocks && is_last(connection, slot))
         return command_open(buffer_span(&connection->blocking), out);
-    return node_answered_command(connection->front->node, out) && out->op != OP_UNBLOCK;
+    if (!node_answered_command(connection->front->node, out))
+        return false;
+    front_script_strip(out);
+    return out->op != OP_UNBLOCK;
 }
 
 static void count_answer(struct connection *connection, const struct slot *slot, const struct answer *answer)
@@ -151,11 +154,14 @@ static void count_answer(struct connection *connection, const struct slot *slot,
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
-    if (front_upkeep_answer(front, cookie, answer))
+    if (((cookie >> 44) & FRONT_GENERATION_MAX) == 0 &&
+        (front_upkeep_answer(front, cookie, answer) || rights_answer(front, cookie, answer)))
         return;
     struct connection *connection = find(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
+    if (front->rights.log_unclaimed)
+        rights_log_claim(connection);
     uint32_t sequence;
     const struct slot *slot = find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence) : NULL;
     if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {

@@ -87,7 +87,7 @@ static void print_flags(const struct connection *connection, struct buffer *out)
         front_print(out, "N");
 }
 
-static void describe(const struct connection *connection, struct buffer *out)
+void front_client_describe(const struct connection *connection, struct buffer *out)
 {
     const struct front *front = connection->front;
     const struct command_spec *last = command_by_op(connection->last_op);
@@ -107,10 +107,11 @@ static void describe(const struct connection *connection, struct buffer *out)
         resp_parser_kept(&connection->parser), connection->parser.rest.capacity - connection->parser.rest.size,
         transaction == NULL ? (size_t)0 : transaction->queued.size, connection->output.capacity,
         connection->output.size - connection->output_sent);
-    front_print(out, "tot-mem=%zu events=r cmd=%s user=default redir=%lld resp=%d lib-name=%s lib-ver=%s",
+    front_print(out, "tot-mem=%zu events=r cmd=%s user=%s redir=%lld resp=%d lib-name=%s lib-ver=%s",
                 connection_memory(connection), last == NULL ? "NULL" : last->name,
-                (long long)listener_redirect(connection), connection->resp3 ? 3 : 2,
-                text_or_empty(connection->library_name), text_or_empty(connection->library_version));
+                (const char *)connection_user(connection).data, (long long)listener_redirect(connection),
+                connection->resp3 ? 3 : 2, text_or_empty(connection->library_name),
+                text_or_empty(connection->library_version));
     front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu", (unsigned long long)connection->bytes_in,
                 (unsigned long long)connection->bytes_out, (unsigned long long)connection->commands);
 }
@@ -119,7 +120,7 @@ void front_client_info(struct front_call *call, struct buffer *reply)
 {
     struct buffer *text = &call->front->text;
     buffer_clear(text);
-    describe(call->connection, text);
+    front_client_describe(call->connection, text);
     (void)buffer_append(text, "\n", 1);
     (void)reply_verbatim(reply, buffer_span(text));
 }
@@ -192,7 +193,7 @@ void front_client_list(struct front_call *call, struct buffer *reply)
     while ((connection = walk(call->front, &at)) != NULL) {
         if (!is_of_type(connection, type) || (by_id && !id_listed(call, 3, connection->id)))
             continue;
-        describe(connection, text);
+        front_client_describe(connection, text);
         (void)buffer_append(text, "\n", 1);
     }
     (void)reply_verbatim(reply, buffer_span(text));
@@ -201,7 +202,7 @@ void front_client_list(struct front_call *call, struct buffer *reply)
 /* ---- killing ---- */
 
 struct kill_filter {
-    struct span address, local_address, type;
+    struct span address, local_address, type, user;
     uint64_t id;
     uint64_t age_s; /* at least */
     bool by_address, by_local_address, by_id, by_age, skip_me;
@@ -212,6 +213,7 @@ static bool kill_matches(const struct front_call *call, const struct kill_filter
 {
     int64_t age_s = (call->front->now_ns - connection->created_ns) / NS_PER_S;
     return is_of_type(connection, filter->type) && !(filter->skip_me && connection == call->connection) &&
+           (filter->user.size == 0 || span_equal(filter->user, connection_user(connection))) &&
            !(filter->by_id && connection->id != filter->id) &&
            !(filter->by_address && !span_equal(filter->address, span_string(connection->peer))) &&
            !(filter->by_local_address && !span_equal(filter->local_address, span_string(connection->local))) &&
@@ -269,7 +271,8 @@ static bool kill_filter_read(const struct front_call *call, uint32_t at, struct 
         unknown_type(call, value, reply);
         return false;
     } else if (front_same(name, "USER")) {
-        if (!span_equal(value, span_string("default"))) {
+        filter->user = value;
+        if (rights_user(call->front, value) == NULL) {
             unknown(call, "ERR No such user", value, reply);
             return false;
         }

@@ -187,8 +187,7 @@ void front_command_count(struct front_call *call, struct buffer *reply)
     (void)reply_integer(reply, (int64_t)command_count());
 }
 
-/* The spec of "name" or "name|subcommand"; NULL when there is none. */
-static const struct command_spec *find(struct span name)
+const struct command_spec *front_command_named(struct span name)
 {
     const uint8_t *bar = name.size == 0 ? NULL : memchr(name.data, '|', name.size);
     if (bar == NULL)
@@ -206,7 +205,7 @@ void front_command_info(struct front_call *call, struct buffer *reply)
     }
     (void)reply_array(reply, call->words.count - 2);
     for (uint32_t i = 2; i < call->words.count; i++) {
-        const struct command_spec *spec = find(call_argument(call, i));
+        const struct command_spec *spec = front_command_named(call_argument(call, i));
         if (spec == NULL)
             (void)reply_null(reply);
         else
@@ -257,10 +256,10 @@ void front_command_docs(struct front_call *call, struct buffer *reply)
     }
     uint64_t known = 0;
     for (uint32_t i = 2; i < call->words.count; i++)
-        known += find(call_argument(call, i)) != NULL;
+        known += front_command_named(call_argument(call, i)) != NULL;
     (void)reply_map(reply, known);
     for (uint32_t i = 2; i < call->words.count; i++) {
-        const struct command_spec *spec = find(call_argument(call, i));
+        const struct command_spec *spec = front_command_named(call_argument(call, i));
         if (spec != NULL)
             reply_docs(reply, spec);
     }

@@ -165,6 +165,7 @@ static bool pairs_commit(const struct front_call *call, bool of_host)
         if (parameter.family == &config_own)
             call->front->settings_changed |= 1U << parameter.place;
     }
+    limits_apply_all(call->front);
     return true;
 }
 

@@ -22,6 +22,10 @@ enum parameter {
     PARAMETER_PASSWORD,
     PARAMETER_MAXMEMORY,
     PARAMETER_SCOPE,
+    PARAMETER_CHANNELS,
+    PARAMETER_RATE_MAX,
+    PARAMETER_ADDRESS_MAX,
+    PARAMETER_ACL_LOG_LEN,
 };
 
 static const struct own_parameter {
@@ -43,6 +47,10 @@ static const struct own_parameter {
     {"maxmemory", PARAMETER_MAXMEMORY},
     {"database-scope", PARAMETER_SCOPE},
     {"requirepass", PARAMETER_PASSWORD},
+    {"acl-pubsub-default", PARAMETER_CHANNELS},
+    {"client-rate-max", PARAMETER_RATE_MAX},
+    {"maxclients-per-address", PARAMETER_ADDRESS_MAX},
+    {"acllog-max-len", PARAMETER_ACL_LOG_LEN},
 };
 enum { OWN_COUNT = sizeof own_parameters / sizeof own_parameters[0] };
 _Static_assert(OWN_COUNT <= 32, "front.settings_changed has a bit for each");
@@ -67,6 +75,18 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     case PARAMETER_PASSWORD:
         front_print(out, "%.*s", (int)front->password_size, (const char *)front->password);
         return;
+    case PARAMETER_CHANNELS:
+        front_print(out, "%s", front->rights.all_channels ? "allchannels" : "resetchannels");
+        return;
+    case PARAMETER_RATE_MAX:
+        number = front->rights.client_rate_max;
+        break;
+    case PARAMETER_ADDRESS_MAX:
+        number = front->rights.address_clients_max;
+        break;
+    case PARAMETER_ACL_LOG_LEN:
+        number = front->rights.log_count_max;
+        break;
     case PARAMETER_MAXCLIENTS:
         number = options->clients_max;
         break;
@@ -200,6 +220,27 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         ok = in_range(value, parsed, number, 1, FRONT_PLACES_MAX / 2, why) && has_clients(front, (uint32_t)number, why);
         if (ok && commit)
             front->options.clients_max = (uint32_t)number;
+        return ok;
+    case PARAMETER_CHANNELS:
+        snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: allchannels, resetchannels");
+        ok = front_same(value, "allchannels") || front_same(value, "resetchannels");
+        if (ok && commit)
+            front->rights.all_channels = front_same(value, "allchannels");
+        return ok;
+    case PARAMETER_RATE_MAX:
+        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
+        if (ok && commit)
+            front->rights.client_rate_max = number;
+        return ok;
+    case PARAMETER_ADDRESS_MAX:
+        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
+        if (ok && commit)
+            front->rights.address_clients_max = number;
+        return ok;
+    case PARAMETER_ACL_LOG_LEN:
+        ok = in_range(value, parsed, number, 0, 1 << 16, why);
+        if (ok && commit)
+            front->rights.log_count_max = number;
         return ok;
     case PARAMETER_TIMEOUT:
         ok = in_range(value, parsed, number, 0, INT32_MAX, why);

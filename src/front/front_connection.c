@@ -84,10 +84,12 @@ void front_hello(struct front_call *call, struct buffer *reply)
         !front_login(call->connection, call_argument(call, user_place), call_argument(call, user_place + 1), reply))
         return;
     if (front_login_missing(call->connection)) {
-        (void)reply_error(
-            reply, "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
-                   "<user> <pass> option can be used to authenticate the client and select the RESP protocol version "
-                   "at the same time");
+        front_login_demand(
+            call->front,
+            "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
+            "<user> <pass> option can be used to authenticate the client and select the RESP protocol version "
+            "at the same time",
+            reply);
         return;
     }
     if (name_place != 0 &&

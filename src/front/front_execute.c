@@ -145,6 +145,7 @@ static bool read_here(struct front_call *call, uint32_t group)
 
 static enum front_outcome too_large(struct front_call *call)
 {
+    call->front->counters.over_limit[USER_REQUEST]++;
     buffer_clear(&call->front->text);
     front_print(&call->front->text, "ERR command larger than the limit command_bytes_max %llu",
                 (unsigned long long)call->front->command_bytes_max);
@@ -304,10 +305,16 @@ static enum front_outcome execute_any(struct front_call *call)
         return refuse(call);
     }
     connection->last_op = call->spec->op;
-    if (front_login_missing(connection) && (call->spec->flags & CMD_NO_AUTH) == 0) {
-        (void)reply_error(&front->value, "NOAUTH Authentication required.");
+    bool stranger = front_login_missing(connection);
+    if (rights_waits(call))
+        return FRONT_STALL;
+    if (stranger && (call->spec->flags & CMD_NO_AUTH) == 0) {
+        front_login_demand(front, "NOAUTH Authentication required.", &front->value);
         return refuse(call);
     }
+    buffer_clear(&front->other);
+    if ((connection->lacks & LACKS_FREEDOM) != 0 && !rights_allow(call, &front->other))
+        return front_refuse_with(call, buffer_span(&front->other));
     if ((connection->lacks & LACKS_DATABASE) != 0 && !needs_no_database(call->spec->op))
         return refuse_without_database(call);
     if (!listen_allows(call, &front->value))
@@ -337,8 +344,9 @@ static enum front_outcome collect(struct front_call *call)
             return front_refuse(call, error);
         connection->lacks &= (uint8_t)~LACKS_DATABASE;
     }
-    if ((call->spec->flags & CMD_NO_MULTI) != 0 ||
-        (call->spec->kind == COMMAND_FRONT && front_plain_of(call->spec->op) == NULL))
+    bool travels = call->spec->kind != COMMAND_FRONT || call->spec->op == OP_ACL_SETUSER ||
+                   call->spec->op == OP_ACL_DELUSER;
+    if ((call->spec->flags & CMD_NO_MULTI) != 0 || (!travels && front_plain_of(call->spec->op) == NULL))
         return front_refuse(call, "ERR Command not allowed inside a transaction");
     call->collected = true;
     front_multi_queue(call);

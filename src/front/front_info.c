@@ -177,6 +177,8 @@ static void section_stats(struct front *front, struct buffer *out)
                 (unsigned long long)counters->closed_slow, (unsigned long long)counters->protocol_errors,
                 (unsigned long long)counters->http_requests, (unsigned long long)front->errors);
     listening_print_stats(front, out);
+    rights_print_stats(front, out);
+    limits_print_stats(front, out);
     struct service_figures figures;
     if (front_service_figures(front, &figures))
         front_print(out, "expired_keys:%llu\r\nevicted_keys:%llu\r\nkeyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n",

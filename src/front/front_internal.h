@@ -22,7 +22,7 @@
  *     front_save.c         SAVE BGSAVE BGREWRITEAOF
  *     front_latency.c      LATENCY
  *     front_debug.c        DEBUG
- *     front_acl.c          ACL
+ *     front_acl.c          ACL, with rights/
  *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
  *     front_route.c        which group owns a command's keys
  *     front_everywhere.c   commands for all groups
@@ -48,6 +48,7 @@
 #include "front/listen/listening.h"
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
+#include "front/rights/rights.h"
 #include "service/commands.h"
 #include "service/kv/kv.h"
 #include "service/kv/kv_setting.h"
@@ -128,6 +129,7 @@ struct shared_settings {
 struct known_group {
     uint32_t number;
     bool typed;                        /* it has LEVEL_TYPES */
+    bool operated;                     /* and LEVEL_OPERATED */
     bool inherited, wish_due, telling; /* front_upkeep.c */
 };
 
@@ -139,6 +141,7 @@ struct front {
     struct resp_limits limits;
     uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */
     size_t password_size;                /* 0: none is asked for */
+    uint8_t password_hash[USER_HASH_SIZE];
     int64_t now_ns, wall_ns, started_ns;
     struct resp_scratch parse;
     struct buffer value; /* a RESP3 value in the making */
@@ -173,6 +176,7 @@ struct front {
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
     int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct listening listening;
+    struct rights rights;
     struct handover handover;
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */
@@ -227,6 +231,8 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 /* The same for the service, with the connection's flags (front_script.c). */
 bool front_encode_call(struct buffer *out, const struct front_call *call);
+/* Takes off such a command what its client has not said. */
+void front_script_strip(struct command *command);
 struct service_tally front_script_tally(struct front *front);
 bool front_runs_script(const struct command_spec *spec);
 
@@ -340,7 +346,7 @@ front_control front_everywhere;
 /* front_level.c: of groups that are served here. */
 struct known_group *front_known_group(struct front *front, uint32_t group);
 bool front_has_types(struct front *front, uint32_t group);
-/* True when the command needs LEVEL_TYPES of that group, which is not known to have it. */
+/* True when the command needs a level of that group, which is not known to have it. */
 bool front_level_unknown(struct front_call *call, uint32_t *group);
 /* Finds out, and then dispatches or refuses the command. */
 enum front_outcome front_level_ask(struct front_call *call, uint32_t group);
@@ -458,7 +464,11 @@ void front_histograms_free(struct front *front);
 
 /* front_debug.c, front_acl.c */
 front_control front_debug_digest, front_debug_sleep;
-front_plain front_acl_whoami, front_acl_users, front_acl_list, front_acl_cat;
+front_plain front_acl_whoami, front_acl_users, front_acl_list, front_acl_cat, front_acl_getuser, front_acl_dryrun,
+    front_acl_genpass;
+/* rights/ */
+front_plain front_acl_log, front_acl_save;
+front_control front_acl_change;
 
 /* front_login.c */
 front_plain front_auth;
@@ -469,6 +479,14 @@ void front_login_begin(struct connection *connection);
 /* Logs it in, or answers the error. */
 bool front_login(struct connection *connection, struct span user, struct span password, struct buffer *reply);
 bool front_login_missing(struct connection *connection);
+/* The answer to one that is not: this error, unless it lacks only a place among the connections of "default". */
+void front_login_demand(struct front *front, const char *error, struct buffer *reply);
+/* Logs it out if it was on trial, and has failed. False: then it cannot go on. */
+bool front_login_review(struct connection *connection);
+/* Of AUTH or HELLO: does its outcome depend on the cluster's users? */
+bool front_login_needs_users(const struct front_call *call);
+/* Is requirepass one of that user's passwords? */
+bool front_password_is_of(const struct front *front, struct span user);
 /* How many of the words may be shown to others: those before a password. */
 uint32_t front_words_shown(const struct front_call *call);
 
@@ -482,6 +500,8 @@ const char *front_database_read(struct span text, uint8_t *db);
 front_plain front_client_id, front_client_setname, front_client_getname, front_client_setinfo, front_client_list,
     front_client_info, front_client_kill, front_client_no_evict, front_client_reply, front_client_help;
 front_plain front_client_no_touch;
+/* Appends its line of CLIENT LIST. */
+void front_client_describe(const struct connection *connection, struct buffer *out);
 /* A name that CLIENT LIST can print. False: it has characters that would break the line. */
 bool front_client_set_text(struct connection *connection, char **field, struct span text);
 
@@ -491,6 +511,8 @@ front_plain front_command, front_command_count, front_command_info, front_comman
     front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;
 front_plain front_lolwut, front_module_list;
+/* The spec of "name" or "name|subcommand"; NULL when there is none. */
+const struct command_spec *front_command_named(struct span name);
 /* The names of the commands of an ACL category. */
 void front_reply_category(struct buffer *reply, struct span category);
 /* CONFIG GET at a gateway, which has no copy of the replicated settings. */

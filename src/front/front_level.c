@@ -42,9 +42,27 @@ static bool needs_types(const struct front_call *call)
     return spec->op >= OP_TYPES_FIRST || front_database(call->connection) != 0;
 }
 
+/* Members below LEVEL_OPERATED would run a script with all rights. */
+static bool needs_users(const struct front_call *call)
+{
+    return rights_op_changes(call->spec->op) || rights_carried_size(call) > 0;
+}
+
+static bool has_users(struct front *front, uint32_t group)
+{
+    struct known_group *known = front_known_group(front, group);
+    struct node_group_status status;
+    if (!known->operated && node_group_status(front->node, group, &status) && status.spec->served_by == NULL)
+        known->operated = status.level >= LEVEL_OPERATED;
+    return known->operated;
+}
+
 bool front_level_unknown(struct front_call *call, uint32_t *group)
 {
     uint32_t groups[FRONT_GROUPS_MAX], count = 1;
+    if (needs_users(call))
+        return front_route(call->connection, call->spec, &call->words, group) == NULL &&
+               !has_users(call->front, *group);
     if (call->untyped || !needs_types(call))
         return false;
     if (front_goes_everywhere(call))
@@ -59,6 +77,9 @@ bool front_level_unknown(struct front_call *call, uint32_t *group)
     return false;
 }
 
+static const char not_yet[] = "TRYAGAIN the group takes this command once all its members have been connected at "
+                              "the same time; nothing was executed";
+
 static enum front_outcome level_heard(struct front_call *call)
 {
     const struct errand_part *part = &call->connection->errand->parts[0];
@@ -68,8 +89,7 @@ static enum front_outcome level_heard(struct front_call *call)
         if (node_hosts(call->front->node, part->group))
             front_known_group(call->front, part->group)->typed = true;
     } else if (part->group != 0 && front_has_types(call->front, 0)) {
-        return front_refuse(call, "TRYAGAIN the group takes this command once all its members have been connected at "
-                                  "the same time; nothing was executed");
+        return front_refuse(call, not_yet);
     } else if (front_config_is_usual(call)) {
         call->untyped = true;
     } else {
@@ -80,9 +100,30 @@ static enum front_outcome level_heard(struct front_call *call)
     return front_dispatch(call);
 }
 
+static enum front_outcome users_level_heard(struct front_call *call)
+{
+    const struct errand_part *part = &call->connection->errand->parts[0];
+    if (!part->reached)
+        return front_refuse_with(call, buffer_span(&part->answer));
+    if (part->answer.data[0] != '$')
+        return front_refuse(call, part->group != 0 && call->front->rights.version > 0
+                                      ? not_yet
+                                      : "ERR changing users, and scripts of users with limited rights, need all nodes "
+                                        "of the cluster upgraded and connected, and its level raised to 4");
+    if (node_hosts(call->front->node, part->group))
+        front_known_group(call->front, part->group)->operated = true;
+    errand_free(call->connection);
+    return front_dispatch(call);
+}
+
 enum front_outcome front_level_ask(struct front_call *call, uint32_t group)
 {
-    return errand_begin(call->connection, &group, 1) ? errand_look(call, OP_SETTINGS, level_heard) : FRONT_STALL;
+    if (!errand_begin(call->connection, &group, 1))
+        return FRONT_STALL;
+    if (!needs_users(call))
+        return errand_look(call, OP_SETTINGS, level_heard);
+    (void)rights_question(call->front, &call->connection->errand->command);
+    return errand_ask(call, true, users_level_heard);
 }
 
 void front_lockstep_raise(struct front_call *call, struct buffer *reply)

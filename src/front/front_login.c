@@ -1,16 +1,10 @@
-/* The password of this node (requirepass) and AUTH. There is one user, "default"; texts are those of Redis 7.0.
+/* Logging in: AUTH, and the password of this node (requirepass). Texts are those of Redis 7.2.
  *
- * Who has not logged in can say little (CMD_NO_AUTH), and only in short commands, so that strangers take no memory. Who
- * was logged in, or came when there was no password, stays so when it changes. */
+ * requirepass is one more password of the user "default", at this node alone, and outweighs its nopass. Who was logged
+ * in, or came when there was no password, stays so when passwords change. Only a login by users that the cluster had
+ * not yet confirmed is judged again. */
 #include "front/front_internal.h"
-
-static const struct resp_limits stranger_limits = {
-    .value_bytes_max = 16384, .query_bytes_max = 1 << 18, .arguments_max = 10, .strict = true};
-
-bool front_has_password(const struct front *front)
-{
-    return front->password_size > 0;
-}
+#include "front/front_text.h"
 
 bool front_password_set(struct front *front, struct span password, bool commit)
 {
@@ -22,60 +16,173 @@ bool front_password_set(struct front *front, struct span password, bool commit)
     if (password.size > 0)
         memcpy(front->password, password.data, password.size);
     front->password_size = password.size;
+    user_hash(password, front->password_hash);
     return true;
 }
 
-/* Takes as long for a right beginning as for a wrong one. */
-static bool is_password(const struct front *front, struct span given)
+static struct known_user *default_user(const struct front *front)
 {
-    volatile uint8_t differs = given.size != front->password_size;
-    for (size_t i = 0; i < PASSWORD_SIZE_MAX; i++) {
-        uint8_t byte = i < given.size ? given.data[i] : 0;
-        differs = (uint8_t)(differs | (byte ^ front->password[i]));
-    }
-    return differs == 0;
+    return rights_user(front, span_string(USER_DEFAULT));
 }
 
-static void welcome(struct connection *connection)
+bool front_password_is_of(const struct front *front, struct span user)
 {
+    return front->password_size > 0 && span_equal(user, span_string(USER_DEFAULT));
+}
+
+static const uint8_t no_hash[USER_HASH_SIZE];
+
+static bool admits(const struct front *front, const struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
+{
+    if (user == NULL || !user_has_flag(user->text, "on"))
+        return false;
+    if (user_has_hash(user->text, hash))
+        return true;
+    return front_password_is_of(front, user->name) ? user_hashes_equal(front->password_hash, hash)
+                                                   : user_has_flag(user->text, "nopass");
+}
+
+bool front_has_password(const struct front *front)
+{
+    return !admits(front, default_user(front), no_hash);
+}
+
+/* ---- a connection's user ---- */
+
+struct span connection_user(const struct connection *connection)
+{
+    return span_string(connection->login.name != NULL ? connection->login.name : USER_DEFAULT);
+}
+
+/* False when the heap is full. */
+static bool name_take(struct connection *connection, struct span name)
+{
+    struct heap *heap = connection->front->heap;
+    char *copy = NULL;
+    if (!span_equal(name, span_string(USER_DEFAULT))) {
+        if ((copy = heap_alloc_zero(heap, name.size + 1)) == NULL)
+            return false;
+        memcpy(copy, name.data, name.size);
+    }
+    heap_free(heap, connection->login.name);
+    connection->login.name = copy;
+    return true;
+}
+
+static bool welcome(struct connection *connection, struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
+{
+    if (!name_take(connection, user->name))
+        return false;
     connection->lacks &= (uint8_t)~LACKS_LOGIN;
-    connection->limits = &connection->front->limits;
+    connection->login.on_trial = !connection->front->rights.confirmed;
+    memcpy(connection->login.hash, hash, USER_HASH_SIZE);
+    rights_bind(connection, user);
+    return true;
+}
+
+static void log_out(struct connection *connection)
+{
+    (void)name_take(connection, span_string(USER_DEFAULT));
+    connection->lacks |= LACKS_LOGIN;
+    rights_bind(connection, &connection->front->rights.nobody);
 }
 
 void front_login_begin(struct connection *connection)
 {
-    welcome(connection);
-    if (!front_has_password(connection->front))
-        return;
-    connection->lacks |= LACKS_LOGIN;
-    connection->limits = &stranger_limits;
+    log_out(connection);
+    if (connection->shared)
+        (void)welcome(connection, &connection->front->rights.owner, no_hash);
+    else
+        (void)front_login_missing(connection);
 }
 
 bool front_login_missing(struct connection *connection)
 {
-    if ((connection->lacks & LACKS_LOGIN) != 0 && !front_has_password(connection->front))
-        welcome(connection); /* it was taken away meanwhile */
+    const struct front *front = connection->front;
+    if ((connection->lacks & LACKS_LOGIN) != 0 && !front_has_password(front) &&
+        limits_have_place(connection, default_user(front)))
+        (void)welcome(connection, default_user(front), no_hash);
     return (connection->lacks & LACKS_LOGIN) != 0;
 }
 
-bool front_login(struct connection *connection, struct span user, struct span password, struct buffer *reply)
+void front_login_demand(struct front *front, const char *error, struct buffer *reply)
 {
-    const struct front *front = connection->front;
-    if (span_equal(user, span_string("default")) && (!front_has_password(front) || is_password(front, password))) {
-        welcome(connection);
+    if (front_has_password(front))
+        (void)reply_error(reply, error);
+    else
+        limits_refuse_place(front, default_user(front), reply);
+}
+
+bool front_login_review(struct connection *connection)
+{
+    struct login *login = &connection->login;
+    if (login->on_trial && !admits(connection->front, login->user, login->hash)) {
+        log_out(connection);
+        return connection->listener == NULL && !front_multi_open(connection);
+    }
+    login->on_trial = login->on_trial && !connection->front->rights.confirmed;
+    return true;
+}
+
+bool connection_logged_in(const struct connection *connection)
+{
+    return (connection->lacks & LACKS_LOGIN) == 0 && !connection->login.on_trial;
+}
+
+bool connection_log_in(struct connection *connection, struct span user)
+{
+    if (user_name_check(user) != NULL || !name_take(connection, user))
+        return false;
+    connection->lacks &= (uint8_t)~LACKS_LOGIN;
+    connection->login.on_trial = false;
+    return rights_review(connection);
+}
+
+/* ---- AUTH ---- */
+
+bool front_login_needs_users(const struct front_call *call)
+{
+    uint32_t count = call->words.count, place = call->spec->op == OP_AUTH ? 0 : 2;
+    while (place < count && !front_same(call_argument(call, place), "auth"))
+        place += 2;
+    if (place + 1 >= count)
+        return false;
+    struct span user = count == 2 ? span_string(USER_DEFAULT) : call_argument(call, place + 1);
+    uint8_t hash[USER_HASH_SIZE];
+    user_hash(call_argument(call, place + 2 < count ? place + 2 : place + 1), hash);
+    return call->front->rights.version > 0 || !front_password_is_of(call->front, user) ||
+           !user_hashes_equal(call->front->password_hash, hash);
+}
+
+bool front_login(struct connection *connection, struct span name, struct span password, struct buffer *reply)
+{
+    struct front *front = connection->front;
+    struct known_user *user = rights_user(front, name);
+    uint8_t hash[USER_HASH_SIZE];
+    user_hash(password, hash);
+    if (user == NULL && rights_unknown(front)) {
+        (void)reply_error(reply, RIGHTS_UNCONFIRMED);
+    } else if (!admits(front, user, hash)) {
+        rights_log(front, connection, name, DENIED_LOGIN, span_string("AUTH"));
+        (void)reply_error(reply, "WRONGPASS invalid username-password pair or user is disabled.");
+    } else if (!limits_have_place(connection, user)) {
+        limits_refuse_place(front, user, reply);
+    } else if (!welcome(connection, user, hash)) {
+        (void)reply_error(reply, "OOM no memory left to log in");
+    } else {
         return true;
     }
-    (void)reply_error(reply, "WRONGPASS invalid username-password pair or user is disabled.");
     return false;
 }
 
 void front_auth(struct front_call *call, struct buffer *reply)
 {
+    const struct front *front = call->front;
     uint32_t count = call->words.count;
-    struct span user = count == 2 ? span_string("default") : call_argument(call, 1);
+    struct span user = count == 2 ? span_string(USER_DEFAULT) : call_argument(call, 1);
     if (count > 3)
         (void)reply_error(reply, "ERR syntax error");
-    else if (count == 2 && !front_has_password(call->front))
+    else if (count == 2 && !front_has_password(front) && !rights_unknown(front))
         (void)reply_error(reply, "ERR AUTH <password> called without any password configured for the default user. "
                                  "Are you sure your configuration is correct?");
     else if (front_login(call->connection, user, call_argument(call, count - 1), reply))
@@ -91,6 +198,7 @@ uint32_t front_words_shown(const struct front_call *call)
         return 1;
     case OP_CONFIG_SET:
     case OP_ACL_SETUSER:
+    case OP_ACL_DRYRUN:
         return 2;
     default: /* all other ops: uint16_t, no enum */
         return call->words.count;

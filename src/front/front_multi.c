@@ -132,10 +132,20 @@ static const char *join(struct front_call *call, struct transaction *transaction
     return NULL;
 }
 
+static void queue_change_of_users(struct front_call *call)
+{
+    struct transaction *transaction = call->connection->transaction;
+    char error[USER_ERROR_SIZE];
+    bool queued = rights_change_encode(call, &transaction->queued, error);
+    transaction->count += queued;
+    transaction->failed |= !queued;
+    answer(call, queued ? "QUEUED" : error);
+}
+
 void front_multi_queue(struct front_call *call)
 {
     struct transaction *transaction = call->connection->transaction;
-    bool local = call->spec->kind == COMMAND_FRONT;
+    bool of_users = rights_op_changes(call->spec->op), local = call->spec->kind == COMMAND_FRONT && !of_users;
     const char *error = local ? NULL : join(call, transaction);
     if (error != NULL) {
         transaction->failed = true;
@@ -151,9 +161,14 @@ void front_multi_queue(struct front_call *call)
     /* The front's own commands keep their names, which tell their subcommands. */
     uint32_t first = local ? 0 : 1;
     uint64_t size = transaction->queued.size + front_encoded_size(&call->words, first);
-    if (size > call->front->limits.query_bytes_max) {
+    const struct resp_limits *limits = call->connection->limits;
+    if (size > limits->query_bytes_max) {
         transaction->failed = true;
-        answer(call, "ERR the transaction is larger than the limit client-query-buffer-limit");
+        call->front->counters.over_limit[USER_REQUEST]++;
+        answer(call, limits->of_user ? "ERR the transaction is larger than the limit maxrequest of its user"
+                                     : "ERR the transaction is larger than the limit client-query-buffer-limit");
+    } else if (of_users) {
+        queue_change_of_users(call);
     } else if (local ? !front_encode(&transaction->queued, call->spec->op, TRANSACTION_LOCAL, &call->words, first)
                      : !front_encode_call(&transaction->queued, call)) {
         no_memory(call);
@@ -384,7 +399,7 @@ enum front_outcome front_watch(struct front_call *call)
         return FRONT_STALL;
     transaction->group = group;
     uint64_t size = front_encoded_size(&call->words, 1);
-    if (size > front->command_bytes_max || transaction->watched.size + size > front->limits.query_bytes_max)
+    if (size > front->command_bytes_max || transaction->watched.size + size > connection->limits->query_bytes_max)
         return answer(call, "ERR too many watched keys for the limits of a command");
     bool by_log = connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);

@@ -57,6 +57,11 @@ static const struct {
     {OP_ACL_USERS, front_acl_users},
     {OP_ACL_LIST, front_acl_list},
     {OP_ACL_CAT, front_acl_cat},
+    {OP_ACL_GETUSER, front_acl_getuser},
+    {OP_ACL_DRYRUN, front_acl_dryrun},
+    {OP_ACL_GENPASS, front_acl_genpass},
+    {OP_ACL_LOG, front_acl_log},
+    {OP_ACL_SAVE, front_acl_save},
     {OP_MODULE_LIST, front_module_list},
     {OP_WAIT, front_wait_in_transaction},
     {OP_TIME, front_time},
@@ -107,6 +112,10 @@ front_control *front_control_of(uint16_t op)
         return front_watch;
     case OP_CLIENT_UNBLOCK:
         return front_client_unblock;
+    case OP_ACL_SETUSER:
+    case OP_ACL_DELUSER:
+    case OP_ACL_LOAD:
+        return front_acl_change;
     case OP_SAVE:
         return front_save;
     case OP_DEBUG_DIGEST:

@@ -1,4 +1,5 @@
-/* Commands that run a script: they take the borders of the groups along, and what they call is counted. */
+/* Commands that run a script: they take the groups' borders and their user's rights along, and what they call is
+ * counted. */
 #include "front/front_internal.h"
 #include "service/directory/directory_borders.h"
 
@@ -17,28 +18,49 @@ static void count_error(void *front, struct span beginning)
     front_count_error(front, beginning);
 }
 
+static void note_denial(void *front, struct span user, unsigned kind, struct span object)
+{
+    rights_log(front, NULL, user, (enum denial_kind)kind, object);
+}
+
 struct service_tally front_script_tally(struct front *front)
 {
-    return (struct service_tally){front, count_command, count_error};
+    return (struct service_tally){front, count_command, count_error, note_denial};
+}
+
+static bool script_encode(struct buffer *out, const struct front_call *call)
+{
+    uint8_t bytes[BORDERS_SIZE_MAX];
+    struct span borders = directory_borders(node_directory(call->front->node), bytes);
+    size_t rights_size = rights_carried_size(call);
+    uint64_t size = front_encoded_size(&call->words, 1) + (borders.size > 0 ? ARGUMENT_HEADER_SIZE + borders.size : 0) +
+                    rights_size;
+    if (size > call->front->command_bytes_max || !buffer_reserve(out, (size_t)size))
+        return false;
+    int flags = front_flags(call->connection) | (borders.size > 0 ? KV_FLAG_BORDERS : 0) |
+                (rights_size > 0 ? KV_FLAG_RIGHTS : 0);
+    size_t at = command_begin(out, call->spec->op, (uint16_t)flags,
+                              call->words.count - 1 + (borders.size > 0) + (rights_size > 0));
+    for (uint32_t i = 1; i < call->words.count; i++)
+        (void)command_argument(out, call_argument(call, i));
+    if (borders.size > 0)
+        (void)command_argument(out, borders);
+    if (rights_size > 0)
+        rights_carry(call, out);
+    command_end(out, at);
+    return true;
 }
 
 bool front_encode_call(struct buffer *out, const struct front_call *call)
 {
-    const struct command_spec *spec = call->spec;
-    uint8_t bytes[BORDERS_SIZE_MAX];
-    struct span borders = {0};
-    if (front_runs_script(spec))
-        borders = directory_borders(node_directory(call->front->node), bytes);
-    uint16_t flags = front_flags(call->connection);
-    if (borders.size == 0)
-        return front_encode(out, spec->op, flags, &call->words, 1);
+    if (front_runs_script(call->spec))
+        return script_encode(out, call);
+    return front_encode(out, call->spec->op, front_flags(call->connection), &call->words, 1);
+}
 
-    if (!buffer_reserve(out, (size_t)front_encoded_size(&call->words, 1) + ARGUMENT_HEADER_SIZE + borders.size))
-        return false;
-    size_t at = command_begin(out, spec->op, flags | KV_FLAG_BORDERS, call->words.count);
-    for (uint32_t i = 1; i < call->words.count; i++)
-        (void)command_argument(out, call_argument(call, i));
-    (void)command_argument(out, borders);
-    command_end(out, at);
-    return true;
+void front_script_strip(struct command *command)
+{
+    int count = ((command->flags & KV_FLAG_BORDERS) != 0) + ((command->flags & KV_FLAG_RIGHTS) != 0);
+    for (; count > 0 && command->argc > 0; count--, command->argc--)
+        (void)directory_borders_take(&command->arguments);
 }

@@ -104,6 +104,7 @@ static enum resp_status over_limit(struct resp_scratch *scratch, const char *wha
 {
     snprintf(scratch->why, sizeof scratch->why, "ERR Protocol error: %s (limit %s %llu)", what, limit,
              (unsigned long long)value);
+    scratch->over_limit = true;
     return RESP_BAD;
 }
 
@@ -204,7 +205,8 @@ static enum resp_status size_read(struct resp_parser *parser, struct resp_scratc
         return over_limit(scratch, "invalid bulk length", "proto-max-bulk-len", limits->value_bytes_max);
     parser->at += 1 + line_size;
     if (parser->at + (uint64_t)bulk_size + 2 > limits->query_bytes_max)
-        return over_limit(scratch, "too big query", "client-query-buffer-limit", limits->query_bytes_max);
+        return over_limit(scratch, "too big query", limits->of_user ? "maxrequest" : "client-query-buffer-limit",
+                          limits->query_bytes_max);
     parser->bulk_size = (uint32_t)bulk_size;
     parser->bulk_known = true;
     return RESP_COMMAND;

@@ -23,7 +23,8 @@ struct resp_limits {
     uint64_t value_bytes_max; /* of one argument */
     uint64_t query_bytes_max; /* of one command with its framing; below 4 GiB */
     uint32_t arguments_max;
-    bool strict; /* they are those for who has not logged in, and errors say so */
+    bool strict;  /* they are those for who has not logged in, and errors say so */
+    bool of_user; /* query_bytes_max is its user's, and errors say so */
 };
 
 /* Where an argument lies, counted from the command's base. */
@@ -51,6 +52,7 @@ struct resp_scratch {
     uint32_t capacity;
     struct buffer text;           /* arguments of an inline command, unquoted */
     char why[RESP_WHY_SIZE_MAX];  /* after RESP_BAD: the error's text */
+    bool over_limit;              /* set when that names a limit */
 };
 
 struct resp_parser {

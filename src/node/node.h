@@ -341,6 +341,8 @@ bool node_answered_command(struct node *node, struct command *out);
 void node_request_count(struct node *node, uint32_t group, uint64_t index, uint64_t cookie);
 /* Executes a read now on this node's own, possibly stale state; false if the member has none (adopting). */
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply);
+/* Of the users in this node's copy of the first group (service/users/kv_users.h); false if it has no copy now. */
+bool node_users_version(const struct node *node, uint64_t *out);
 /* Asks the member for a checkpoint of at least its present state; node_group_status tells what comes of it. */
 void node_checkpoint_ask(struct node *node, uint32_t group);
 

@@ -14,6 +14,12 @@ enum { NAME_SIZE_MAX = 24 };
      (((flags)&CMD_ADMIN) ? ACL_ADMIN | ACL_DANGEROUS : 0) | (((flags)&CMD_PUBSUB) ? ACL_PUBSUB : 0) |                 \
      (((flags)&CMD_BLOCKING) ? ACL_BLOCKING : 0) | (((flags)&CMD_FAST) ? ACL_FAST : ACL_SLOW))
 
+/* The right to read keys is none to run scripts, or to look into the server. */
+#define ACL_EXCLUDED(group, op)                                                                                        \
+    ((group) == GROUP_SCRIPTING || (op) == OP_MEMORY_STATS || (op) == OP_MEMORY_DOCTOR || (op) == OP_MEMORY_PURGE      \
+         ? ACL_READ                                                                                                    \
+         : 0)
+
 #define SPEC(text, op_number, parent_op, kind_name, arity_count, flag_bits, first, last, step, acl_bits, tip_bits,     \
              key_bits, group_name, since_text, complexity_text, summary_text)                                          \
     [op_number] = {.name = (text),                                                                                     \
@@ -26,7 +32,7 @@ enum { NAME_SIZE_MAX = 24 };
                    .last_key = (last),                                                                                 \
                    .key_step = (step),                                                                                 \
                    .flags = (flag_bits) | (((key_bits)&KEYS_MOVABLE) ? CMD_MOVABLEKEYS : 0),                                                                            \
-                   .acl = (acl_bits) | ACL_IMPLIED(flag_bits),                                                         \
+                   .acl = (acl_bits) | (ACL_IMPLIED(flag_bits) & ~ACL_EXCLUDED(group_name, op_number)),                                                         \
                    .tips = (tip_bits),                                                                                 \
                    .key_flags = (key_bits),                                                                            \
                    .since = (since_text),                                                                              \

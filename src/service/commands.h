@@ -23,7 +23,8 @@ enum command_op {
 };
 
 enum {
-    OP_TYPES_FIRST = 192, /* the service knows those from here on once its group has LEVEL_TYPES */
+    OP_TYPES_FIRST = 192,    /* the service knows those from here on once its group has LEVEL_TYPES */
+    OP_OPERATED_FIRST = 592, /* and LEVEL_OPERATED */
     OP_END = 672,
 };
 

@@ -57,7 +57,7 @@ static bool count_queued(struct transaction *transaction, const struct command *
     transaction->local_count += local;
     transaction->part_count += command->op == OP_CONFIGURE;
     if (spec == NULL)
-        return command->op == OP_CONFIGURE && !local;
+        return (command->op == OP_CONFIGURE || command->op == OP_USERS_SET || command->op == OP_USERS_DELETE) && !local;
     transaction->grows |= (spec->flags & CMD_DENYOOM) != 0;
     transaction->subscribes |= front_op_subscribes(spec->op);
     return local == (spec->kind == COMMAND_FRONT) && (spec->flags & CMD_NO_MULTI) == 0 &&
@@ -118,6 +118,21 @@ static void packing_listener(struct packing *packing, struct connection *connect
     tracking->stamp = ++connection->front->listening.stamps;
 }
 
+/* Last, since what it listens to is held against its user's rights. No password is packed. */
+static void packing_login(struct packing *packing, struct connection *connection)
+{
+    bool proved = packing_flag(packing, connection_logged_in(connection));
+    struct span user = packing_bytes(packing, connection_user(connection));
+    if (!reads(packing) || packing->failed)
+        return;
+    if (proved)
+        packing->failed = !connection_log_in(connection, user);
+    else /* it goes on as a new connection would, if that is the same to it */
+        packing->failed = !span_equal(user, connection_user(connection)) ||
+                          (front_login_missing(connection) &&
+                           (connection->listener != NULL || connection->transaction != NULL));
+}
+
 void packing_connection(struct packing *packing, struct connection *connection)
 {
     connection->id = packing_number(packing, connection->id, INT64_MAX);
@@ -132,4 +147,5 @@ void packing_connection(struct packing *packing, struct connection *connection)
         packing_transaction(packing, connection);
     if (packing_flag(packing, connection->listener != NULL))
         packing_listener(packing, connection);
+    packing_login(packing, connection);
 }

@@ -92,8 +92,9 @@ void listen_unnoticed(struct connection *asker, uint32_t sequence)
 
 /* ---- BCAST ---- */
 
-/* Counts the keys with a prefix, and appends them unless `out` is NULL. */
-static uint64_t keys_under(struct span prefix, struct span notices, unsigned kinds, struct buffer *out)
+/* Counts the keys with a prefix that the user may read, and appends them unless `out` is NULL. */
+static uint64_t keys_under(const struct known_user *user, struct span prefix, struct span notices, unsigned kinds,
+                           struct buffer *out)
 {
     uint64_t count = 0;
     struct span last = {0};
@@ -101,6 +102,8 @@ static uint64_t keys_under(struct span prefix, struct span notices, unsigned kin
         struct span key = notice_argument(&notice, 0);
         if ((kinds >> notice.op & 1) == 0 || key.size < prefix.size ||
             !span_equal(span_of(key.data, prefix.size), prefix) || (count > 0 && span_equal(key, last)))
+            continue;
+        if (user->restricted && !user_may_read(user->selectors, key))
             continue;
         last = key;
         count++;
@@ -116,13 +119,13 @@ void listen_broadcast(struct front *front, struct span notices, unsigned kinds, 
     for (struct roster_entry entry; kinds != 0 && roster_next(&walk, &entry);) {
         struct connection *connection = front->places[entry.place].connection;
         unsigned told = is_spared(connection, writer) ? kinds & ~(1u << NOTICE_WRITTEN) : kinds;
-        uint64_t count = keys_under(entry.name, notices, told, NULL);
+        uint64_t count = keys_under(connection->login.user, entry.name, notices, told, NULL);
         struct connection *receiver = count > 0 ? receiver_of(connection) : NULL;
         if (receiver == NULL)
             continue;
         struct buffer *push = invalidation_begin(receiver);
         if (reply_array(push, count))
-            (void)keys_under(entry.name, notices, told, push);
+            (void)keys_under(connection->login.user, entry.name, notices, told, push);
         listener_push(receiver, buffer_span(push));
     }
 }

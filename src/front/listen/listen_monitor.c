@@ -4,7 +4,6 @@
 #include "base/time.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
-#include "service/directory/directory_borders.h"
 
 enum front_outcome front_monitor(struct front_call *call)
 {
@@ -100,8 +99,7 @@ void listen_show_delivered(struct front *front, struct span notices, const struc
         if (transaction && !opened)
             show(front, db, who, OP_MULTI, (struct span){0});
         opened = true;
-        if ((command.flags & KV_FLAG_BORDERS) != 0)
-            (void)directory_borders_take(&command.arguments);
+        front_script_strip(&command);
         show(front, db, notice.flags != 0 ? "lua" : who, spec->parent != 0 ? spec->parent : spec->op,
              command.arguments);
     }

@@ -7,7 +7,9 @@
 void listen_subscribed(struct connection *asker, const struct command *notice)
 {
     struct span name = notice_argument(notice, 0), confirmation = notice_argument(notice, 1);
-    if (notice->op == NOTICE_SUBSCRIBED)
+    if (notice->op == NOTICE_SUBSCRIBED && !rights_may_hear(asker, notice->flags, name))
+        connection_break(asker); /* the right was taken away while the command was on its way */
+    else if (notice->op == NOTICE_SUBSCRIBED)
         (void)listener_join(asker, notice->flags, name);
     else
         listener_leave(asker, notice->flags, name);

@@ -150,7 +150,7 @@ static bool is_too_slow(struct connection *connection, size_t size)
     const struct push_limit *limit = &front->listening.limits[LIMIT_PUBSUB];
     struct listener *listener = connection->listener;
     uint64_t unsent = connection_output(connection).size + listener->deferred.size;
-    if (unsent + size > front->options.output_bytes_max)
+    if (unsent + size > connection->output_bytes_max)
         return true;
     if (!listener_only_hears(connection))
         return false;

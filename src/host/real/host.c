@@ -271,6 +271,9 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
                                      .clients = front_clients};
     if (options->rewrite != NULL)
         front.host.rewrite = front_rewrite;
+    front.host.users = &host_users_door;
+    front.acl_file = options->acl_file != NULL && options->acl_file[0] != '\0' ? options->acl_file : NULL;
+    front.users_patience_ns = options->request_timeout_ns;
     front.seed = host_draw_seed();
     front.now_ns = clock_monotone_ns();
     front.wall_ns = clock_wall_ns();
@@ -288,7 +291,8 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
         return ERROR_INVALID;
     }
     for (uint32_t i = 0; i < options->setting_count; i++) {
-        if (front_set(host->front, &options->settings[i], reason, sizeof reason))
+        if (host_setting_is_user(&options->settings[i]) ||
+            front_set(host->front, &options->settings[i], reason, sizeof reason))
             continue;
         snprintf(why, why_size, "%s: %s", options->setting_places[i], reason);
         return ERROR_INVALID;
@@ -334,6 +338,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = host_make_node(host, why, why_size);
     if (status == OK)
         status = make_front(host, why, why_size);
+    if (status == OK)
+        status = host_users_begin(host, why, why_size);
     if (status == OK)
         status = make_transport(host, why, why_size);
     if (status == OK && host->options.listen != NULL)

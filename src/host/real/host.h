@@ -52,6 +52,9 @@ struct host_options {
                                  never */
     const char *password;     /* that clients must give; NULL or "": none */
     const char *tls[TLS_SETTINGS]; /* NULL: as usual; read by real_host_create alone */
+    const char *acl_file;          /* of users; NULL or "": none; borrowed */
+    bool acl_overwrite;            /* they replace those that the cluster has */
+    bool core_dumps;               /* for the program: a crash may write its memory to a file */
     int64_t request_timeout_ns, heartbeat_ns, election_timeout_ns;
     uint64_t segment_bytes; /* of a file of the log, at most; a small log has smaller ones */
     uint64_t log_bytes; /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of

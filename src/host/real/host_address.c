@@ -83,7 +83,8 @@ static bool is_guarded(const struct real_host *host, bool clients)
 {
     if (!clients)
         return host->tls->cluster == TLS_YES;
-    return host_has_password(&host->options) || (host->tls->port != 0 && host->tls->auth_clients != TLS_NO);
+    return (host_has_password(&host->options) || host_names_users(&host->options)) ||
+           (host->tls->port != 0 && host->tls->auth_clients != TLS_NO);
 }
 
 static int check_address(const struct real_host *host, const char *address, const char *option, char *why,

@@ -89,6 +89,13 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size);
 /* Must clients of other machines give one? */
 bool host_has_password(const struct host_options *options);
 
+/* host_users.c */
+extern const struct front_users_host host_users_door;
+bool host_setting_is_user(const struct front_setting *setting);
+bool host_names_users(const struct host_options *options);
+/* Gives the front the users that the options name, and those that were kept. */
+int host_users_begin(struct real_host *host, char *why, size_t why_size);
+
 /* ---- host_node.c ---- */
 
 /* Fills in the group's specification and reads the keys. 0, or a negative error with a sentence; nothing was written. */

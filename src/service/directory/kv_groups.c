@@ -351,6 +351,11 @@ static bool groups_upkeep(void *service, uint64_t bytes_max, struct buffer *out)
     return kv_service.upkeep(((struct kv_groups *)service)->kv, bytes_max, out);
 }
 
+static uint64_t groups_users_version(void *service)
+{
+    return kv_service.users_version(((struct kv_groups *)service)->kv);
+}
+
 static void groups_tidy(void *service)
 {
     kv_service.tidy(((struct kv_groups *)service)->kv);
@@ -376,6 +381,7 @@ const struct service kv_groups_service = {
     .bytes_used = groups_bytes_used,
     .item_count = groups_item_count,
     .figures = groups_figures,
+    .users_version = groups_users_version,
     .tidy = groups_tidy,
     .evicts = groups_evicts,
     .upkeep = groups_upkeep,

@@ -13,6 +13,7 @@
 #include "service/kv/wait/kv_wait.h"
 #include "service/kv/kv_evict.h"
 #include "service/kv/kv_futile.h"
+#include "service/users/kv_users.h"
 
 enum { COLLECT_BYTES = 32 << 10 }; /* of discarded memory freed with each update, and twice its own size */
 
@@ -43,7 +44,8 @@ static const kv_function functions[] = {
 static kv_function function_of(struct kv_call *call, uint16_t op)
 {
     call->spec = command_of_service(op);
-    if (call->spec == NULL || op >= sizeof functions / sizeof functions[0] || (op >= OP_TYPES_FIRST && !call->typed))
+    if (call->spec == NULL || op >= sizeof functions / sizeof functions[0] ||
+        (op >= OP_TYPES_FIRST && !(op >= OP_OPERATED_FIRST ? call->operated : call->typed)))
         return NULL;
     if (call->nested)
         return functions[op];
@@ -75,7 +77,7 @@ void kv_execute(struct kv_call *call, const struct command *command)
     call->reply_begin = call->reply->size;
     kv_function function = function_of(call, command->op);
     if (function == NULL) {
-        kv_call_error(call, "ERR unknown command of the key-value service");
+        kv_call_error(call, KV_ERROR_UNKNOWN);
         return;
     }
     if (call->read && (call->spec->kind == COMMAND_UPDATE || function == kv_exec) && !kv_is_futile(call)) {
@@ -194,6 +196,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         .read = delivery->read,
         .admitted = delivery->admitted,
         .typed = is_typed(delivery),
+        .operated = delivery->level == 0 || delivery->level >= LEVEL_OPERATED,
         .time_ms = delivery->time_ns > kv->now_ns ? delivery->time_ns / NS_PER_MS : kv->now_ms,
         .random = delivery->read ? delivery->random : delivery->index,
         .reply_max = is_typed(delivery) ? out->reply->size + kv->answer_max : SIZE_MAX,
@@ -329,6 +332,7 @@ const struct service kv_service = {
     .bytes_used = kv_bytes_used,
     .item_count = kv_item_count,
     .figures = kv_figures,
+    .users_version = kv_users_version,
     .tidy = kv_tidy,
     .evicts = kv_evicts,
     .upkeep = script_audit_upkeep,

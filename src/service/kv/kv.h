@@ -15,9 +15,11 @@ enum kv_flag {
     KV_FLAG_TRACKED = 1 << 10, /* its client may cache what it reads (NOTICE_READ) */
     KV_FLAG_FULL = 1 << 6,     /* the node that took it is over its limit, and has nothing to evict */
     KV_FLAG_BORDERS = 1 << 12, /* of a script: one more argument follows the client's (directory_borders.h) */
+    KV_FLAG_RIGHTS = 1 << 13,  /* and then a last one, from LEVEL_OPERATED on: its user's name, "\n", selectors */
     KV_FLAG_EVICT = 1 << 14,   /* it is over its limit, and has */
 };
 
+#define KV_ERROR_UNKNOWN "ERR unknown command of the key-value service" /* also of one above the group's level */
 #define KV_ANSWER_UNBLOCKED "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
 
 extern const struct service kv_service;

@@ -15,6 +15,7 @@ struct kv_call {
     bool nested;     /* inside a transaction or a script */
     bool admitted;   /* delivery.admitted */
     bool typed;      /* the group has agreed on LEVEL_TYPES; else every answer must be that of the first release */
+    bool operated;   /* and on LEVEL_OPERATED */
     int64_t time_ms; /* for printing a time to live; at least now_ms */
     uint64_t random;
     size_t reply_max; /* a longer `reply` takes no more bulk strings, and who set this drops the answer */

@@ -7,6 +7,7 @@
 #include "service/kv/kv_value.h"
 #include "service/kv/script/script_hooks.h"
 #include "service/kv/script/script_machine.h"
+#include "service/users/user.h"
 
 /* Stored with functions. */
 enum script_flag {
@@ -30,6 +31,7 @@ struct script {
     uint32_t key_count;
     struct span borders; /* in the command, or in the next */
     uint8_t own_borders[BORDERS_SIZE_MAX];
+    struct span user, selectors; /* in the command; empty: it may do everything */
 
     uint32_t db;
     bool resp3;
@@ -121,6 +123,15 @@ bool script_field(lua_State *lua, const char *field, int type);
 const struct command_spec *script_command_named(lua_State *lua);
 /* Executes the command that the stack holds and pushes its answer. False: that is an error. */
 bool script_command(lua_State *lua);
+/* May its user give the command that the stack holds? */
+bool script_command_allowed(lua_State *lua, const struct command_spec *spec);
+
+/* --- script_rights.c --- */
+
+struct denial script_judge(const struct script *script, const struct command_spec *spec, const struct command *command);
+/* NULL, or `error`, which says what is denied; that is told to the node that was asked. */
+const char *script_denial(const struct script *script, const struct command_spec *spec, const struct command *command,
+                          char error[USER_ERROR_SIZE]);
 
 /* --- script_tally.c: for INFO at the node that was asked --- */
 

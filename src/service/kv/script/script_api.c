@@ -119,12 +119,12 @@ static int api_replicate_commands(lua_State *lua)
     return 1;
 }
 
-/* Who may run a script may run every command. */
 static int api_acl_check_cmd(lua_State *lua)
 {
-    if (script_command_named(lua) == NULL)
+    const struct command_spec *spec = script_command_named(lua);
+    if (spec == NULL)
         return raise_error(lua, "ERR Invalid command passed to server.acl_check_cmd()");
-    lua_pushboolean(lua, true);
+    lua_pushboolean(lua, script_command_allowed(lua, spec));
     return 1;
 }
 

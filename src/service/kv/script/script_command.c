@@ -212,19 +212,33 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     return !failed;
 }
 
+bool script_command_allowed(lua_State *lua, const struct command_spec *spec)
+{
+    struct script *script = script_now();
+    struct command command = {0};
+    if (script->user.size == 0)
+        return true;
+    script_spend(STEPS_PER_ARGUMENT * (uint64_t)lua_gettop(lua));
+    encode(lua, script, spec->op, &command);
+    return script_judge(script, spec, &command).kind == DENIED_NOTHING;
+}
+
 bool script_command(lua_State *lua)
 {
     struct script *script = script_now();
     script_spend(STEPS_PER_COMMAND + STEPS_PER_ARGUMENT * (uint64_t)lua_gettop(lua));
     const struct command_spec *spec = script_command_named(lua);
     struct command command = {0};
+    char denial[USER_ERROR_SIZE];
     const char *error = check_words(lua, spec);
     if (error == NULL)
         error = check_rights(script, spec);
     if (error == NULL) {
         encode(lua, script, spec->op, &command);
-        error = check_keys(script, spec, &command);
+        error = script_denial(script, spec, &command, denial);
     }
+    if (error == NULL)
+        error = check_keys(script, spec, &command);
     lua_settop(lua, 0);
     if (error == NULL)
         return execute_and_push(lua, spec, &command);

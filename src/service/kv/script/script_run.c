@@ -8,6 +8,11 @@ bool script_count_keys(struct script *script, const char *error)
     int64_t count;
     if (!kv_call_between(call, kv_call_next(call), INT64_MIN, INT64_MAX, error, &count))
         return false;
+    if ((call->command->flags & KV_FLAG_RIGHTS) != 0 && call->operated && kv_call_more(call)) {
+        script->selectors = directory_borders_take(&call->rest);
+        script->user = user_take_line(&script->selectors);
+        call->argc--;
+    }
     if ((call->command->flags & KV_FLAG_BORDERS) != 0 && kv_call_more(call)) {
         script->borders = directory_borders_take(&call->rest);
         call->argc--;

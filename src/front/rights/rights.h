@@ -1,0 +1,162 @@
+/* Users, their rights and their limits at a front, which enforces them before anything is ordered.
+ *
+ *     rights_users.c    its copy of the users (service/users/kv_users.h), and what a change does to connections
+ *     rights_learn.c    how the copy follows the cluster; commands that wait for that
+ *     rights_guard.c    may this command be given?
+ *     rights_limit.c    connections, rates and sizes
+ *     rights_change.c   ACL SETUSER, DELUSER, LOAD
+ *     rights_rules.c    rules as people write them
+ *     rights_file.c     lines of users, read and written
+ *     rights_log.c      ACL LOG
+ *
+ * A connection that needs none of it has no LACKS_FREEDOM, and its usual commands never come here. */
+#ifndef LOCKSTEP_FRONT_RIGHTS_H
+#define LOCKSTEP_FRONT_RIGHTS_H
+
+#include "front/connection.h"
+#include "service/users/kv_users.h"
+
+struct front_call;
+
+struct known_user {
+    struct span name, text, selectors;
+    bool restricted; /* there is something that it may not do */
+    bool succeeded;  /* in a copy that is being replaced: another user has its name now */
+    uint64_t limits[USER_LIMIT_COUNT];
+    struct resp_limits parsing;
+    uint32_t connections; /* that are logged in */
+    int64_t paid_ns;      /* rights_limit.c */
+};
+
+/* Questions to `default`, one at a time. */
+struct users_asking {
+    uint64_t begun, ended, wanted; /* counts of them */
+    bool loads;                    /* the one that is under way brings the named users */
+    bool load_due;
+    bool failed; /* the last one, or patience with it */
+    int64_t next_ns, wake_ns;
+};
+
+struct rights {
+    struct buffer table; /* which the users point into */
+    uint64_t version;
+    struct known_user *users; /* by name */
+    uint32_t user_count;
+    struct known_user owner;  /* the program that embeds the node */
+    struct known_user nobody; /* of connections that are not logged in, or whose user is not known */
+    bool confirmed;           /* by the cluster, since the start */
+    bool remembers;           /* until then: the copy is what this node knew when it stopped */
+    int64_t keep_ns;          /* when the host is to store the copy; INT64_MAX: it has */
+    struct users_asking asking;
+    struct buffer named; /* the list of this node's own file or options */
+    bool overwrites;     /* it is yet to replace the cluster's */
+    bool all_channels;   /* acl-pubsub-default */
+
+    uint64_t client_rate_max, address_clients_max; /* 0: no limit */
+
+    struct denial_entry *log; /* the youngest first */
+    uint64_t log_count_max, log_next_id;
+    bool log_unclaimed; /* a script was denied something, and the next answer shows whose it is */
+};
+
+/* ---- rights_users.c ---- */
+
+bool rights_init(struct front *front);
+void rights_free(struct front *front);
+/* NULL: there is none. */
+struct known_user *rights_user(const struct front *front, struct span name);
+/* Takes these users, or at version 0 the named ones. False, and nothing has changed: no memory, or no list. */
+bool rights_adopt(struct front *front, uint64_t version, struct span list);
+/* After a change: holds what connections are and do against the users, and closes those that must end. */
+void rights_review_all(struct front *front);
+/* False: it must end. */
+bool rights_review(struct connection *connection);
+void rights_bind(struct connection *connection, struct known_user *user);
+bool rights_may_hear(const struct connection *connection, unsigned topic_kind, struct span name);
+
+/* ---- rights_learn.c ---- */
+
+void rights_turn(struct front *front);
+int64_t rights_next_ns(const struct front *front);
+/* False: the cookie is not its. */
+bool rights_answer(struct front *front, uint64_t cookie, const struct answer *answer);
+/* Appends OP_USERS, and takes its answer. False: that is none. */
+bool rights_question(const struct front *front, struct buffer *out);
+bool rights_heard(struct front *front, struct span answer);
+/* Follows this node's own member. False: it has no state to look at. */
+bool rights_look_here(struct front *front);
+/* Has the connection's present command wait until the cluster was asked anew. True: it has stalled. */
+bool rights_await(struct connection *connection, int64_t patience_ns);
+bool rights_cluster_answers(const struct front *front);
+/* Has this node no idea who the users are? */
+bool rights_unknown(const struct front *front);
+#define RIGHTS_UNCONFIRMED                                                                                             \
+    "CLUSTERDOWN too few nodes have answered since this one started, so it cannot tell who may do what; it has not "   \
+    "been executed"
+
+/* ---- rights_guard.c ---- */
+
+/* True: the connection has stalled. */
+bool rights_waits(struct front_call *call);
+/* False: `reply` has the error. */
+bool rights_allow(struct front_call *call, struct buffer *reply);
+struct user_request rights_request_of(const struct command_spec *spec, const struct resp_command *words);
+/* The size of the argument that a command takes along with KV_FLAG_RIGHTS, 0 for none; and appending it. */
+size_t rights_carried_size(const struct front_call *call);
+void rights_carry(const struct front_call *call, struct buffer *out);
+
+/* ---- rights_limit.c. False: `reply` has the error. ---- */
+
+/* Gives a connection those of its user and of the front, as they are now. */
+void limits_apply(struct connection *connection);
+void limits_apply_all(struct front *front);
+bool limits_allow(struct front_call *call, struct buffer *reply);
+bool limits_have_place(const struct connection *connection, const struct known_user *user);
+void limits_refuse_place(struct front *front, const struct known_user *user, struct buffer *reply);
+/* Ends a new connection that is one too many of its address. */
+void limits_check_address(struct connection *connection);
+/* Closes one that sends on and on, and does not read. */
+void limits_check_input(struct connection *connection);
+const char *limits_output_name(const struct connection *connection);
+void limits_print_stats(const struct front *front, struct buffer *out);
+
+/* ---- rights_change.c ---- */
+
+static inline bool rights_op_changes(uint16_t op)
+{
+    return op == OP_ACL_SETUSER || op == OP_ACL_DELUSER || op == OP_ACL_LOAD;
+}
+/* Appends the service's command. False: `error` has a text. */
+bool rights_change_encode(const struct front_call *call, struct buffer *out, char error[USER_ERROR_SIZE]);
+
+/* ---- rights_rules.c ---- */
+
+/* Rules in the service's form, from words that are laid out as arguments. */
+struct rule_reader {
+    struct span words;
+    uint32_t count; /* of those that were taken */
+    bool unmatched; /* the last rule opens a selector that has no end */
+    uint8_t made[USER_SIZE_MAX + 1];
+};
+bool rule_next(struct rule_reader *reader, struct span *rule);
+/* user_draft.check_command */
+const char *rule_check_command(struct span rule);
+
+/* ---- rights_file.c ---- */
+
+/* Appends "user NAME rules…". */
+void rights_print_user(struct buffer *out, struct span name, struct span text);
+/* Reads the aclfile into an empty list. False: `why` has a sentence. */
+bool rights_file_read(struct front *front, struct buffer *list, struct text *why);
+#define RIGHTS_NO_FILE "ERR This instance is not configured to use an ACL file. Start the node with --aclfile FILE"
+
+/* ---- rights_log.c ---- */
+
+/* Counts and notes a denial. The connection is NULL in a script. */
+void rights_log(struct front *front, const struct connection *connection, struct span user, enum denial_kind kind,
+                struct span object);
+void rights_log_claim(const struct connection *connection);
+void rights_log_trim(struct front *front, uint64_t count_max);
+void rights_print_stats(const struct front *front, struct buffer *out);
+
+#endif

@@ -1,0 +1,220 @@
+/* Lines "user NAME rule…": of the aclfile, of the configuration, of ACL LIST (rights.h). */
+#include "front/front_internal.h"
+#include "front/front_text.h"
+
+/* ---- writing ---- */
+
+static void print(struct buffer *out, struct span bytes)
+{
+    if (bytes.size > 0)
+        (void)buffer_append(out, bytes.data, bytes.size);
+}
+
+void rights_print_user(struct buffer *out, struct span name, struct span text)
+{
+    front_print(out, "user ");
+    print(out, name);
+    for (unsigned place = 0; place < USER_SELECTORS; place++)
+        print(out, user_take_line(&text));
+    bool own = true;
+    for (struct selector selector; user_next_selector(&text, &selector); own = false) {
+        print(out, span_string(own ? "" : " "));
+        size_t begin = out->size;
+        print(out, selector.keys);
+        print(out, span_string(span_equal(selector.channels, span_string(" &*")) ? "" : " resetchannels"));
+        print(out, selector.channels);
+        print(out, selector.commands);
+        if (!own && buffer_append(out, ")", 1))
+            out->data[begin] = '(';
+    }
+}
+
+void front_acl_save(struct front_call *call, struct buffer *reply)
+{
+    struct front *front = call->front;
+    const struct rights *rights = &front->rights;
+    char error[USER_ERROR_SIZE] = "ERR ";
+    buffer_clear(&front->text);
+    /* With room for all, no rule can be missing. */
+    if (front->options.acl_file == NULL || !buffer_reserve(&front->text, 4 * rights->table.size)) {
+        (void)reply_error(reply, front->options.acl_file == NULL ? RIGHTS_NO_FILE : "OOM no memory left for the file");
+        return;
+    }
+    for (uint32_t i = 0; i < rights->user_count; i++) {
+        rights_print_user(&front->text, rights->users[i].name, rights->users[i].text);
+        front_print(&front->text, "\n");
+    }
+    const char *why = front->options.host.users->write(front->options.acl_file, buffer_span(&front->text));
+    if (why == NULL) {
+        (void)reply_simple(reply, "OK");
+        return;
+    }
+    struct text line = text_begin(error, sizeof error);
+    text_add(&line, "ERR cannot write the aclfile ");
+    user_quote(&line, span_string(front->options.acl_file));
+    text_add(&line, ": ");
+    text_add(&line, why);
+    (void)reply_error(reply, error);
+}
+
+/* ---- reading. False: `why` has got a sentence. ---- */
+
+static bool fail(struct text *why, const char *sentence)
+{
+    text_add(why, sentence);
+    return false;
+}
+
+/* Where the name stands in a list, or belongs. */
+static bool list_find(struct span list, struct span wanted, size_t *at)
+{
+    *at = 0;
+    for (struct span rest = list, name, text; users_next(&rest, &name, &text); *at = list.size - rest.size)
+        if (span_compare(name, wanted) >= 0)
+            return span_equal(name, wanted);
+    return false;
+}
+
+static bool list_add(struct buffer *list, struct span name, struct span text, struct text *why)
+{
+    size_t at, size = users_listed_size(name, text), end = list->size + size;
+    if (list_find(buffer_span(list), name, &at)) {
+        text_add(why, "Duplicate user '");
+        user_quote(why, name);
+        return fail(why, "': all its rules belong on one line");
+    }
+    if (end > USERS_BYTES_MAX || !buffer_reserve(list, size + 1))
+        return fail(why, end > USERS_BYTES_MAX ? USERS_TOO_LARGE : "no memory is left");
+    memmove(list->data + at + size, list->data + at, list->size - at);
+    list->size = at;
+    (void)users_append(list, name, text);
+    list->size = end;
+    return true;
+}
+
+static bool list_finish(struct buffer *list, struct text *why)
+{
+    size_t at;
+    return list_find(buffer_span(list), span_string(USER_DEFAULT), &at) ||
+           list_add(list, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT), why);
+}
+
+/* A wrong word may be a password, so only one that names commands is repeated. */
+static bool refuse_rule(uint32_t number, struct span rule, const char *wrong, struct text *why)
+{
+    text_add(why, "rule ");
+    text_add_u64(why, number);
+    if (rule.size > 0 && (rule.data[0] == '+' || rule.data[0] == '-')) {
+        text_add(why, ", ");
+        user_quote(why, rule);
+    }
+    text_add(why, ": ");
+    return fail(why, span_equal(rule, span_string("#")) ? "a comment has a line of its own" : wrong);
+}
+
+/* `words` are a name and rules, laid out as arguments. */
+static bool user_read(const struct front *front, struct span words, struct buffer *list, struct text *why)
+{
+    struct rule_reader reader = {.words = words};
+    struct user_draft draft = {.all_channels = front->rights.all_channels, .check_command = rule_check_command};
+    struct span name = {0};
+    (void)argument_next(&reader.words, &name);
+    if (user_name_check(name) != NULL)
+        return fail(why, user_name_check(name));
+    user_draft_begin(&draft, (struct span){0});
+    uint32_t number = 1;
+    for (struct span rule; rule_next(&reader, &rule); number = reader.count + 1) {
+        const char *wrong = reader.unmatched          ? "Unmatched parenthesis in acl selector"
+                            : number > USER_RULES_MAX ? "over the limit of 4096 rules"
+                                                      : user_apply(&draft, rule);
+        if (wrong != NULL)
+            return refuse_rule(number, rule, wrong, why);
+    }
+    return list_add(list, name, span_of(draft.bytes, draft.size), why);
+}
+
+static struct span take_word(struct span *line, const char *spaces)
+{
+    size_t begin = 0;
+    while (begin < line->size && memchr(spaces, line->data[begin], strlen(spaces)) != NULL)
+        begin++;
+    struct span rest = span_from(*line, begin), word = {rest.data, 0};
+    while (word.size < rest.size && memchr(spaces, rest.data[word.size], strlen(spaces)) == NULL)
+        word.size++;
+    *line = span_from(rest, word.size);
+    return word;
+}
+
+static bool line_read(struct front *front, struct span line, const char *spaces, struct buffer *list, struct text *why)
+{
+    struct buffer words;
+    bool good = true;
+    buffer_init(&words, front->heap);
+    for (struct span word; good && (word = take_word(&line, spaces)).size > 0;)
+        good = command_argument(&words, word) || fail(why, "no memory is left");
+    good = good && user_read(front, buffer_span(&words), list, why);
+    buffer_free(&words);
+    return good;
+}
+
+static bool lines_read(struct front *front, struct span text, struct buffer *list, struct text *why)
+{
+    static const char spaces[] = " \t\r", byte_order_mark[] = "\xef\xbb\xbf";
+    if (text.size >= 3 && memcmp(text.data, byte_order_mark, 3) == 0)
+        text = span_from(text, 3);
+    if (text.size > 0 && memchr(text.data, 0, text.size) != NULL)
+        return fail(why, ": it has zero bytes; save it as UTF-8");
+    size_t begin = why->length;
+    for (uint64_t number = 1; text.size > 0; number++) {
+        struct span line = user_take_line(&text), first = take_word(&line, spaces);
+        why->length = begin;
+        text_add(why, ":");
+        text_add_u64(why, number);
+        text_add(why, ": ");
+        if (line.size > 1 && memchr(line.data, '\r', line.size - 1) != NULL)
+            return fail(why, "lines must end in LF or CRLF");
+        if (first.size == 0 || first.data[0] == '#')
+            continue;
+        if (!front_same(first, "user"))
+            return fail(why, "a line is `user NAME RULE ...`, or a comment behind #");
+        if (!line_read(front, line, spaces, list, why))
+            return false;
+    }
+    return list_finish(list, why);
+}
+
+bool rights_file_read(struct front *front, struct buffer *list, struct text *why)
+{
+    struct buffer text;
+    buffer_init(&text, front->heap);
+    user_quote(why, span_string(front->options.acl_file));
+    const char *trouble = front->options.host.users->read(front->options.acl_file, &text);
+    if (trouble != NULL)
+        text_add(why, ": the aclfile cannot be read: ");
+    bool good = trouble != NULL ? fail(why, trouble) : lines_read(front, buffer_span(&text), list, why);
+    buffer_free(&text);
+    return good;
+}
+
+/* ---- at the start ---- */
+
+bool front_users_name(struct front *front, const char *words, char *why, size_t why_size)
+{
+    struct text line = text_begin(why, why_size);
+    if (front->options.acl_file != NULL)
+        return fail(&line, "users stand either in `user` lines or in the aclfile; move this one there");
+    return line_read(front, span_string(words), "\n", &front->rights.named, &line);
+}
+
+bool front_users_begin(struct front *front, bool overwrite, char *why, size_t why_size)
+{
+    struct rights *rights = &front->rights;
+    struct text line = text_begin(why, why_size);
+    if (front->options.acl_file != NULL && !rights_file_read(front, &rights->named, &line))
+        return false;
+    if (rights->named.size == 0)
+        return !overwrite || fail(&line, "--acl-overwrite needs --aclfile, or `user` lines in the configuration");
+    rights->overwrites = overwrite;
+    return list_finish(&rights->named, &line) &&
+           (rights_adopt(front, 0, (struct span){0}) || fail(&line, "no memory is left for the users"));
+}

@@ -1,0 +1,159 @@
+/* Limits of connections and of users (rights.h). Each front counts for itself, so a refusal asks nobody. */
+#include "base/time.h"
+#include "front/front_internal.h"
+#include "front/front_text.h"
+
+/* Who has not logged in takes hardly any memory. */
+enum { STRANGER_OUTPUT_MAX = 1 << 20 };
+static const struct resp_limits stranger_limits = {
+    .value_bytes_max = 16384, .query_bytes_max = 1 << 18, .arguments_max = 10, .strict = true};
+
+/* ---- sizes ---- */
+
+static bool is_lower(uint64_t limit, uint64_t than)
+{
+    return limit != 0 && limit < than;
+}
+
+void limits_apply(struct connection *connection)
+{
+    struct front *front = connection->front;
+    struct known_user *user = connection->login.user;
+    bool stranger = (connection->lacks & LACKS_LOGIN) != 0;
+    connection->limits = stranger ? &stranger_limits : &front->limits;
+    if (is_lower(user->limits[USER_REQUEST], front->limits.query_bytes_max)) {
+        user->parsing = front->limits;
+        user->parsing.query_bytes_max = user->limits[USER_REQUEST];
+        user->parsing.of_user = true;
+        connection->limits = &user->parsing;
+    }
+    uint64_t own = stranger ? STRANGER_OUTPUT_MAX : user->limits[USER_OUTPUT], usual = front->options.output_bytes_max;
+    connection->output_bytes_max = is_lower(own, usual) ? own : usual;
+    bool watched = user->restricted || user->limits[USER_RATE] != 0 || user->limits[USER_REQUEST] != 0 ||
+                   front->rights.client_rate_max != 0 || !front->rights.confirmed;
+    connection->lacks &= (uint8_t)~LACKS_FREEDOM;
+    if (watched && user != &front->rights.owner)
+        connection->lacks |= LACKS_FREEDOM;
+}
+
+void limits_apply_all(struct front *front)
+{
+    for (uint32_t place = 0; place < front->place_count; place++)
+        if (front->places[place].connection != NULL)
+            limits_apply(front->places[place].connection);
+}
+
+const char *limits_output_name(const struct connection *connection)
+{
+    return connection->output_bytes_max == connection->login.user->limits[USER_OUTPUT] ? "the user's maxoutput"
+                                                                                       : "client-output-buffer-max";
+}
+
+void limits_check_input(struct connection *connection)
+{
+    if (connection->stall == STALL_OUTPUT && !connection->shared &&
+        resp_parser_kept(&connection->parser) > connection->limits->query_bytes_max + connection->output_bytes_max)
+        connection_break_slow(connection);
+}
+
+static bool refuse(struct front *front, enum user_limit limit, const struct known_user *user, struct buffer *reply)
+{
+    static const char *const units[] = {[USER_CONNECTIONS] = "connections to this node; close one",
+                                        [USER_RATE] = "requests a second at this node; send it again later",
+                                        [USER_REQUEST] = "bytes of a request; send less at once"};
+    front->counters.over_limit[limit]++;
+    front_print(reply, "-LIMIT nothing was executed: user %.*s is limited to %s=%llu %s\r\n", (int)user->name.size,
+                (const char *)user->name.data, user_limit_name(limit), (unsigned long long)user->limits[limit],
+                units[limit]);
+    return false;
+}
+
+/* ---- rates ---- */
+
+/* Each request moves a time on by its share of a second. That time may be one second ahead, which is the burst. */
+static bool pay(int64_t *paid_ns, uint64_t rate, int64_t now_ns)
+{
+    if (rate == 0)
+        return true;
+    int64_t next_ns = (*paid_ns > now_ns ? *paid_ns : now_ns) + NS_PER_S / (int64_t)rate;
+    if (next_ns > now_ns + NS_PER_S)
+        return false;
+    *paid_ns = next_ns;
+    return true;
+}
+
+/* What follows one of these in a pipeline would do something else if it was refused. */
+static bool is_free(uint16_t op)
+{
+    return op == OP_MULTI || op == OP_EXEC || op == OP_DISCARD || op == OP_SELECT || op == OP_RESET || op == OP_QUIT;
+}
+
+bool limits_allow(struct front_call *call, struct buffer *reply)
+{
+    struct front *front = call->front;
+    struct login *login = &call->connection->login;
+    struct known_user *user = login->user;
+    if (is_lower(user->limits[USER_REQUEST], call->words.size)) /* a line, which the parser does not limit */
+        return refuse(front, USER_REQUEST, user, reply);
+    uint64_t own_rate = front->rights.client_rate_max, command = call->connection->commands + 1;
+    uint64_t user_rate = (call->spec->flags & CMD_NO_AUTH) != 0 ? 0 : user->limits[USER_RATE];
+    if ((own_rate == 0 && user_rate == 0) || is_free(call->spec->op) || login->paid_command == command)
+        return true;
+    login->paid_command = command; /* one that stalls comes here again */
+    int64_t now_ns = front_clock_ns(front, front->now_ns);
+    if (pay(&login->paid_ns, own_rate, now_ns))
+        return pay(&user->paid_ns, user_rate, now_ns) || refuse(front, USER_RATE, user, reply);
+    front->counters.over_limit[USER_RATE]++;
+    front_print(reply,
+                "-LIMIT nothing was executed: a connection is limited to client-rate-max %llu requests a second; send "
+                "it again later\r\n",
+                (unsigned long long)own_rate);
+    return false;
+}
+
+/* ---- connections ---- */
+
+bool limits_have_place(const struct connection *connection, const struct known_user *user)
+{
+    return connection->login.user == user || !is_lower(user->limits[USER_CONNECTIONS], user->connections + 1);
+}
+
+void limits_refuse_place(struct front *front, const struct known_user *user, struct buffer *reply)
+{
+    (void)refuse(front, USER_CONNECTIONS, user, reply);
+}
+
+void limits_check_address(struct connection *connection)
+{
+    struct front *front = connection->front;
+    uint64_t most = front->rights.address_clients_max, count = 0;
+    const char *colon = strrchr(connection->peer, ':');
+    if (colon == NULL || !is_lower(most, front->counters.clients))
+        return;
+    size_t size = (size_t)(colon + 1 - connection->peer);
+    for (uint32_t place = 0; place < front->place_count && count <= most; place++) {
+        const struct connection *other = front->places[place].connection;
+        count += other != NULL && !other->broken && strncmp(other->peer, connection->peer, size) == 0;
+    }
+    if (count <= most)
+        return;
+    front->counters.refused_connections++;
+    buffer_clear(&front->value);
+    front_print(&front->value,
+                "-LIMIT one address is limited to maxclients-per-address %llu connections to this node; close one\r\n",
+                (unsigned long long)most);
+    connection_answer_new(connection, buffer_span(&front->value));
+    connection_end(connection);
+}
+
+void limits_print_stats(const struct front *front, struct buffer *out)
+{
+    const struct front_counters *counters = &front->counters;
+    front_print(out,
+                "limit_refused_connections:%llu\r\nlimit_refused_rate:%llu\r\nlimit_refused_size:%llu\r\n"
+                "limit_refused_output:%llu\r\n",
+                (unsigned long long)(counters->over_limit[USER_CONNECTIONS] + counters->refused_connections),
+                (unsigned long long)counters->over_limit[USER_RATE],
+                (unsigned long long)counters->over_limit[USER_REQUEST],
+                (unsigned long long)(counters->over_limit[USER_OUTPUT] + counters->closed_slow));
+}

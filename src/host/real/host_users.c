@@ -1,0 +1,180 @@
+/* The files of users: the aclfile, and `users` in the data directory.
+ *
+ * `users` is the front's last copy (service/users/kv_users.h) behind its u32 CRC-32C. With it a node that starts
+ * without a quorum can tell who may log in. There is none while the cluster has no users. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/crc32c.h"
+#include "base/error.h"
+#include "host/real/host_internal.h"
+
+enum { FILE_BYTES_MAX = 8 << 20, CHECKSUM_SIZE = 4 };
+
+/* ---- whole files. NULL, or why not. ---- */
+
+static const char *read_open(int fd, struct buffer *out)
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
+        return "it is no regular file";
+    uint8_t piece[4096];
+    for (ssize_t size; (size = read(fd, piece, sizeof piece)) != 0;) {
+        if (size < 0 || !buffer_append(out, piece, (size_t)size))
+            return strerror(size < 0 ? errno : ENOMEM);
+        if (out->size > FILE_BYTES_MAX)
+            return "it is over the limit of 8 MiB";
+    }
+    return NULL;
+}
+
+static const char *file_read(const char *path, struct buffer *out)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return strerror(errno);
+    const char *why = read_open(fd, out);
+    close(fd);
+    return why;
+}
+
+static bool write_all(int fd, struct span bytes)
+{
+    for (size_t at = 0; at < bytes.size;) {
+        ssize_t size = write(fd, bytes.data + at, bytes.size - at);
+        if (size < 0)
+            return false;
+        at += (size_t)size;
+    }
+    return true;
+}
+
+/* A crash leaves the old file or the new. Only the owner can read one that was not there before. */
+static const char *file_replace(const char *path, struct span head, struct span bytes)
+{
+    char target[PATH_MAX], beside[PATH_MAX + 8];
+    if (realpath(path, target) == NULL)
+        snprintf(target, sizeof target, "%s", path);
+    snprintf(beside, sizeof beside, "%s.new", target);
+    (void)unlink(beside);
+    int fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return strerror(errno);
+    struct stat old;
+    bool done = (stat(target, &old) != 0 || fchmod(fd, old.st_mode & 0777) == 0) && write_all(fd, head) &&
+                write_all(fd, bytes) && fsync(fd) == 0 && rename(beside, target) == 0;
+    const char *why = done ? NULL : strerror(errno);
+    close(fd);
+    if (!done) {
+        (void)unlink(beside);
+    } else if ((fd = open(dirname(target), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) >= 0) {
+        (void)fsync(fd); /* some file systems cannot */
+        close(fd);
+    }
+    return why;
+}
+
+static const char *file_write(const char *path, struct span bytes)
+{
+    return file_replace(path, (struct span){0}, bytes);
+}
+
+/* ---- the kept copy ---- */
+
+static const char *kept_path(const struct real_host *host, char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/users", host->options.data);
+    return path;
+}
+
+static bool keep(void *context, struct span table)
+{
+    struct real_host *host = context;
+    char path[PATH_MAX];
+    if (load_u64(table.data) == 0)
+        return unlink(kept_path(host, path)) == 0 || errno == ENOENT;
+    uint8_t checksum[CHECKSUM_SIZE];
+    store_u32(checksum, crc32c(0, table.data, table.size));
+    const char *why = file_replace(kept_path(host, path), span_of(checksum, sizeof checksum), table);
+    if (why != NULL)
+        report(&host->report, REPORT_WARNING,
+               "cannot write %s: %s. Until it can, a restart without a quorum would go by older users", path, why);
+    return why == NULL;
+}
+
+static void recall(struct real_host *host)
+{
+    char path[PATH_MAX];
+    if (access(kept_path(host, path), F_OK) != 0 && errno == ENOENT) {
+        front_users_recall(host->front, (struct span){0});
+        return;
+    }
+    struct buffer file;
+    buffer_init(&file, host->front_heap);
+    const char *why = file_read(path, &file);
+    if (why == NULL && file.size > CHECKSUM_SIZE &&
+        load_u32(file.data) == crc32c(0, file.data + CHECKSUM_SIZE, file.size - CHECKSUM_SIZE))
+        front_users_recall(host->front, span_of(file.data + CHECKSUM_SIZE, file.size - CHECKSUM_SIZE));
+    else
+        report(&host->report, REPORT_WARNING, "cannot use %s: %s. Clients wait until the cluster has told the users",
+               path, why != NULL ? why : "it is damaged");
+    buffer_free(&file);
+}
+
+/* ---- for the front ---- */
+
+static void differ(void *context)
+{
+    struct real_host *host = context;
+    report(&host->report, REPORT_WARNING,
+           "the cluster has other users than %s, and they stay in force; ACL LOAD at this node replaces them",
+           host->options.acl_file != NULL ? host->options.acl_file : "the `user` lines of the configuration");
+}
+
+static bool draw(uint8_t *out, size_t size)
+{
+    if (sodium_init() < 0)
+        return false;
+    randombytes_buf(out, size);
+    return true;
+}
+
+const struct front_users_host host_users_door = {file_read, file_write, keep, differ, draw};
+
+bool host_setting_is_user(const struct front_setting *setting)
+{
+    return strcmp(setting->name, "user") == 0;
+}
+
+bool host_names_users(const struct host_options *options)
+{
+    for (uint32_t i = 0; i < options->setting_count; i++)
+        if (host_setting_is_user(&options->settings[i]))
+            return true;
+    return options->acl_file != NULL && options->acl_file[0] != '\0';
+}
+
+int host_users_begin(struct real_host *host, char *why, size_t why_size)
+{
+    const struct host_options *options = &host->options;
+    for (uint32_t i = 0; i < options->setting_count; i++) {
+        char reason[512];
+        if (host_setting_is_user(&options->settings[i]) &&
+            !front_users_name(host->front, options->settings[i].value, reason, sizeof reason)) {
+            snprintf(why, why_size, "%s: %s", options->setting_places[i], reason);
+            return ERROR_INVALID;
+        }
+    }
+    if (!front_users_begin(host->front, options->acl_overwrite, why, why_size))
+        return ERROR_INVALID;
+    recall(host);
+    return OK;
+}

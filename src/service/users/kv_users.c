@@ -1,0 +1,174 @@
+/* The users as items of an own row: name, record (kv_users.h). */
+#include "service/users/kv_users.h"
+
+#include "service/kv/kv_value.h"
+
+bool users_append(struct buffer *list, struct span name, struct span text)
+{
+    uint8_t head[ARGUMENT_HEADER_SIZE + USERS_VERSION_SIZE] = {0};
+    store_u32(head, (uint32_t)(USERS_VERSION_SIZE + text.size));
+    return command_argument(list, name) && buffer_append(list, head, sizeof head) &&
+           buffer_append(list, text.data, text.size);
+}
+
+uint32_t users_count(struct span list)
+{
+    uint32_t count = 0;
+    bool has_default = false;
+    for (struct span last = span_string(""), name, text; list.size > 0; last = name, count++) {
+        if (list.size > USERS_BYTES_MAX || !users_next(&list, &name, &text) || user_name_check(name) != NULL ||
+            text.size > USER_SIZE_MAX || span_compare(last, name) >= 0)
+            return 0;
+        has_default |= span_equal(name, span_string(USER_DEFAULT));
+    }
+    return has_default ? count : 0;
+}
+
+uint64_t kv_users_version(void *self)
+{
+    struct kv_value row = kv_value_own(self, "users-version");
+    return items_count(&row.items) > 0 ? item_key_number(items_at(&row.items, 0).key, 0, USERS_VERSION_SIZE) : 0;
+}
+
+static void finish_change(struct kv_value *users)
+{
+    kv_value_done(users, NULL);
+    struct item_key version = {0};
+    item_key_add(&version, kv_users_version(users->kv) + 1, USERS_VERSION_SIZE);
+    struct kv_value row = kv_value_own(users->kv, "users-version");
+    items_clear(kv_value_edit(&row));
+    items_insert(kv_value_edit(&row), 0, &version, span_string(""));
+    kv_value_done(&row, NULL);
+}
+
+/* `text` has at most USER_SIZE_MAX bytes. Who is there already keeps its birth. */
+static void put(struct kv_value *users, struct span name, struct span text)
+{
+    struct item_key key = {.tail = name};
+    struct item old;
+    uint64_t rank;
+    bool there = items_search(&users->items, &key, &rank, &old) && old.value.size >= USERS_VERSION_SIZE;
+    uint8_t record[USERS_VERSION_SIZE + USER_SIZE_MAX];
+    store_u64(record, there ? load_u64(old.value.data) : kv_users_version(users->kv));
+    memcpy(record + USERS_VERSION_SIZE, text.data, text.size);
+    if (there)
+        items_assign(kv_value_edit(users), rank, span_of(record, USERS_VERSION_SIZE + text.size));
+    else
+        items_insert(kv_value_edit(users), rank, &key, span_of(record, USERS_VERSION_SIZE + text.size));
+}
+
+static size_t list_size_without(const struct kv_value *users, struct span name)
+{
+    size_t size = 0;
+    struct items_cursor cursor = items_from(&users->items, 0);
+    for (struct item user; items_next(&cursor, &user);)
+        size += span_equal(user.key, name) ? 0 : 2 * ARGUMENT_HEADER_SIZE + user.key.size + user.value.size;
+    return size;
+}
+
+void kv_users(struct kv_call *call)
+{
+    uint8_t version[USERS_VERSION_SIZE];
+    store_u64(version, kv_users_version(call->kv));
+    struct kv_value users = kv_value_own(call->kv, "users");
+    bool known = span_equal(kv_call_next(call), span_of(version, sizeof version));
+    struct buffer table;
+    buffer_init(&table, call->reply->heap);
+    bool whole = buffer_append(&table, version, sizeof version);
+    struct items_cursor cursor = items_from(&users.items, 0);
+    for (struct item user; whole && !known && items_next(&cursor, &user);)
+        whole = command_argument(&table, user.key) && command_argument(&table, user.value);
+    if (!kv_call_failed(call, whole ? NULL : KV_ERROR_MEMORY))
+        kv_call_bulk(call, buffer_span(&table));
+    buffer_free(&table);
+}
+
+/* False after an answered error. */
+static bool apply_rules(struct kv_call *call, struct user_draft *draft)
+{
+    while (kv_call_more(call)) {
+        struct span rule = kv_call_next(call);
+        const char *why = user_apply(draft, rule);
+        if (why == NULL)
+            continue;
+        char error[USER_ERROR_SIZE];
+        struct text line = text_begin(error, sizeof error);
+        user_rule_error(&line, rule, why);
+        return !kv_call_failed(call, error);
+    }
+    return true;
+}
+
+void kv_users_set(struct kv_call *call)
+{
+    struct user_draft draft = {.all_channels = kv_argument_is(kv_call_next(call), "allchannels")};
+    struct span name = kv_call_next(call);
+    if (kv_call_failed(call, user_name_check(name) != NULL || call->argc - 2 > USER_RULES_MAX ? KV_ERROR_SYNTAX : NULL))
+        return;
+    struct kv_value users = kv_value_own(call->kv, "users");
+    struct item old;
+    uint64_t rank;
+    if (items_search(&users.items, &(struct item_key){.tail = name}, &rank, &old))
+        user_draft_begin(&draft, span_from(old.value, USERS_VERSION_SIZE));
+    else
+        user_draft_begin(&draft, span_string(span_equal(name, span_string(USER_DEFAULT)) ? USER_DEFAULT_TEXT : ""));
+    if (!apply_rules(call, &draft))
+        return;
+    struct span text = span_of(draft.bytes, draft.size);
+    if (list_size_without(&users, name) + users_listed_size(name, text) > USERS_BYTES_MAX) {
+        kv_call_error(call, "ERR " USERS_TOO_LARGE);
+        return;
+    }
+    if (items_count(&users.items) == 0)
+        put(&users, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT));
+    put(&users, name, text);
+    finish_change(&users);
+    kv_call_ok(call);
+}
+
+void kv_users_delete(struct kv_call *call)
+{
+    for (struct span rest = call->rest, name; argument_next(&rest, &name);) {
+        if (span_equal(name, span_string(USER_DEFAULT))) {
+            kv_call_error(call, "ERR The 'default' user cannot be removed");
+            return;
+        }
+    }
+    struct kv_value users = kv_value_own(call->kv, "users");
+    int64_t count = 0;
+    for (uint64_t rank; kv_call_more(call);) {
+        if (items_search(&users.items, &(struct item_key){.tail = kv_call_next(call)}, &rank, NULL)) {
+            items_erase(kv_value_edit(&users), rank, 1);
+            count++;
+        }
+    }
+    if (count > 0)
+        finish_change(&users);
+    kv_call_count(call, count);
+}
+
+void kv_users_load(struct kv_call *call)
+{
+    struct span list = kv_call_next(call);
+    if (kv_call_failed(call, users_count(list) == 0 ? "ERR malformed list of users" : NULL))
+        return;
+    struct kv_value users = kv_value_own(call->kv, "users");
+    uint64_t count = 0;
+    for (struct span name, text; users_next(&list, &name, &text); count++) {
+        put(&users, name, text);
+        while (span_compare(items_at(&users.items, count).key, name) < 0)
+            items_erase(kv_value_edit(&users), count, 1);
+    }
+    if (items_count(&users.items) > count)
+        items_erase(kv_value_edit(&users), count, items_count(&users.items) - count);
+    finish_change(&users);
+    kv_call_ok(call);
+}
+
+void kv_users_seed(struct kv_call *call)
+{
+    if (kv_users_version(call->kv) == 0)
+        kv_users_load(call);
+    else
+        kv_call_null(call);
+}
