@@ -1,5 +1,6 @@
 /* Fuzzes stored traces: whatever the file holds, it is refused with a sentence that names a line, or it can be drawn in
- * every form and stored again, and what was stored is read back as the same. */
+ * every form and stored again, and what was stored is read back as the same. Journals that nodes send are merged too.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,8 @@
 #include "base/heap_system.h"
 #include "base/panic.h"
 #include "lab/diagram/diagram.h"
+#include "lab/trace/trace_journal.h"
+#include "lab/trace/trace_merge.h"
 #include "lab/trace/trace_shiviz.h"
 #include "lab/trace/trace_store.h"
 
@@ -46,6 +49,18 @@ static void draw(struct trace *trace)
     fclose(out);
 }
 
+static void merge(const struct trace *trace, struct span pages)
+{
+    struct trace whole;
+    struct trace_part parts[] = {{.node = 1, .trace = *trace, .zero_ns = -5}, {.node = 2}};
+    trace_init(&whole, trace->heap);
+    trace_init(&parts[1].trace, trace->heap);
+    (void)journal_read(&parts[1].trace, pages);
+    (void)trace_merge(&whole, parts, 2);
+    trace_free(&parts[1].trace);
+    trace_free(&whole);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct trace trace, copy;
@@ -67,6 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (trace_finish(&trace))
             draw(&trace);
     }
+    merge(&trace, span_of(data, size));
     trace_free(&trace);
     trace_free(&copy);
     heap_destroy_system(heap);

@@ -27,6 +27,7 @@ struct page {
 /* Of one member. */
 struct lane {
     uint32_t group, extensions;
+    uint32_t further_members;
     int64_t second, steps_left;
     uint64_t heard, heard_before; /* a bit for each type of message, in this second and the one before */
     struct trace open;            /* the page in the making */
@@ -165,12 +166,17 @@ static struct lane *lane_of(struct journal *journal, uint32_t group)
     return stillest;
 }
 
+static int64_t steps_a_second(const struct lane *lane)
+{
+    return JOURNAL_STEPS_A_SECOND + JOURNAL_STEPS_FURTHER * lane->further_members;
+}
+
 static void extend(struct lane *lane)
 {
     if (lane->steps_left > JOURNAL_STEPS_A_SECOND / 2 || lane->extensions == JOURNAL_EXTENSIONS_MAX)
         return;
     lane->extensions++;
-    lane->steps_left = JOURNAL_STEPS_A_SECOND;
+    lane->steps_left = steps_a_second(lane);
 }
 
 static void take(struct journal *journal, const struct event *event)
@@ -182,6 +188,7 @@ static void take(struct journal *journal, const struct event *event)
     if (journal->member == NULL)
         return;
     lane->steps_left--;
+    lane->further_members = journal->spec->member_count > 3 ? journal->spec->member_count - 3 : 0;
     if (event->kind == EVENT_START)
         trace_add_mark(&lane->open, event->now_ns, journal->node, WORLD_MARK_UP, "starts");
     trace_add_event(&lane->open, event->now_ns, journal->node, journal->spec, event);
@@ -203,7 +210,7 @@ void journal_event(struct journal *journal, uint32_t group, const struct event *
     journal->event = event;
     if (lane->second != event->wall_ns / NS_PER_S) {
         lane->second = event->wall_ns / NS_PER_S;
-        lane->steps_left = JOURNAL_STEPS_A_SECOND;
+        lane->steps_left = steps_a_second(lane);
         lane->extensions = 0;
         lane->heard_before = lane->heard;
         lane->heard = 0;

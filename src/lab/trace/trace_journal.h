@@ -18,7 +18,8 @@ enum {
     JOURNAL_SECONDS_MAX = 600,
     JOURNAL_BYTES_MAX = 4 << 20,   /* of all pages */
     JOURNAL_HEAP_BYTES = 12 << 20, /* that it needs */
-    JOURNAL_STEPS_A_SECOND = 160,  /* of a member */
+    JOURNAL_STEPS_A_SECOND = 160,  /* of one of three members */
+    JOURNAL_STEPS_FURTHER = 40,    /* for each further member, which answers heartbeats too */
     JOURNAL_EXTENSIONS_MAX = 4,    /* by as many again, in a second */
 };
 
