@@ -14,6 +14,8 @@ enum {
     DISK_REMEMBERED_MS = 600000, /* an idle disk is judged by its last writes for so long */
     ROOM_LITTLE_PERCENT = 10,
     ROOM_AMPLE_GIB = 4,
+    LOG_ROOM_MIN = 1 << 20,
+    SEGMENT_BYTES = 8 << 20,
     DAY_S = 86400,
     CERTIFICATE_DAYS = 14,
 };
@@ -71,9 +73,11 @@ static void look_at_room(json_t *found, const json_t *node, uint32_t id)
     double free_bytes = figure(node, "disk.free_bytes"), bytes = figure(node, "disk.bytes");
     double little_bytes = fmin(bytes * ROOM_LITTLE_PERCENT / 100, ROOM_AMPLE_GIB * 0x1p30);
     bool for_checkpoint = !(free_bytes < figure(node, "info.used_memory_dataset"));
-    if (figure_holds(node, "disk.full"))
+    /* A log that refuses what does not fit keeps its last bytes for ever. */
+    bool at_its_end = figure(node, "disk.log_room_bytes") < LOG_ROOM_MIN && free_bytes < SEGMENT_BYTES;
+    if (figure_holds(node, "disk.full") || at_its_end)
         finding_add(found, FINDING_FULL_DIRECTORY, id,
-                    "node %u takes no writes: there is no room in %.300s (%s free)\n"
+                    "node %u refuses writes: there is no room in %.300s (%s free)\n"
                     "Make room on that file system, or lift its quota or ulimit -f; the node goes on by itself. Delete "
                     "none of its files.",
                     id, directory, amount_of_bytes(free_bytes).text);

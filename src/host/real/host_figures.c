@@ -18,6 +18,7 @@ static void print_disk(const struct real_host *host, struct buffer *out)
                 host->full_told ? "true" : "false");
     front_print(out, ",\"written_bytes\":%" PRIu64 ",\"waiting_us\":%" PRId64, node_wal_counters(host->node)->bytes,
                 counters->awaited_ns != 0 ? (now_ns - counters->awaited_ns) / NS_PER_US : 0);
+    front_print(out, ",\"log_room_bytes\":%" PRIu64, node_log_room(host->node));
     front_print_durations(out, "writes", &counters->writes, now_ns);
     front_print(out, "}");
 }
