@@ -131,7 +131,7 @@ function linkTable(links) {
 }
 
 function slowTable(commands) {
-  return table(commands, "None took longer than slowlog-log-slower-than.", {
+  return table(commands, "SLOWLOG shows none.", {
     when: (slow) => moment(slow.time_s),
     node: (slow) => slow.node,
     took: (slow) => duration(slow.took_us),

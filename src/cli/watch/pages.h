@@ -14,6 +14,7 @@ struct page {
     FILE *out;
     const char *type; /* plain text, unless the page says otherwise */
     struct look look; /* at the own node, just now */
+    sem_t *held;      /* until the page is sent; NULL: none */
 };
 
 typedef unsigned page_writer(struct page *page);

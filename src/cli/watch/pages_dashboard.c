@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/resource.h>
+#include <time.h>
 
 #include "base/error.h"
 #include "cli/watch/dashboard_files.h"
@@ -13,7 +14,7 @@
 #include "front/front_text.h"
 #include "lab/trace/trace_journal.h"
 
-enum { TIMEOUT_MS = 1500, DIAGRAM_SECONDS = 180, DIAGRAM_NICENESS = 10 };
+enum { TIMEOUT_MS = 1500, TURN_S = 5, DIAGRAM_SECONDS = 180, DIAGRAM_NICENESS = 5 };
 
 static const char HTML[] = "text/html; charset=utf-8";
 
@@ -66,6 +67,11 @@ static unsigned refuse_for(struct page *page, int error, const char *why)
     return page_refuse(page, MHD_HTTP_UNAUTHORIZED, why);
 }
 
+static bool wait_for_turn(sem_t *turns)
+{
+    return sem_timedwait(turns, &(struct timespec){.tv_sec = time(NULL) + TURN_S}) == 0;
+}
+
 typedef unsigned survey_writer(struct page *page, const struct surveyor *surveyor, const json_t *nodes);
 
 static unsigned with_survey(struct page *page, survey_writer *write)
@@ -74,6 +80,8 @@ static unsigned with_survey(struct page *page, survey_writer *write)
         return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
     if (objection(page) != NULL)
         return page_refuse(page, MHD_HTTP_FORBIDDEN, objection(page));
+    if (!wait_for_turn(&page->watch->surveys))
+        return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "too many dashboards ask this node at once: use another");
     char why[SURVEY_WHY_SIZE], *password = NULL;
     char *user = MHD_basic_auth_get_username_password(page->connection, &password);
     struct entrance *entrance = &page->look.entrance;
@@ -81,6 +89,7 @@ static unsigned with_survey(struct page *page, survey_writer *write)
     struct surveyor surveyor = {&entrance->reach, user, password, TIMEOUT_MS};
     json_t *nodes;
     int error = survey_cluster(&surveyor, entrance->address, &nodes, why);
+    sem_post(&page->watch->surveys);
     unsigned status = error == OK ? write(page, &surveyor, nodes) : refuse_for(page, error, why);
     json_decref(nodes);
     if (password != NULL)
@@ -146,12 +155,12 @@ static unsigned write_diagram(struct page *page, const struct surveyor *surveyor
         snprintf(why, sizeof why, "seconds takes a number from 1 to %d", JOURNAL_SECONDS_MAX);
         return page_refuse(page, MHD_HTTP_BAD_REQUEST, why);
     }
-    if (atomic_exchange(&page->watch->drawing, true))
+    if (!wait_for_turn(&page->watch->diagrams))
         return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "a node draws one diagram at a time: reload in a moment");
+    page->held = &page->watch->diagrams;
     (void)setpriority(PRIO_PROCESS, 0, DIAGRAM_NICENESS); /* under Linux, of this thread alone */
     int error = recent_diagram_write(page->out, surveyor, nodes, group != NULL ? group : "default", (uint32_t)seconds,
                                      why);
-    atomic_store(&page->watch->drawing, false);
     if (error != OK)
         return refuse_for(page, error, why);
     page->type = HTML;

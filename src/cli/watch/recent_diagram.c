@@ -129,6 +129,24 @@ static void set_title(struct drawing *drawing, const json_t *group)
     trace_set_title(&drawing->whole, title, figure_text(group, "protocol"));
 }
 
+static int draw(FILE *out, const struct surveyor *surveyor, const json_t *nodes, const json_t *group, uint32_t seconds,
+                char *why)
+{
+    struct heap *heap = heap_create_system((size_t)RECENT_HEAP_MIB << 20);
+    if (heap == NULL)
+        return ERROR_NO_MEMORY;
+    struct drawing drawing = {surveyor, figure_id(group, "group"), seconds,
+                              .zero_ns = clock_monotone_ns() - seconds * NS_PER_S};
+    trace_init(&drawing.whole, heap);
+    set_title(&drawing, group);
+    int error = fetch_all(&drawing, nodes, why);
+    if (error == OK && (!read_all(&drawing) || !trace_merge(&drawing.whole, drawing.parts, drawing.count) ||
+                        diagram_write_html(&drawing.whole, out) != DIAGRAM_OK))
+        error = ERROR_NO_MEMORY;
+    heap_destroy_system(heap);
+    return error;
+}
+
 int recent_diagram_write(FILE *out, const struct surveyor *surveyor, const json_t *nodes, const char *name,
                          uint32_t seconds, char why[SURVEY_WHY_SIZE])
 {
@@ -137,21 +155,11 @@ int recent_diagram_write(FILE *out, const struct surveyor *surveyor, const json_
         snprintf(why, SURVEY_WHY_SIZE, "no node that answers has a group of that name; GROUP.LIST names them");
         return ERROR_NOT_FOUND;
     }
-    struct drawing drawing = {surveyor, figure_id(group, "group"), seconds,
-                              .zero_ns = clock_monotone_ns() - seconds * NS_PER_S};
-    struct heap *heap = heap_create_system((size_t)RECENT_HEAP_MIB << 20);
     int error = ERROR_NO_MEMORY;
-    if (heap != NULL) {
-        trace_init(&drawing.whole, heap);
-        set_title(&drawing, group);
-        error = fetch_all(&drawing, nodes, why);
-    }
-    if (error == OK && (!read_all(&drawing) || !trace_merge(&drawing.whole, drawing.parts, drawing.count) ||
-                        diagram_write_html(&drawing.whole, out) != DIAGRAM_OK))
-        error = ERROR_NO_MEMORY;
+    for (; error == ERROR_NO_MEMORY && seconds > 0 && !ferror(out); seconds /= 3)
+        error = draw(out, surveyor, nodes, group, seconds, why);
     if (error == ERROR_NO_MEMORY)
-        snprintf(why, SURVEY_WHY_SIZE, "there is no memory for this diagram (it may take %d MiB): try ?seconds=%u",
-                 RECENT_HEAP_MIB, seconds / 3 + 1);
-    heap_destroy_system(heap);
+        snprintf(why, SURVEY_WHY_SIZE, "there is no memory for a diagram, which takes up to %d MiB: ask another node",
+                 RECENT_HEAP_MIB);
     return error;
 }

@@ -9,8 +9,10 @@
 
 #include "base/error.h"
 #include "cli/watch/pages.h"
+#include "host/real/process.h"
 
 enum { CONNECTIONS_MAX = 64, CONNECTIONS_OF_ONE_MAX = 32, IDLE_S = 10, STACK_BYTES = 1 << 20 };
+enum { SURVEYS_MAX = 4, DIAGRAMS_MAX = 1, DESCRIPTORS_A_SURVEY = 16 };
 
 static const struct {
     const char *path;
@@ -53,13 +55,14 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
                                   const char *method, const char *version, const char *upload, size_t *upload_size,
                                   void **own)
 {
-    (void)version, (void)upload, (void)upload_size, (void)own;
+    (void)version, (void)upload, (void)upload_size;
     char *body = NULL;
     size_t size = 0;
     struct page page = {context, connection, open_memstream(&body, &size), .type = "text/plain; charset=utf-8"};
     if (page.out == NULL)
         return MHD_NO;
     unsigned status = write_page(&page, method, path);
+    *own = page.held;
     struct MHD_Response *response = fclose(page.out) == 0
                                         ? MHD_create_response_from_buffer(size, body, MHD_RESPMEM_MUST_FREE)
                                         : NULL;
@@ -71,6 +74,13 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     enum MHD_Result result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);
     return result;
+}
+
+static void on_sent(void *context, struct MHD_Connection *connection, void **own, enum MHD_RequestTerminationCode how)
+{
+    (void)context, (void)connection, (void)how;
+    if (*own != NULL)
+        sem_post(*own);
 }
 
 /* 0, or an errno. Signals stay with the loop's thread. */
@@ -88,6 +98,7 @@ static int start(struct watch *watch)
         {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_OF_ONE_MAX, NULL},
         {MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, NULL},
         {MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, NULL},
+        {MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)on_sent, NULL},
         {MHD_OPTION_END, 0, NULL},
     };
     watch->daemon = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC, 0,
@@ -124,6 +135,9 @@ int watch_open(struct watch *watch, const struct host_options *options, bool at_
     watch->lookout = lookout_create(options->listen);
     if (watch->lookout == NULL)
         return ERROR_NO_MEMORY;
+    process_keep_descriptors(CONNECTIONS_MAX + SURVEYS_MAX * DESCRIPTORS_A_SURVEY);
+    sem_init(&watch->surveys, 0, SURVEYS_MAX);
+    sem_init(&watch->diagrams, 0, DIAGRAMS_MAX);
     if (at_once)
         (void)start(watch); /* the process that this one takes over from may still have the port */
     return OK;

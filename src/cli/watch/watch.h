@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_WATCH_H
 #define LOCKSTEP_CLI_WATCH_WATCH_H
 
-#include <stdatomic.h>
+#include <semaphore.h>
 
 #include "cli/watch/lookout.h"
 #include "cli/watch/node_journal.h"
@@ -14,8 +14,8 @@ struct watch {
     struct lookout *lookout; /* NULL: there is no --http-port */
     struct socket_address address;
     struct MHD_Daemon *daemon;
-    int listener; /* once the daemon has given it back; else -1 */
-    atomic_bool drawing;
+    int listener;            /* once the daemon has given it back; else -1 */
+    sem_t surveys, diagrams; /* that may begin: the ones take descriptors, the others memory until they are sent */
 };
 
 /* Before the host is made; `at_once`: probes are answered while it reads its data. The options are borrowed. 0,

@@ -64,6 +64,13 @@ void process_look(struct front_process *out)
  * never less than a node alone needs: without a descriptor for its log it would stop. */
 enum { DESCRIPTORS_OWN_MIN = 96, DESCRIPTORS_OWN_MAX = 256 };
 
+static uint32_t descriptors_kept;
+
+void process_keep_descriptors(uint32_t count)
+{
+    descriptors_kept = count;
+}
+
 uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
 {
     struct rlimit files;
@@ -72,6 +79,7 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
     uint64_t own = half < DESCRIPTORS_OWN_MIN   ? DESCRIPTORS_OWN_MIN
                    : half < DESCRIPTORS_OWN_MAX ? half
                                                 : DESCRIPTORS_OWN_MAX;
+    own += descriptors_kept;
     uint64_t left = *limit > own ? *limit - own : 1;
     return wanted < left ? wanted : (uint32_t)left;
 }

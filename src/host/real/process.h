@@ -11,6 +11,8 @@ void process_look(struct front_process *out);
 /* How many of `wanted` clients may connect so that peers and files still find descriptors under the process's limit,
  * which is at `limit` then. */
 uint32_t process_clients_max(uint32_t wanted, uint64_t *limit);
+/* So many more are kept from clients, for something else in this process. Before its node is made. */
+void process_keep_descriptors(uint32_t count);
 
 /* Address space that this process may still take; UINT64_MAX: nobody limits it. */
 uint64_t process_address_space(void);
