@@ -1,0 +1,48 @@
+# Alert rules for Prometheus. They expect the job `lockstep`, which scrapes the --http-port of every node.
+groups:
+  - name: lockstep
+    rules:
+      - alert: LockstepNodeDown
+        expr: up{job="lockstep"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer: start it again, or see whether its disk hangs"
+      - alert: LockstepCritical
+        expr: lockstep_findings{severity="critical"} > 0
+        for: 1m
+        annotations:
+          summary: "{{ $labels.kind }} at {{ $labels.instance }}: lockstep doctor says what to do"
+      - alert: LockstepWarning
+        expr: lockstep_findings{severity="warning"} > 0
+        for: 10m
+        annotations:
+          summary: "{{ $labels.kind }} at {{ $labels.instance }}: lockstep doctor says what to do"
+      - alert: LockstepManyElections
+        expr: changes(lockstep_term[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} keeps electing: look for a slow disk or a gray peer"
+      - alert: LockstepRestarts
+        expr: resets(lockstep_uptime_seconds[15m]) > 2
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting: its log says why"
+      - alert: LockstepSlowWrites
+        expr: histogram_quantile(0.99, rate(lockstep_wal_fsync_duration_seconds_bucket[5m])) > 0.128
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "one durable write in a hundred is slow at {{ $labels.instance }}: see what else uses its disk"
+      - alert: LockstepDiskFillsUp
+        expr: predict_linear(lockstep_disk_free_bytes[1h], 4 * 3600) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} will be full within four hours: make room"
+      - alert: LockstepIndeterminateAnswers
+        expr: rate(lockstep_requests_indeterminate_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "clients of {{ $labels.instance }} do not learn what became of their writes: run lockstep doctor"
