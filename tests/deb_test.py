@@ -21,7 +21,7 @@ from pathlib import Path
 import machines
 
 SOURCE = Path(__file__).resolve().parent.parent
-STEP = re.compile(r"^<!-- [^\n]*deb_test.py on (each|the first|the client's) machine -->\n```sh\n(.*?)^```$", re.M | re.S)
+STEP = re.compile(r"deb_test.py on (each|the first|the client's) machine -->\n```sh\n(.*?)^```$", re.M | re.S)
 SCP = re.compile(r"^scp (.*) 10\.0\.0\.(\d):(\S+)$", re.M)
 INSTALL = "apt-get install -y --reinstall ./lockstep_*.deb"
 ASK = "redis-cli -e -p 7001"
@@ -83,9 +83,10 @@ def a_wrong_line_is_named(machine):
 
 
 def the_service_is_confined(machine):
-    machine.run(f"""printf 'listen 0.0.0.0:7001\nprotected-mode no\n' >/etc/lockstep/conf.d/open.conf
+    machine.run(f"""printf 'listen 0.0.0.0:7001\nprotected-mode no\nhttp-port 8081\n' >/etc/lockstep/conf.d/all.conf
         systemctl enable --now lockstep; {ASK} PING""")
     machine.insist(f"""{ASK} EVAL 'return redis.call("SET", KEYS[1], "yes")' 1 kept""")
+    machine.insist("curl --fail --silent http://127.0.0.1:8081/readyz")
     assert machine.run("systemd-analyze verify --recursive-errors=no lockstep.service") == ""
     machine.run("systemd-analyze security --threshold=16 lockstep")
     process = f"/proc/{service(machine, 'MainPID')}"
