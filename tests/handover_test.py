@@ -172,6 +172,28 @@ class Alone(Case):
         self.assert_closed(wire)
         self.assertEqual(self.wire().ask("INCR n"), 1)
 
+    def test_a_login_holds_as_long_as_its_password(self):
+        anonymous = self.wire()
+        anonymous.ask("PING")
+        self.take_over("--requirepass", "one")
+        self.assert_closed(anonymous)
+        known, stranger = self.wire(), self.wire()
+        known.ask("AUTH one")
+        stranger.ask("AUTH wrong")
+        self.take_over("--requirepass", "one")
+        self.assertEqual(known.ask("INCR n"), 1)
+        self.assertIn("NOAUTH", stranger.ask("INCR n"))
+        self.take_over("--requirepass", "two")
+        self.assert_closed(known)
+
+    def test_the_http_port_comes_back(self):
+        self.arguments += ["--http-port", str(self.port + 2)]
+        wire = self.wire()
+        for restart in self.take_over, self.take_over, lambda: refused(*self.arguments, "--take-over", "--keys", "x"):
+            restart()
+            wire.ask("INCR n")
+            self.assertIn(b" 200 ", self.wire(self.port + 2).send("GET /livez HTTP/1.0", "").file.readline())
+
     def test_tls_closes_between_requests(self):
         keys = os.path.join(self.folder, "tls")
         run("certificates", "--dir", keys)
@@ -248,6 +270,9 @@ class InCluster(Case):
         subscriber.read()
         other.ask("PUBLISH a before", "XADD s 1-1 f v")
         watcher.ask("WATCH k", "MULTI", "SET k mine")
+        users = {name: self.wire(node.port) for name in ("narrowed", "replaced", "deleted")}
+        for name, wire in users.items():
+            self.assertEqual(wire.ask(f"ACL SETUSER {name} on >old ~* +@all", f"AUTH {name} old"), "OK")
         reader.send("XREAD BLOCK 0 STREAMS none s $ $")
         popper.send("BLPOP jobs 0")
         leaver.send("BLPOP left 0")
@@ -257,10 +282,17 @@ class InCluster(Case):
         leaver.close()
         early = self.wire(node.port).send("PING")
         other.ask("PUBLISH pq between", "XADD s 2-2 f v", "RPUSH jobs 1 2", "RPUSH left 1", "SET k theirs")
+        other.ask("ACL SETUSER narrowed -incr", "ACL DELUSER replaced deleted", "ACL SETUSER replaced on >new ~* +@all")
+        for wire in users.values():
+            wire.send("INCR forbidden")
         manager.start("--protocol", "paxos")
         self.assertEqual(manager.process.returncode, 1)
         manager.start()
         self.assertEqual(manager.store, [])
+        self.assertRegex(users["narrowed"].read(), "NOPERM.* narrowed ")
+        self.assert_closed(users["replaced"])
+        self.assert_closed(users["deleted"])
+        self.assertIsNone(other.ask("GET forbidden"))
         self.assertEqual([early.read(), popper.read(), watcher.ask("EXEC")], ["PONG", ["jobs", "1"], None])
         self.assertEqual(reader.read(), [["s", [["2-2", ["f", "v"]]]]])
         self.assertEqual([subscriber.read()[-1] for _ in range(2)], ["before", "between"])

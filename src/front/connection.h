@@ -121,6 +121,7 @@ struct login {
     struct known_user *user; /* rights/rights.h; never NULL */
     char *name;              /* NULL: "default" */
     bool on_trial;           /* the users were not confirmed when it gave the password of this hash */
+    bool carried;            /* from an earlier process */
     uint8_t hash[USER_HASH_SIZE];
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
     int64_t until_ns;

@@ -133,13 +133,11 @@ void *connection_host_data(const struct connection *connection);
  * the node, and need no login. */
 void connection_share(struct connection *connection);
 
-/* Has it proved to be its user? */
-bool connection_logged_in(const struct connection *connection);
 /* A zero follows it. */
 struct span connection_user(const struct connection *connection);
-/* Logs it in without a password, since it has proved that to an earlier process. False: there is no such user, or it
+/* Logs it in by the hash of the password that it gave to an earlier process. False: that does not hold, or the user
  * may not do what the connection does; close it. One that turns out so later is closed then. */
-bool connection_log_in(struct connection *connection, struct span user);
+bool connection_log_in(struct connection *connection, struct span user, struct span hash);
 
 /* Bytes have arrived. They are consumed or kept; the caller's buffer is free afterwards. */
 void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size);

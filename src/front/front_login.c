@@ -2,7 +2,7 @@
  *
  * requirepass is one more password of the user "default", at this node alone, and outweighs its nopass. Who was logged
  * in, or came when there was no password, stays so when passwords change. Only a login by users that the cluster had
- * not yet confirmed is judged again. */
+ * not yet confirmed, or at an earlier process, is judged again. */
 #include "front/front_internal.h"
 #include "front/front_text.h"
 
@@ -118,23 +118,18 @@ bool front_login_review(struct connection *connection)
     struct login *login = &connection->login;
     if (login->on_trial && !admits(connection->front, login->user, login->hash)) {
         log_out(connection);
-        return connection->listener == NULL && !front_multi_open(connection);
+        return !login->carried && connection->listener == NULL && !front_multi_open(connection);
     }
     login->on_trial = login->on_trial && !connection->front->rights.confirmed;
     return true;
 }
 
-bool connection_logged_in(const struct connection *connection)
+bool connection_log_in(struct connection *connection, struct span user, struct span hash)
 {
-    return (connection->lacks & LACKS_LOGIN) == 0 && !connection->login.on_trial;
-}
-
-bool connection_log_in(struct connection *connection, struct span user)
-{
-    if (user_name_check(user) != NULL || !name_take(connection, user))
+    struct known_user *known = rights_user(connection->front, user);
+    if (known == NULL || hash.size != USER_HASH_SIZE || !welcome(connection, known, hash.data))
         return false;
-    connection->lacks &= (uint8_t)~LACKS_LOGIN;
-    connection->login.on_trial = false;
+    connection->login.on_trial = connection->login.carried = true;
     return rights_review(connection);
 }
 

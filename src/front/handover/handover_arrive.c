@@ -1,8 +1,8 @@
 /* Unpacked connections go on (handover.h).
  *
- * They wait until the node has a leader and the state that they have seen, so that they are not refused for its start,
- * and no READONLY read goes back in time. Listeners hear meanwhile. The group has forgotten their subscriptions with
- * the former start, and is told them again, unknown to the client. */
+ * They wait until the node has a leader, the users and the state that they have seen, so that they are not refused for
+ * its start, and no READONLY read goes back in time. Listeners hear meanwhile. The group has forgotten their
+ * subscriptions with the former start, and is told them again, unknown to the client. */
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/handover/handover.h"
@@ -64,8 +64,8 @@ static bool waits_for_node(struct front *front)
     if (behind != handover->behind)
         handover->patience_ns = front->now_ns + PATIENCE_NS;
     handover->behind = behind;
-    bool ready = behind == 0 && node_group_status(front->node, 0, &status) && status.member.orderer != 0 &&
-                 node_directory(front->node)->version >= handover->directory_version;
+    bool ready = behind == 0 && front->rights.confirmed && node_group_status(front->node, 0, &status) &&
+                 status.member.orderer != 0 && node_directory(front->node)->version >= handover->directory_version;
     return !ready && front->now_ns < handover->patience_ns;
 }
 

@@ -118,19 +118,16 @@ static void packing_listener(struct packing *packing, struct connection *connect
     tracking->stamp = ++connection->front->listening.stamps;
 }
 
-/* Last, since what it listens to is held against its user's rights. No password is packed. */
+/* Last, since what it listens to is held against its user's rights. The name alone would not do: it may have gone to
+ * somebody else between the two processes. */
 static void packing_login(struct packing *packing, struct connection *connection)
 {
-    bool proved = packing_flag(packing, connection_logged_in(connection));
-    struct span user = packing_bytes(packing, connection_user(connection));
-    if (!reads(packing) || packing->failed)
+    if (!packing_flag(packing, (connection->lacks & LACKS_LOGIN) == 0))
         return;
-    if (proved)
-        packing->failed = !connection_log_in(connection, user);
-    else /* it goes on as a new connection would, if that is the same to it */
-        packing->failed = !span_equal(user, connection_user(connection)) ||
-                          (front_login_missing(connection) &&
-                           (connection->listener != NULL || connection->transaction != NULL));
+    struct span user = packing_bytes(packing, connection_user(connection));
+    struct span hash = packing_bytes(packing, span_of(connection->login.hash, USER_HASH_SIZE));
+    if (reads(packing) && !packing->failed)
+        packing->failed = !connection_log_in(connection, user, hash);
 }
 
 void packing_connection(struct packing *packing, struct connection *connection)
