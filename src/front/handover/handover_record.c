@@ -94,12 +94,12 @@ static void packing_transaction(struct packing *packing, struct connection *conn
 
 /* ---- listening. Tracked keys were invalidated. ---- */
 
-static void packing_roster(struct packing *packing, struct connection *connection, unsigned kind)
+static void packing_audience(struct packing *packing, struct connection *connection, unsigned kind)
 {
-    uint64_t count = packing_number(packing, listener_count(connection, kind), kind > ROSTER_PREFIXES ? 1 : UINT32_MAX);
+    uint64_t count = packing_number(packing, listener_count(connection, kind), kind > AUDIENCE_PREFIXES ? 1 : UINT32_MAX);
     for (uint32_t place = 0; place < count && !packing->failed; place++) {
         struct span name = span_string("");
-        if (kind <= ROSTER_PREFIXES)
+        if (kind <= AUDIENCE_PREFIXES)
             name = packing_bytes(packing, reads(packing) ? name : listener_name(connection, kind, place));
         if (reads(packing) && !listener_join(connection, kind, name))
             packing->failed = true;
@@ -108,9 +108,9 @@ static void packing_roster(struct packing *packing, struct connection *connectio
 
 static void packing_listener(struct packing *packing, struct connection *connection)
 {
-    for (unsigned kind = 0; kind < ROSTER_KINDS; kind++)
-        packing_roster(packing, connection, kind);
-    if (listener_count(connection, ROSTER_TRACKERS) == 0)
+    for (unsigned kind = 0; kind < AUDIENCE_KINDS; kind++)
+        packing_audience(packing, connection, kind);
+    if (listener_count(connection, AUDIENCE_TRACKERS) == 0)
         return;
     struct tracking *tracking = &connection->listener->tracking;
     tracking->flags = (unsigned)packing_number(packing, tracking->flags, 2 * TRACKING_BROKEN - 1) | TRACKING_ON;

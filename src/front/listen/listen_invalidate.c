@@ -54,32 +54,32 @@ static bool is_spared(const struct connection *connection, const struct connecti
 
 void listen_track(struct connection *asker, struct span key)
 {
-    const struct roster_entry entry = {key, asker->place, listener_tracking(asker).stamp};
-    if (entry.stamp != 0 && !roster_add(&asker->front->listening.keys, &entry))
+    const struct audience_entry entry = {key, asker->place, listener_tracking(asker).stamp};
+    if (entry.stamp != 0 && !audience_add(&asker->front->listening.keys, &entry))
         connection_end(asker);
 }
 
 void listen_invalidate(struct front *front, struct span key, const struct connection *writer)
 {
-    struct roster *keys = &front->listening.keys;
+    struct audience *keys = &front->listening.keys;
     while (keys->name_count > 0) {
-        struct roster_walk walk = roster_under(keys, key);
-        struct roster_entry entry;
-        if (!roster_next(&walk, &entry))
+        struct audience_walk walk = audience_under(keys, key);
+        struct audience_entry entry;
+        if (!audience_next(&walk, &entry))
             return;
         struct connection *connection = front->places[entry.place].connection;
         if (connection != NULL && listener_tracking(connection).stamp == entry.stamp && !is_spared(connection, writer))
             invalidate(connection, &key);
-        roster_remove(keys, key, entry.place);
+        audience_remove(keys, key, entry.place);
     }
 }
 
 void listen_invalidate_all(struct front *front)
 {
-    struct roster_walk walk = roster_from(&front->listening.rosters[ROSTER_TRACKERS], 0);
-    for (struct roster_entry entry; roster_next(&walk, &entry);)
+    struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_TRACKERS], 0);
+    for (struct audience_entry entry; audience_next(&walk, &entry);)
         invalidate(front->places[entry.place].connection, NULL);
-    roster_clear(&front->listening.keys);
+    audience_clear(&front->listening.keys);
 }
 
 void listen_unnoticed(struct connection *asker, uint32_t sequence)
@@ -115,8 +115,8 @@ static uint64_t keys_under(const struct known_user *user, struct span prefix, st
 
 void listen_broadcast(struct front *front, struct span notices, unsigned kinds, const struct connection *writer)
 {
-    struct roster_walk walk = roster_from(&front->listening.rosters[ROSTER_PREFIXES], 0);
-    for (struct roster_entry entry; kinds != 0 && roster_next(&walk, &entry);) {
+    struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_PREFIXES], 0);
+    for (struct audience_entry entry; kinds != 0 && audience_next(&walk, &entry);) {
         struct connection *connection = front->places[entry.place].connection;
         unsigned told = is_spared(connection, writer) ? kinds & ~(1u << NOTICE_WRITTEN) : kinds;
         uint64_t count = keys_under(connection->login.user, entry.name, notices, told, NULL);
@@ -141,11 +141,11 @@ void listen_keys_trim(struct front *front)
 {
     struct listening *listening = &front->listening;
     for (int i = 0; i < TRIMMED_A_TURN_MAX && listen_keys_over(front); i++) {
-        uint64_t rank = hash_mix(front->options.seed, listening->keys_evicted++) % roster_count(&listening->keys);
-        struct roster_walk walk = roster_from(&listening->keys, rank);
-        struct roster_entry victim;
+        uint64_t rank = hash_mix(front->options.seed, listening->keys_evicted++) % audience_count(&listening->keys);
+        struct audience_walk walk = audience_from(&listening->keys, rank);
+        struct audience_entry victim;
         buffer_clear(&front->text);
-        if (roster_next(&walk, &victim) && buffer_append(&front->text, victim.name.data, victim.name.size))
+        if (audience_next(&walk, &victim) && buffer_append(&front->text, victim.name.data, victim.name.size))
             listen_invalidate(front, buffer_span(&front->text), NULL);
         else
             listen_invalidate_all(front);

@@ -13,7 +13,7 @@ enum front_outcome front_monitor(struct front_call *call)
     const char *error = listen_refusal(connection);
     if (error != NULL)
         return front_group_error(call, error);
-    if (listener_count(connection, ROSTER_MONITORS) == 0 && listener_join(connection, ROSTER_MONITORS, span_string("")))
+    if (listener_count(connection, AUDIENCE_MONITORS) == 0 && listener_join(connection, AUDIENCE_MONITORS, span_string("")))
         connection_answer_new(connection, span_string("+OK\r\n"));
     return FRONT_DONE;
 }
@@ -46,8 +46,8 @@ static void line_add(struct front *front, struct span word)
 static void line_end(struct front *front)
 {
     (void)buffer_append(&front->listening.push, "\r\n", 2);
-    struct roster_walk walk = roster_from(&front->listening.rosters[ROSTER_MONITORS], 0);
-    for (struct roster_entry entry; roster_next(&walk, &entry);)
+    struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_MONITORS], 0);
+    for (struct audience_entry entry; audience_next(&walk, &entry);)
         listener_push(front->places[entry.place].connection, buffer_span(&front->listening.push));
 }
 

@@ -2,12 +2,12 @@
  * hands nothing in, and leaves the front's shared buffers alone. */
 #include "front/front_internal.h"
 
-static void cut_all(struct front *front, enum roster_kind kind)
+static void cut_all(struct front *front, enum audience_kind kind)
 {
     for (;;) {
-        struct roster_walk walk = roster_from(&front->listening.rosters[kind], 0);
-        struct roster_entry entry;
-        if (!roster_next(&walk, &entry))
+        struct audience_walk walk = audience_from(&front->listening.audiences[kind], 0);
+        struct audience_entry entry;
+        if (!audience_next(&walk, &entry))
             return;
         struct connection *connection = front->places[entry.place].connection;
         for (unsigned topics = 0; topics < TOPIC_KINDS; topics++)
@@ -72,8 +72,8 @@ void listen_noticed(void *context, const struct notices *notices, uint32_t origi
         listener_defer(asker, sequence);
     if (notices->missed) {
         listen_invalidate_all(front);
-        cut_all(front, ROSTER_SUBSCRIBERS);
-        cut_all(front, ROSTER_MONITORS);
+        cut_all(front, AUDIENCE_SUBSCRIBERS);
+        cut_all(front, AUDIENCE_MONITORS);
         return;
     }
     tell_in_order(front, notices->list, asker);

@@ -1,4 +1,4 @@
-/* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the rosters follow
+/* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the audiences follow
  * as these are delivered: so just those get a message whom its PUBLISH has counted. */
 #include "front/front_group.h"
 #include "front/front_text.h"
@@ -33,9 +33,9 @@ static struct span message_of(struct front *front, const struct command *notice,
 static void tell_patterns(struct front *front, const struct command *notice)
 {
     struct span channel = notice_argument(notice, 0), pattern = {0}, message = {0};
-    struct roster_walk walk = roster_from(&front->listening.rosters[TOPIC_PATTERN], 0);
+    struct audience_walk walk = audience_from(&front->listening.audiences[TOPIC_PATTERN], 0);
     bool matches = false;
-    for (struct roster_entry entry; roster_next(&walk, &entry);) {
+    for (struct audience_entry entry; audience_next(&walk, &entry);) {
         if (pattern.data == NULL || !span_equal(pattern, entry.name)) {
             pattern = entry.name;
             matches = kv_glob_match(pattern, channel);
@@ -49,9 +49,9 @@ static void tell_patterns(struct front *front, const struct command *notice)
 
 void listen_message(struct front *front, const struct command *notice)
 {
-    struct roster_walk walk = roster_under(&front->listening.rosters[notice->flags], notice_argument(notice, 0));
+    struct audience_walk walk = audience_under(&front->listening.audiences[notice->flags], notice_argument(notice, 0));
     struct span message = {0};
-    for (struct roster_entry entry; roster_next(&walk, &entry);) {
+    for (struct audience_entry entry; audience_next(&walk, &entry);) {
         if (message.size == 0)
             message = message_of(front, notice, NULL);
         listener_push(front->places[entry.place].connection, message);
@@ -90,7 +90,7 @@ struct slot *front_submit_subscribing(struct front_call *call)
         error = "ERR subscriptions need a protocol with quorums for the group default";
     if (error == NULL && front->other.size + NODE_TIED_EXTRA_SIZE > front->command_bytes_max)
         error = "ERR command larger than the limit command_bytes_max";
-    if (error == NULL && (front->other.size == 0 || !listener_join(connection, ROSTER_SUBSCRIBERS, span_string(""))))
+    if (error == NULL && (front->other.size == 0 || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string(""))))
         error = "OOM no memory left to hold the request";
     if (error != NULL)
         front_group_error(call, error);

@@ -51,7 +51,7 @@ static const char *read_options(const struct front_call *call, struct wish *wish
             error = read_redirect(call->front, call_argument(call, ++at), &wish->tracking);
         else if (!more || !front_same(word, "prefix"))
             error = syntax;
-        else if (wish->prefix_count + listener_count(call->connection, ROSTER_PREFIXES) >= PREFIXES_MAX)
+        else if (wish->prefix_count + listener_count(call->connection, AUDIENCE_PREFIXES) >= PREFIXES_MAX)
             error = "ERR a connection tracks at most 1024 prefixes";
         else
             wish->prefixes[wish->prefix_count++] = call_argument(call, ++at);
@@ -93,9 +93,9 @@ static const char *check_prefixes(const struct connection *connection, const str
 {
     const char *error = NULL;
     for (uint32_t i = 0; i < wish->prefix_count; i++) {
-        for (uint32_t j = 0; error == NULL && j < listener_count(connection, ROSTER_PREFIXES); j++)
+        for (uint32_t j = 0; error == NULL && j < listener_count(connection, AUDIENCE_PREFIXES); j++)
             error = check_pair(connection->front, wish->prefixes[i], "an existing",
-                               listener_name(connection, ROSTER_PREFIXES, j));
+                               listener_name(connection, AUDIENCE_PREFIXES, j));
         for (uint32_t j = i + 1; error == NULL && j < wish->prefix_count; j++)
             error = check_pair(connection->front, wish->prefixes[i], "another provided", wish->prefixes[j]);
     }
@@ -111,9 +111,9 @@ static const char *turn_on(struct connection *connection, struct wish *wish)
         return error;
     if ((wish->tracking.flags & TRACKING_BCAST) != 0 && wish->prefix_count == 0)
         wish->prefixes[wish->prefix_count++] = span_string("");
-    bool joined = listener_join(connection, ROSTER_TRACKERS, span_string(""));
+    bool joined = listener_join(connection, AUDIENCE_TRACKERS, span_string(""));
     for (uint32_t i = 0; joined && i < wish->prefix_count; i++)
-        joined = listener_join(connection, ROSTER_PREFIXES, wish->prefixes[i]);
+        joined = listener_join(connection, AUDIENCE_PREFIXES, wish->prefixes[i]);
     if (!joined)
         return "OOM no memory left to track keys";
     wish->tracking.stamp = before.stamp != 0 ? before.stamp : ++connection->front->listening.stamps;
@@ -127,8 +127,8 @@ static const char *turn(struct connection *connection, struct span word, struct 
         return turn_on(connection, wish);
     if (!front_same(word, "off"))
         return syntax;
-    listener_leave_all(connection, ROSTER_PREFIXES);
-    listener_leave_all(connection, ROSTER_TRACKERS);
+    listener_leave_all(connection, AUDIENCE_PREFIXES);
+    listener_leave_all(connection, AUDIENCE_TRACKERS);
     if (connection->listener != NULL)
         connection->listener->tracking = (struct tracking){0};
     return NULL;
@@ -206,7 +206,7 @@ void front_client_trackinginfo(struct front_call *call, struct buffer *reply)
     (void)reply_bulk(reply, span_string("redirect"));
     (void)reply_integer(reply, listener_redirect(connection));
     (void)reply_bulk(reply, span_string("prefixes"));
-    (void)reply_array(reply, listener_count(connection, ROSTER_PREFIXES));
-    for (uint32_t i = 0; i < listener_count(connection, ROSTER_PREFIXES); i++)
-        (void)reply_bulk(reply, listener_name(connection, ROSTER_PREFIXES, i));
+    (void)reply_array(reply, listener_count(connection, AUDIENCE_PREFIXES));
+    for (uint32_t i = 0; i < listener_count(connection, AUDIENCE_PREFIXES); i++)
+        (void)reply_bulk(reply, listener_name(connection, AUDIENCE_PREFIXES, i));
 }

@@ -1,4 +1,4 @@
-/* Listeners (listening.h): their rosters and their pushes. */
+/* Listeners (listening.h): their audiences and their pushes. */
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
@@ -14,14 +14,14 @@ void listening_init(struct front *front)
         .keys_max = 1000000,
         .limits[LIMIT_PUBSUB] = {.hard_bytes = 32 << 20, .soft_bytes = 8 << 20, .soft_s = 60},
     };
-    for (unsigned kind = 0; kind < ROSTER_KINDS; kind++)
-        listening->rosters[kind] = listening->keys;
+    for (unsigned kind = 0; kind < AUDIENCE_KINDS; kind++)
+        listening->audiences[kind] = listening->keys;
     buffer_init(&listening->push, front->heap);
 }
 
 void listening_free(struct front *front)
 {
-    roster_clear(&front->listening.keys);
+    audience_clear(&front->listening.keys);
     while (front->listening.pool.garbage != NULL)
         items_collect(&front->listening.pool, COLLECT_BYTES);
     buffer_free(&front->listening.push);
@@ -29,14 +29,14 @@ void listening_free(struct front *front)
 
 static void want_notices(struct front *front)
 {
-    const struct roster *rosters = front->listening.rosters;
-    uint8_t wanted = (uint8_t)((rosters[ROSTER_SUBSCRIBERS].name_count > 0 ? WANTS_MESSAGES : 0) |
-                               (rosters[ROSTER_TRACKERS].name_count > 0 ? WANTS_KEYS : 0) |
-                               (rosters[ROSTER_MONITORS].name_count > 0 ? WANTS_COMMANDS : 0));
+    const struct audience *audiences = front->listening.audiences;
+    uint8_t wanted = (uint8_t)((audiences[AUDIENCE_SUBSCRIBERS].name_count > 0 ? WANTS_MESSAGES : 0) |
+                               (audiences[AUDIENCE_TRACKERS].name_count > 0 ? WANTS_KEYS : 0) |
+                               (audiences[AUDIENCE_MONITORS].name_count > 0 ? WANTS_COMMANDS : 0));
     if (wanted == front->door.notices_wanted)
         return;
     if ((wanted & WANTS_KEYS) == 0)
-        roster_clear(&front->listening.keys);
+        audience_clear(&front->listening.keys);
     front->door.notices_wanted = wanted;
     node_set_door(front->node, &front->door);
 }
@@ -60,7 +60,7 @@ struct buffer *listening_push_begin(struct front *front)
     return &front->listening.push;
 }
 
-/* ---- rosters ---- */
+/* ---- audiences ---- */
 
 static struct listener *listener_of(struct connection *connection)
 {
@@ -91,8 +91,8 @@ static uint64_t first_rank(const struct listener *listener, unsigned kind)
 bool listener_join(struct connection *connection, unsigned kind, struct span name)
 {
     struct listener *listener = listener_of(connection);
-    const struct roster_entry entry = {.name = name, .place = connection->place};
-    if (listener == NULL || !roster_add(&connection->front->listening.rosters[kind], &entry)) {
+    const struct audience_entry entry = {.name = name, .place = connection->place};
+    if (listener == NULL || !audience_add(&connection->front->listening.audiences[kind], &entry)) {
         connection_end(connection);
         return false;
     }
@@ -113,7 +113,7 @@ void listener_leave(struct connection *connection, unsigned kind, struct span na
     uint64_t rank;
     if (listener == NULL || !items_search(&listener->names, &key, &rank, NULL))
         return;
-    roster_remove(&connection->front->listening.rosters[kind], name, connection->place);
+    audience_remove(&connection->front->listening.audiences[kind], name, connection->place);
     items_erase(&listener->names, rank, 1);
     listener->counts[kind]--;
 }
@@ -134,7 +134,7 @@ void listener_free(struct connection *connection)
 {
     if (connection->listener == NULL)
         return;
-    for (unsigned kind = 0; kind < ROSTER_KINDS; kind++)
+    for (unsigned kind = 0; kind < AUDIENCE_KINDS; kind++)
         listener_leave_all(connection, kind);
     buffer_free(&connection->listener->deferred);
     heap_free(connection->front->heap, connection->listener);
@@ -205,8 +205,8 @@ void listener_answered(struct connection *connection)
     const struct listener *listener = connection->listener;
     if (listener->defers && listener->behind + 1 == connection->head)
         listener_release(connection);
-    if (listener->counts[ROSTER_SUBSCRIBERS] > 0 && !listener_subscribes(connection)) {
-        listener_leave_all(connection, ROSTER_SUBSCRIBERS);
+    if (listener->counts[AUDIENCE_SUBSCRIBERS] > 0 && !listener_subscribes(connection)) {
+        listener_leave_all(connection, AUDIENCE_SUBSCRIBERS);
         if (!connection->may_get_pushes)
             front_untie(connection); /* else it would be closed with those who have missed something */
     }
@@ -217,7 +217,7 @@ void listener_answered(struct connection *connection)
 void listener_print_flags(const struct connection *connection, struct buffer *out)
 {
     unsigned flags = listener_tracking(connection).flags;
-    front_print(out, "%s%s%s%s%s", listener_count(connection, ROSTER_MONITORS) > 0 ? "O" : "",
+    front_print(out, "%s%s%s%s%s", listener_count(connection, AUDIENCE_MONITORS) > 0 ? "O" : "",
                 listener_subscribes(connection) ? "P" : "", flags != 0 ? "t" : "",
                 (flags & TRACKING_BROKEN) != 0 ? "R" : "", (flags & TRACKING_BCAST) != 0 ? "B" : "");
 }
@@ -225,8 +225,8 @@ void listener_print_flags(const struct connection *connection, struct buffer *ou
 void listening_print_clients(const struct front *front, struct buffer *out)
 {
     front_print(out, "tracking_clients:%llu\r\npubsub_clients:%llu\r\n",
-                (unsigned long long)roster_count(&front->listening.rosters[ROSTER_TRACKERS]),
-                (unsigned long long)roster_count(&front->listening.rosters[ROSTER_SUBSCRIBERS]));
+                (unsigned long long)audience_count(&front->listening.audiences[AUDIENCE_TRACKERS]),
+                (unsigned long long)audience_count(&front->listening.audiences[AUDIENCE_SUBSCRIBERS]));
 }
 
 void listening_print_stats(const struct front *front, struct buffer *out)
@@ -234,8 +234,8 @@ void listening_print_stats(const struct front *front, struct buffer *out)
     static const char *const fields[] = {"pubsub_channels", "pubsub_patterns", "pubsubshard_channels",
                                          "tracking_total_prefixes"};
     const struct listening *listening = &front->listening;
-    for (unsigned kind = 0; kind <= ROSTER_PREFIXES; kind++)
-        front_print(out, "%s:%llu\r\n", fields[kind], (unsigned long long)listening->rosters[kind].name_count);
+    for (unsigned kind = 0; kind <= AUDIENCE_PREFIXES; kind++)
+        front_print(out, "%s:%llu\r\n", fields[kind], (unsigned long long)listening->audiences[kind].name_count);
     front_print(out, "tracking_total_keys:%llu\r\ntracking_total_items:%llu\r\n",
-                (unsigned long long)listening->keys.name_count, (unsigned long long)roster_count(&listening->keys));
+                (unsigned long long)listening->keys.name_count, (unsigned long long)audience_count(&listening->keys));
 }

@@ -1,30 +1,30 @@
 /* Connections that are told what they have not asked for: subscribers, monitors, and clients with caches.
  *
- *     listener.c           who is on which roster; pushes, their place among the answers and their limit
+ *     listener.c           who is on which audience; pushes, their place among the answers and their limit
  *     listen_notice.c      the notices of a delivery (contract/notice.h), to the three below
  *     listen_subscribe.c   subscriptions and messages
  *     listen_invalidate.c  tracked keys and their invalidations; listen_tracking.c has the commands
  *     listen_monitor.c     MONITOR
  *
  * Pushes are written while a command is delivered, and so before every answer that shows its effect. Only the asker's
- * own stand behind its answer, which may hold what they invalidate. A connection stays on its rosters until it is
+ * own stand behind its answer, which may hold what they invalidate. A connection stays on its audiences until it is
  * freed, so a push that breaks it disturbs no walk. */
 #ifndef LOCKSTEP_FRONT_LISTENING_H
 #define LOCKSTEP_FRONT_LISTENING_H
 
 #include "front/connection.h"
-#include "front/listen/roster.h"
+#include "front/listen/audience.h"
 
 struct front_call;
 
 /* Before these stand the kinds of topics. */
-enum roster_kind {
-    ROSTER_PREFIXES = TOPIC_KINDS,
+enum audience_kind {
+    AUDIENCE_PREFIXES = TOPIC_KINDS,
     /* Under the empty name: */
-    ROSTER_SUBSCRIBERS, /* with those whose first subscription is on its way */
-    ROSTER_TRACKERS,
-    ROSTER_MONITORS,
-    ROSTER_KINDS,
+    AUDIENCE_SUBSCRIBERS, /* with those whose first subscription is on its way */
+    AUDIENCE_TRACKERS,
+    AUDIENCE_MONITORS,
+    AUDIENCE_KINDS,
 };
 
 /* In the order in which CLIENT TRACKINGINFO names them. */
@@ -45,10 +45,10 @@ struct tracking {
     uint32_t redirect_place;
 };
 
-/* Of a connection; made when it first joins a roster. */
+/* Of a connection; made when it first joins an audience. */
 struct listener {
-    struct items names; /* under which it stands: keys are u8 kind of roster, name */
-    uint32_t counts[ROSTER_KINDS];
+    struct items names; /* under which it stands: keys are u8 kind of audience, name */
+    uint32_t counts[AUDIENCE_KINDS];
     struct tracking tracking;
     bool defers; /* pushes, until the slot `behind` has left */
     uint32_t behind;
@@ -67,8 +67,8 @@ enum { LIMIT_NORMAL, LIMIT_REPLICA, LIMIT_PUBSUB, LIMIT_CLASSES };
 /* Of a front. */
 struct listening {
     struct item_pool pool;
-    struct roster rosters[ROSTER_KINDS];
-    struct roster keys; /* that are tracked */
+    struct audience audiences[AUDIENCE_KINDS];
+    struct audience keys; /* that are tracked */
     uint64_t keys_max;  /* tracking-table-max-keys; 0: no limit */
     uint64_t stamps, keys_evicted;
     struct push_limit limits[LIMIT_CLASSES];
@@ -98,7 +98,7 @@ static inline bool listener_subscribes(const struct connection *connection)
 /* It expects pushes and nothing else, so it is never idle. */
 static inline bool listener_only_hears(const struct connection *connection)
 {
-    return listener_subscribes(connection) || listener_count(connection, ROSTER_MONITORS) > 0;
+    return listener_subscribes(connection) || listener_count(connection, AUDIENCE_MONITORS) > 0;
 }
 
 /* False: there is no memory, and the connection ends. */

@@ -91,7 +91,7 @@ static bool may_go_on(const struct connection *connection)
     if (connection->may_get_pushes && connection->tie != 0 &&
         !may_give(connection, &(struct command){.op = OP_GROUP_ASK}))
         return false;
-    return listener_count(connection, ROSTER_MONITORS) == 0 ||
+    return listener_count(connection, AUDIENCE_MONITORS) == 0 ||
            may_give(connection, &(struct command){.op = OP_MONITOR});
 }
 
