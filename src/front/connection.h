@@ -114,6 +114,7 @@ enum lack {
     LACKS_DATABASE = 1 << 0, /* its last SELECT was refused */
     LACKS_LOGIN = 1 << 1,
     LACKS_FREEDOM = 1 << 2, /* each command is held against rights and limits; it follows from the login */
+    LACKS_SEAT = 1 << 3,    /* it came to a node that leaves its cluster */
 };
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */

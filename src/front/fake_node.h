@@ -11,6 +11,7 @@
 #include "base/panic.h"
 #include "contract/reply.h"
 #include "front/front.h"
+#include "node/node_members.h"
 #include "service/commands.h"
 
 enum { FAKE_KEYS_MAX = 64, FAKE_REQUESTS_MAX = 4096 };
@@ -62,6 +63,9 @@ struct node {
     bool updating; /* what is executed came through the log */
     bool no_local_reads, leaderless, follower;
     struct directory directory;
+    uint32_t leaves, let_go; /* bits of groups */
+    struct member_plan plan; /* the last that was asked for */
+    struct seat admitted;
     uint32_t hosted;    /* bits of groups beside 0 that have a member here */
     uint32_t last_group; /* of the last request that was begun */
     const char *refuse; /* answer updates with this text */
@@ -333,6 +337,61 @@ static inline void fake_turn(struct node *node)
 const struct directory *node_directory(const struct node *node)
 {
     return &node->directory;
+}
+
+bool node_roster(const struct node *node, uint32_t group, struct roster *out)
+{
+    static const uint32_t all[] = {1, 2, 3};
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    bool found = listed != NULL ? roster_found(out, listed->members, listed->member_count, listed->k)
+                 : node->spec.members != NULL
+                     ? group == 0 && roster_found(out, node->spec.members, node->spec.member_count, node->spec.k)
+                     : group == 0 && roster_found(out, all, 3, 1);
+    if (found && group < 32 && (node->leaves >> group & 1) != 0)
+        roster_seat(out, 1)->flags = SEAT_LEAVES;
+    return found;
+}
+
+uint64_t node_roster_changes(const struct node *node)
+{
+    return node->leaves;
+}
+
+bool node_is_filled(const struct node *node, uint32_t group, uint32_t id)
+{
+    return node_hosts(node, group) && id == 1;
+}
+
+void node_let_go(struct node *node, uint32_t group)
+{
+    node->let_go |= 1U << group;
+}
+
+bool node_plan_check(const struct node *node, const struct member_plan *plan, char why[NODE_WHY_SIZE])
+{
+    (void)node;
+    (void)plan;
+    strcpy(why, "ERR the node refuses");
+    return false;
+}
+
+bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    (void)cookie;
+    node->plan = *plan;
+    return node_plan_check(node, plan, why);
+}
+
+bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    (void)cookie;
+    node->admitted = *seat;
+    return node_plan_check(node, NULL, why);
+}
+
+bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    return node_admit(node, &(struct seat){.node = id}, cookie, why);
 }
 
 bool node_hosts(const struct node *node, uint32_t group)

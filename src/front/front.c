@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_trial.h"
+#include "front/members/membership.h"
 
 enum {
     SWEEP_PLACES = 16,          /* connections looked at in a turn */
@@ -190,6 +191,8 @@ struct connection *front_accept(struct front *front, const char *peer, const cha
         return NULL;
     }
     connection->id = ++front->next_client_id;
+    if (front_leaves(front))
+        connection->lacks |= LACKS_SEAT;
     connection->created_ns = connection->active_ns = front->now_ns;
     front->counters.clients++;
     front->counters.connections++;
@@ -386,6 +389,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     rights_turn(front);
     front_wait_turn(front);
     front_upkeep_turn(front);
+    front_leaving_turn(front);
     front_pause_turn(front);
     front_latency_turn(front);
     if (front->handover.arrives)
@@ -414,6 +418,8 @@ int64_t front_next_timer_ns(const struct front *front)
         next = front->wake_ns;
     if (front->handover.patience_ns != 0 && front->handover.patience_ns < next)
         next = front->handover.patience_ns;
+    if (front->leaving.count > 0 && front->leaving.look_ns < next)
+        next = front->leaving.look_ns;
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;
     if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)

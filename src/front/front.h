@@ -69,6 +69,10 @@ struct front_host {
     void (*figures)(void *context, struct buffer *out);
     /* What is wrong with the connection to that node; of node 0, what strangers did. "": nothing. */
     const char *(*trouble)(void *context, uint32_t node);
+    /* A node is to be admitted, by a client that reached this one at `local`: the port for nodes must be open. */
+    bool (*expect_nodes)(void *context, const char *local, char *why, size_t why_size);
+    /* Number and key of the place-th gateway that is known beside those of the directory; false behind the last. */
+    bool (*gateway)(void *context, uint32_t place, struct seat *out);
     /* How many of `wanted` clients it could serve. */
     uint32_t (*clients)(void *context, uint32_t wanted);
     /* For the log: a parameter was set that changes nothing here. */
@@ -123,6 +127,9 @@ void front_users_recall(struct front *front, struct span kept);
 
 /* Must clients log in? */
 bool front_has_password(const struct front *front);
+
+/* Does the node leave its cluster? Then it sends new connections elsewhere. */
+bool front_leaves(const struct front *front);
 
 /* A new connection; `peer` is its address for CLIENT LIST. NULL: there are clients_max (the host writes
  * front_full_error and closes). `host_data` comes back from connection_host_data. */

@@ -52,13 +52,15 @@ static struct front_member myself(const struct front_call *call)
 }
 
 /* The next node that clients can use, this one first; from *place 0 on. A gateway names nobody else: its clients must
- * not believe a single member. */
+ * not believe a single member. A learner names itself only when it knows nobody else. */
 static bool next_node(const struct front_call *call, uint32_t *place, struct front_member *out)
 {
     if (*place == 0) {
         *place = 1;
         *out = myself(call);
-        return true;
+        if (front_is_gateway(call->front) || front_is_member(call->front, 0, out->node) ||
+            front_member_address(call->connection, 0).size == 0)
+            return true;
     }
     uint32_t at = *place - 1;
     bool found = false;

@@ -139,7 +139,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     connection->readonly = false;
     connection->db = 0;
     connection->no_touch = connection->no_evict = false;
-    connection->lacks = 0;
+    connection->lacks &= LACKS_SEAT;
     front_login_begin(connection);
     connection->silent = false;
     connection->silent_next = 0;

@@ -65,10 +65,12 @@ enum front_outcome errand_go_on(struct front_call *call)
     struct connection *connection = call->connection;
     struct errand *errand = connection->errand;
     for (uint32_t i = 0; !errand->sent && i < errand->count; i++) {
-        const char *error = front_reach(call->connection, errand->parts[i].group, (struct span){0});
+        uint32_t group = errand->parts[i].group;
+        const char *error = node_hosts(call->front->node, group) ? NULL
+                                                                 : front_reach(connection, group, (struct span){0});
         if (error != NULL)
             return front_refuse(call, error);
-        if (!front_may_submit(connection, errand->parts[i].group, errand->read))
+        if (!front_may_submit(connection, group, errand->read))
             return FRONT_STALL;
     }
     for (uint32_t i = 0; !errand->sent && i < errand->count; i++) {

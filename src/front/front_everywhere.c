@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 
 static bool has_keys(const struct directory_group *group)
 {
@@ -247,11 +248,13 @@ static enum front_outcome join(struct front_call *call)
 
 /* ---- beginning ---- */
 
-static const struct directory_group *group_elsewhere(const struct front *front)
+static const struct directory_group *group_elsewhere(const struct connection *connection)
 {
+    const struct front *front = connection->front;
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
-        if (has_keys(&directory->groups[i]) && !node_hosts(front->node, directory->groups[i].number))
+        if (has_keys(&directory->groups[i]) && (!node_hosts(front->node, directory->groups[i].number) ||
+                                                front_came_late(connection, directory->groups[i].number)))
             return &directory->groups[i];
     return NULL;
 }
@@ -262,7 +265,7 @@ enum front_outcome front_everywhere(struct front_call *call)
     if ((call->spec->op == OP_SWAPDB && front_keys_are_spread(front)) || front_multi_open(call->connection))
         return front_refuse(call, "CROSSGROUP this concerns several groups, which cannot act at one instant as SWAPDB "
                                   "and transactions must; nothing was executed");
-    const struct directory_group *missing = group_elsewhere(front);
+    const struct directory_group *missing = group_elsewhere(call->connection);
     if (missing != NULL && (call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0) {
         buffer_clear(&front->text);
         front_print(&front->text,

@@ -9,6 +9,7 @@
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
+#include "front/members/membership.h"
 #include "service/kv/kv_futile.h"
 
 /* ---- encoding ---- */
@@ -317,6 +318,9 @@ static enum front_outcome execute_any(struct front_call *call)
         return front_refuse_with(call, buffer_span(&front->other));
     if ((connection->lacks & LACKS_DATABASE) != 0 && !needs_no_database(call->spec->op))
         return refuse_without_database(call);
+    const char *elsewhere = (connection->lacks & LACKS_SEAT) != 0 ? front_send_away(call) : NULL;
+    if (elsewhere != NULL)
+        return front_refuse(call, elsewhere);
     if (!listen_allows(call, &front->value))
         return refuse(call);
     if (front->full && needs_memory(call)) {

@@ -5,6 +5,7 @@
  * front_group_answer makes what the client gets. GROUP.CREATE is in front_group_create.c. */
 #include "front/front_group.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 #include "service/directory/kv_groups.h"
 
 static const char no_directory[] =
@@ -63,16 +64,27 @@ static bool encode_words(struct buffer *out, const void *context)
     return front_encode(out, call->spec->op, 0, &call->words, 1);
 }
 
+/* Without one a plan can neither end nor be given up. */
+static bool has_live_member(const struct front_call *call, uint32_t group)
+{
+    return front_is_member(call->front, group, node_id(call->front->node)) ||
+           front_member_address(call->connection, group).size > 0;
+}
+
 enum front_outcome front_group_drop(struct front_call *call)
 {
     if (span_equal(call_argument(call, 1), span_string("default")))
         return front_group_error(call, "ERR the group default holds the directory of groups and cannot be dropped");
+    const struct directory_group *group = directory_find(node_directory(call->front->node), call_argument(call, 1));
+    if (group != NULL && front_members_change(call->front, group->number) && has_live_member(call, group->number))
+        return front_group_error(call, "ERR the members of that group are being changed; wait for that, or give it up "
+                                       "with `lockstep member cancel`");
     return front_group_update(call, encode_words, call);
 }
 
 /* ---- clients ---- */
 
-static bool read_client(struct span word, uint32_t *node)
+bool front_group_node(struct span word, uint32_t *node)
 {
     uint64_t number;
     if (!front_number(word, &number) || number == 0 || number > DIRECTORY_CLIENT_NODE_MAX)
@@ -89,7 +101,7 @@ static int digit_of(uint8_t c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-static bool read_key(struct span word, uint8_t key[DIRECTORY_KEY_SIZE])
+bool front_group_key(struct span word, uint8_t key[DIRECTORY_KEY_SIZE])
 {
     if (word.size != (size_t)2 * DIRECTORY_KEY_SIZE)
         return false;
@@ -133,9 +145,13 @@ enum front_outcome front_group_enrol(struct front_call *call)
         return front_group_error(call, no_directory);
     if (call->words.count > 3)
         return front_group_error(call, "ERR syntax error; it is GROUP.ENROL number [public keys in hexadecimal digits]");
-    if (!read_client(call_argument(call, 1), &client.node))
+    if (!front_group_node(call_argument(call, 1), &client.node))
         return front_group_error(call, bad_number);
-    if (call->words.count == 3 && !read_key(call_argument(call, 2), client.key))
+    struct roster roster;
+    if (node_roster(call->front->node, 0, &roster) && roster_place(&roster, client.node) >= 0 &&
+        !roster_has(&roster, client.node, SEAT_MEMBER)) /* the directory knows the members only */
+        return front_group_error(call, bad_number);
+    if (call->words.count == 3 && !front_group_key(call_argument(call, 2), client.key))
         return front_group_error(call, "ERR the public keys are 128 hexadecimal digits: the 64 bytes of the client's "
                                        "file node-N");
     return front_group_update(call, encode_enrol, &client);
@@ -146,7 +162,7 @@ enum front_outcome front_group_expel(struct front_call *call)
     struct directory_client client = {0};
     if (!front_group_has_directory(call))
         return front_group_error(call, no_directory);
-    if (!read_client(call_argument(call, 1), &client.node))
+    if (!front_group_node(call_argument(call, 1), &client.node))
         return front_group_error(call, bad_number);
     return front_group_update(call, encode_expel, &client);
 }

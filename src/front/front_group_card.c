@@ -1,6 +1,7 @@
 /* What clients get of the directory of groups: names, cards, enrolled clients. */
 #include "front/front_group.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
 
@@ -53,6 +54,20 @@ static void put_here(struct front *front, uint32_t number, struct buffer *reply)
     (void)reply_bulk(reply, buffer_span(&front->text));
 }
 
+/* The card names the founders. */
+static void put_members(const struct front *front, const struct card *card, struct buffer *reply)
+{
+    struct roster roster;
+    uint32_t present[ROSTER_MEMBERS_MAX];
+    bool changed = node_roster(front->node, card->number, &roster) && roster.instance > 0;
+    uint32_t count = changed ? roster_list(&roster, SEAT_MEMBER, present) : card->member_count;
+    put_number(reply, "k", changed ? roster.k : card->k);
+    (void)reply_bulk(reply, span_string("members"));
+    (void)reply_array(reply, count);
+    for (uint32_t i = 0; i < count; i++)
+        (void)reply_integer(reply, changed ? present[i] : card->members[i]);
+}
+
 static void put_card(struct front *front, const struct card *card, struct buffer *reply)
 {
     (void)reply_map(reply, 18);
@@ -60,11 +75,7 @@ static void put_card(struct front *front, const struct card *card, struct buffer
     put_number(reply, "number", card->number);
     put_text(reply, "protocol", card->protocol);
     put_text(reply, "service", card->service);
-    put_number(reply, "k", card->k);
-    (void)reply_bulk(reply, span_string("members"));
-    (void)reply_array(reply, card->member_count);
-    for (uint32_t i = 0; i < card->member_count; i++)
-        (void)reply_integer(reply, card->members[i]);
+    put_members(front, card, reply);
     (void)reply_bulk(reply, span_string("prefix"));
     (void)reply_bulk(reply, card->prefix);
     put_text(reply, "within", card->around);

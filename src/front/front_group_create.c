@@ -3,6 +3,7 @@
  * checked where the command is delivered (service/directory/kv_groups.h). */
 #include "front/front_group.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
 #include "service/registry.h"
@@ -19,11 +20,6 @@ struct wish {
     char texts[3][DIRECTORY_TEXT_SIZE_MAX + 1];
     struct group_spec spec;
 };
-
-static const char *finish(struct front *front)
-{
-    return buffer_append(&front->text, "", 1) ? (const char *)front->text.data : "OOM no memory left for the answer";
-}
 
 /* ---- reading the words ---- */
 
@@ -51,16 +47,9 @@ static const char *read_words(const struct front_call *call, struct wish *wish)
     return wish->protocol.size > 0 ? NULL : usage;
 }
 
-/* "1,2,3", in any order; without a text all nodes of the cluster. */
-static const char *read_members(struct front *front, const struct group_spec *first, struct wish *wish)
+const char *front_group_members(struct span text, uint32_t members[DIRECTORY_MEMBERS_MAX], uint32_t *count)
 {
-    struct span text = wish->members_text;
-    struct group_spec *spec = &wish->spec;
-    spec->members = wish->members;
-    if (text.size == 0 && first->member_count > DIRECTORY_MEMBERS_MAX)
-        return "ERR the cluster has more nodes than a group may have members (16): name some with MEMBERS";
-    for (uint32_t i = 0; text.size == 0 && i < first->member_count; i++)
-        wish->members[spec->member_count++] = first->members[i];
+    *count = 0;
     while (text.size > 0) {
         const uint8_t *comma = memchr(text.data, ',', text.size);
         size_t size = comma != NULL ? (size_t)(comma - text.data) : text.size;
@@ -68,17 +57,30 @@ static const char *read_members(struct front *front, const struct group_spec *fi
         if (!front_number(span_of(text.data, size), &node) || node == 0 || node > UINT32_MAX ||
             (comma != NULL && size + 1 == text.size))
             return "ERR MEMBERS are node ids with commas between, such as 1,2,3";
-        if (spec->member_count == DIRECTORY_MEMBERS_MAX) {
-            buffer_clear(&front->text);
-            front_print(&front->text, "ERR a group has at most %d members", (int)DIRECTORY_MEMBERS_MAX);
-            return finish(front);
-        }
-        uint32_t place = spec->member_count++;
-        for (; place > 0 && wish->members[place - 1] > node; place--)
-            wish->members[place] = wish->members[place - 1];
-        wish->members[place] = (uint32_t)node;
+        if (*count == DIRECTORY_MEMBERS_MAX)
+            return "ERR a group has at most 16 members";
+        uint32_t place = (*count)++;
+        for (; place > 0 && members[place - 1] > node; place--)
+            members[place] = members[place - 1];
+        members[place] = (uint32_t)node;
         text = comma != NULL ? span_of(text.data + size + 1, text.size - size - 1) : (struct span){0};
     }
+    return NULL;
+}
+
+/* Without a text they are those of `default`. */
+static const char *read_members(const struct front *front, struct wish *wish)
+{
+    struct roster roster;
+    wish->spec.members = wish->members;
+    if (front_members_change(front, 0)) /* it could get a node that is about to go */
+        return "TRYAGAIN the members of the cluster are being changed; wait for that, or give it up with `lockstep "
+               "member cancel`";
+    if (wish->members_text.size > 0)
+        return front_group_members(wish->members_text, wish->members, &wish->spec.member_count);
+    if (!node_roster(front->node, 0, &roster))
+        return "ERR the cluster has more nodes than a group may have members (16): name some with MEMBERS";
+    wish->spec.member_count = roster_list(&roster, SEAT_MEMBER, wish->members);
     return NULL;
 }
 
@@ -91,7 +93,7 @@ static const char *unknown_protocol(struct front *front, const char *name)
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++)
         if ((*at)->maturity == MATURITY_PRODUCTION || front->options.lab)
             front_print(&front->text, " %s", (*at)->name);
-    return finish(front);
+    return front_error_text(front);
 }
 
 static const char *unknown_service(struct front *front, const char *name)
@@ -101,7 +103,7 @@ static const char *unknown_service(struct front *front, const char *name)
     for (const struct service *const *at = service_registry(); *at != NULL; at++)
         if (*at != &kv_groups_service)
             front_print(&front->text, " %s", (*at)->name);
-    return finish(front);
+    return front_error_text(front);
 }
 
 uint32_t front_most_faults(enum members_for_k rule, uint32_t members)
@@ -131,13 +133,13 @@ static const char *check_protocol(struct front *front, const struct group_spec *
                     "--protocol %s for each server",
                     protocol->name, failure_model_name(protocol->masks), first->protocol->name,
                     failure_model_name(first->protocol->masks), protocol->name, protocol->name);
-        return finish(front);
+        return front_error_text(front);
     }
     if (protocol->maturity == MATURITY_LAB && !front->options.lab) {
         front_print(&front->text,
                     "ERR protocol %s is of lab maturity: it is there to be studied. Servers started with --lab yes "
                     "take it", protocol->name);
-        return finish(front);
+        return front_error_text(front);
     }
     return NULL;
 }
@@ -157,7 +159,7 @@ static const char *check_spec(struct front *front, struct wish *wish)
         return NULL;
     buffer_clear(&front->text);
     front_print(&front->text, "ERR %s%s", why, too_few ? "; with K 0 it is created and masks none" : "");
-    return finish(front);
+    return front_error_text(front);
 }
 
 static const char *check(struct front_call *call, struct wish *wish)
@@ -182,7 +184,7 @@ static const char *check(struct front_call *call, struct wish *wish)
         return unknown_protocol(front, wish->texts[1]);
     if (wish->spec.service == NULL || wish->spec.service == &kv_groups_service)
         return unknown_service(front, wish->texts[2]);
-    error = read_members(front, status.spec, wish);
+    error = read_members(front, wish);
     if (error == NULL)
         error = check_protocol(front, status.spec, wish->spec.protocol);
     return error != NULL ? error : check_spec(front, wish);

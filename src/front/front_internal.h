@@ -133,6 +133,18 @@ struct known_group {
     bool inherited, wish_due, telling; /* front_upkeep.c */
 };
 
+/* The groups that this node leaves (members/membership.h). */
+struct leaving {
+    bool known;
+    uint64_t changes; /* node_roster_changes, when that was found out */
+    int64_t look_ns;
+    uint32_t count;
+    struct departure {
+        uint32_t group;
+        uint64_t last_client; /* of those that it still serves */
+    } groups[FRONT_GROUPS_MAX];
+};
+
 struct front {
     struct heap *heap;
     struct node *node;
@@ -178,6 +190,7 @@ struct front {
     struct listening listening;
     struct rights rights;
     struct handover handover;
+    struct leaving leaving;
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
@@ -330,6 +343,11 @@ const char *front_route(struct connection *asker, const struct command_spec *spe
                         uint32_t *group);
 /* NULL when the group has a member here, else the error that says where; `key` is one that is asked for. */
 const char *front_reach(struct connection *asker, uint32_t group, struct span key);
+const char *front_moved(struct connection *asker, uint32_t group, struct span key);
+/* Where a connected member of the group answers clients; empty: nowhere that is known. */
+struct span front_member_address(const struct connection *asker, uint32_t group);
+/* front->text as such an error. */
+const char *front_error_text(struct front *front);
 /* The error for keys of two groups. */
 const char *front_crossing(struct front *front, uint32_t one, uint32_t other);
 const char *front_name_of_group(const struct front *front, uint32_t number);
@@ -513,6 +531,8 @@ front_plain front_config_get, front_config_set, front_config_resetstat, front_co
 front_plain front_lolwut, front_module_list;
 /* The spec of "name" or "name|subcommand"; NULL when there is none. */
 const struct command_spec *front_command_named(struct span name);
+/* The field client_address of JSON, as this client reaches it; "" for a node without one, or that was never here. */
+void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out);
 /* The names of the commands of an ACL category. */
 void front_reply_category(struct buffer *reply, struct span category);
 /* CONFIG GET at a gateway, which has no copy of the replicated settings. */
@@ -528,6 +548,8 @@ void front_wrong_subcommand(struct front_call *call, struct buffer *reply);
 /* front_member.c */
 /* Is this a client of its group rather than a member? */
 bool front_is_gateway(const struct front *front);
+/* By the newest roster. */
+bool front_is_member(const struct front *front, uint32_t group, uint32_t node);
 struct front_member {
     uint32_t node;
     struct span host, port; /* for clients; empty while the node has not said them */

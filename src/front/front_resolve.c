@@ -1,6 +1,7 @@
 /* From words to a line of the command table, and from that to the front's own function. */
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 
 static const struct {
     uint16_t op;
@@ -81,6 +82,7 @@ static const struct {
     {OP_LOCKSTEP_JOURNAL, front_lockstep_journal},
     {OP_LOCKSTEP_HELP, front_lockstep_help},
     {OP_LOCKSTEP_RAISE, front_lockstep_raise},
+    {OP_MEMBER_LIST, front_member_list},
     {OP_UNWATCH, front_unwatch},
     {OP_CLIENT_CACHING, front_client_caching},
     {OP_CLIENT_GETREDIR, front_client_getredir},
@@ -140,6 +142,14 @@ front_control *front_control_of(uint16_t op)
         return front_group_expel;
     case OP_GROUP_CLIENTS:
         return front_group_clients;
+    case OP_MEMBER_ADMIT:
+        return front_member_admit;
+    case OP_MEMBER_DISMISS:
+        return front_member_dismiss;
+    case OP_MEMBER_PLAN:
+        return front_member_plan;
+    case OP_MEMBER_CANCEL:
+        return front_member_cancel;
     case OP_GROUP_ASK:
         return front_group_ask;
     case OP_GROUP_DIRECTORY:

@@ -10,10 +10,10 @@
  * did not ask for that. */
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 #include "protocol/registry.h"
 
-/* The text in the making as an error's text. */
-static const char *finish(struct front *front)
+const char *front_error_text(struct front *front)
 {
     return buffer_append(&front->text, "", 1) ? (const char *)front->text.data : "OOM no memory left for the answer";
 }
@@ -31,34 +31,34 @@ const char *front_crossing(struct front *front, uint32_t one, uint32_t other)
                 "CROSSGROUP keys of group '%s' and of group '%s' in one command or transaction; nothing was executed: "
                 "only keys of one group can change together",
                 front_name_of_group(front, one), front_name_of_group(front, other));
-    return finish(front);
+    return front_error_text(front);
 }
 
-/* Where a connected member of the group answers clients; empty: nowhere that is known. */
-static struct span member_address(const struct connection *asker, const struct directory_group *group)
+struct span front_member_address(const struct connection *asker, uint32_t group)
 {
     struct node_peer_status peer;
     for (uint32_t place = 0; node_peer_status(asker->front->node, place, &peer); place++)
-        if (peer.connected && front_peer_address(asker, &peer).size > 0 && directory_has_member(group, peer.node))
+        if (peer.connected && front_peer_address(asker, &peer).size > 0 &&
+            front_is_member(asker->front, group, peer.node))
             return front_peer_address(asker, &peer);
     return (struct span){0};
 }
 
-static const char *moved(struct connection *asker, const struct directory_group *group, struct span key)
+const char *front_moved(struct connection *asker, uint32_t group, struct span key)
 {
     struct front *front = asker->front;
-    struct span address = member_address(asker, group);
+    struct span address = front_member_address(asker, group);
     buffer_clear(&front->text);
     if (address.size > 0) {
         struct span host, port; /* clients take what is before the last colon for the host, so it has no brackets */
         front_split_address(address, &host, &port);
         front_print(&front->text, "MOVED %u %.*s:%.*s", front_key_slot(key), (int)host.size, (const char *)host.data,
                     (int)port.size, (const char *)port.data);
-        return finish(front);
+        return front_error_text(front);
     }
     front_print(&front->text, "CLUSTERDOWN no member of group '%s' is here or connected; nothing was executed",
-                group->name);
-    return finish(front);
+                front_name_of_group(front, group));
+    return front_error_text(front);
 }
 
 /* Of a group that this gateway, whose specification of `default` is `first`, does not ask (node_learn_suits). */
@@ -67,28 +67,30 @@ static const char *not_asked(struct connection *asker, const struct group_spec *
 {
     const struct protocol *protocol = protocol_find(group->protocol);
     struct front *front = asker->front;
-    struct span address = member_address(asker, group);
+    struct span address = front_member_address(asker, group->number);
+    struct roster roster;
+    uint32_t members = node_roster(front->node, group->number, &roster) ? roster_list(&roster, SEAT_MEMBER, NULL) : 0;
     struct buffer *text = &front->text;
     buffer_clear(text);
     if (protocol != NULL && protocol->order < ORDER_TOTAL)
         front_print(text, "ERR group '%s' runs %s, whose members have no common order and answer each from a state of its "
                     "own, so a gateway cannot compare their answers", group->name, protocol->name);
-    else if (group->member_count < first->vote)
+    else if (members < first->vote)
         front_print(text, "ERR group '%s' has %u member%s, and this gateway compares the answers of %u (--vote)",
-                    group->name, group->member_count, group->member_count == 1 ? "" : "s", first->vote);
+                    group->name, members, members == 1 ? "" : "s", first->vote);
     else
         front_print(text, "ERR this gateway cannot ask group '%s' (memory, or a protocol that this build lacks: %s)",
                     group->name, group->protocol);
     front_print(text, "; nothing was executed: ask a node of the group");
     if (address.size > 0)
         front_print(text, ", such as %.*s", (int)address.size, (const char *)address.data);
-    return finish(front);
+    return front_error_text(front);
 }
 
 const char *front_reach(struct connection *asker, uint32_t group, struct span key)
 {
     struct front *front = asker->front;
-    if (group == 0 || node_hosts(front->node, group))
+    if (group == 0 || (node_hosts(front->node, group) && !front_came_late(asker, group)))
         return NULL;
     const struct directory_group *entry = directory_find_number(node_directory(front->node), group);
     if (entry == NULL)
@@ -96,13 +98,13 @@ const char *front_reach(struct connection *asker, uint32_t group, struct span ke
     struct node_group_status first;
     if (node_group_status(front->node, 0, &first) && first.spec->served_by != NULL)
         return not_asked(asker, first.spec, entry);
-    if (!directory_has_member(entry, node_id(front->node)))
-        return moved(asker, entry, key);
+    if (!front_is_member(front, group, node_id(front->node)))
+        return front_moved(asker, group, key);
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CLUSTERDOWN the member of group '%s' on this node could not be made (memory, disk, or a protocol that "
                 "this build lacks); nothing was executed", entry->name);
-    return finish(front);
+    return front_error_text(front);
 }
 
 static uint32_t group_of_key(const struct directory *directory, struct span key)

@@ -106,6 +106,7 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     name_number(out, "pending_updates", status->pending_updates);
     name_number(out, "pending_reads", status->pending_reads);
     name_number(out, "level", status->level);
+    name_boolean(out, "member", front_is_member(front, group, node_id(front->node)));
     name_boolean(out, "voter", member->voter);
     name_boolean(out, "doubts", member->doubts);
     name_boolean(out, "ordered", status->spec->protocol->order == ORDER_TOTAL && status->spec->served_by == NULL);
@@ -132,8 +133,7 @@ static void name_trouble(const struct front *front, uint32_t node, struct buffer
     name_text(out, "trouble", host->trouble != NULL ? host->trouble(host->context, node) : "");
 }
 
-/* "host:port" for this client; "" for a node without a port for clients, or one that was never here. */
-static void name_address(const struct front_call *call, struct span address, struct buffer *out)
+void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out)
 {
     struct buffer text;
     struct span host, port;
@@ -161,7 +161,7 @@ static void peers_json(const struct front_call *call, struct buffer *out)
         /* Rather a port of the other kind than none: who tries it is told what is wrong. */
         bool tls = peer.tls_address.size > 0 &&
                    ((call->connection != NULL && call->connection->tls) || peer.plain_closed);
-        name_address(call, tls ? peer.tls_address : peer.client_address, out);
+        front_print_client_address(call, tls ? peer.tls_address : peer.client_address, out);
         name_number(out, "incarnation", peer.incarnation);
         name_number(out, "suspicion", peer.suspicion);
         if (gateway)
@@ -242,9 +242,11 @@ static void status_json(const struct front_call *call, struct buffer *out)
     name_text(out, "cluster", front->options.cluster_name);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
-    name_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""), out);
+    front_print_client_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""),
+                               out);
     front_print(out, ",\"uptime_ms\":%lld,", (long long)((front->now_ns - front->started_ns) / NS_PER_MS));
     front_print(out, "\"clock_error_ms\":%lld,", clock_error_ms(front, node_id(front->node)));
+    front_print(out, "\"leaves\":%s,", front_leaves(front) ? "true" : "false");
     char waits[512];
     name_text(out, "waits", node_waits(front->node, waits, sizeof waits) ? waits : "");
     name_trouble(front, 0, out);

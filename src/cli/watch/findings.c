@@ -119,7 +119,11 @@ static void look_at_member(json_t *found, const json_t *node, const json_t *grou
                     "node %u knows no leader of group %s\n"
                     "Bring back or reconnect a quorum of its %u members. An election alone is over in a moment.",
                     id, name, figure_id(group, "members"));
-    if (!figure_holds(node, "gateway") && (!figure_holds(group, "voter") || figure_holds(group, "doubts")))
+    bool outside = figure_holds(node, "gateway") || json_is_false(figure_at(group, "member"));
+    if (outside && figure_id(group, "group") == 0 && !figure_holds(node, "gateway") && !figure_holds(node, "leaves"))
+        finding_add(found, FINDING_NO_VOTE, id,
+                    "node %u has joined, and is no member yet\nMake it one with `lockstep member add %u`.", id, id);
+    if (!outside && (!figure_holds(group, "voter") || figure_holds(group, "doubts")))
         finding_add(found, FINDING_NO_VOTE, id,
                     "node %u does not count in group %s: %s\nKeep all other nodes running until it does.", id, name,
                     waits[0] != '\0' ? waits : "it is being filled from the others");

@@ -60,6 +60,7 @@ unsigned page_readyz(struct page *page)
         {"linearizable_read", lookout_read(page->watch->lookout, why) ? NULL : why},
         {"disk", found(findings, FINDING_STALLED_DISK)},
         {"log", found(findings, FINDING_FULL_DIRECTORY)},
+        {"staying", json_is_true(json_object_get(page->look.figures, "leaves")) ? "it leaves its cluster" : NULL},
         {"vote", found(findings, FINDING_NO_VOTE)},
     };
     unsigned status = write_checks(page, checks, sizeof checks / sizeof checks[0]);

@@ -96,7 +96,8 @@ static void packing_transaction(struct packing *packing, struct connection *conn
 
 static void packing_audience(struct packing *packing, struct connection *connection, unsigned kind)
 {
-    uint64_t count = packing_number(packing, listener_count(connection, kind), kind > AUDIENCE_PREFIXES ? 1 : UINT32_MAX);
+    uint64_t count = packing_number(packing, listener_count(connection, kind),
+                                    kind > AUDIENCE_PREFIXES ? 1 : UINT32_MAX);
     for (uint32_t place = 0; place < count && !packing->failed; place++) {
         struct span name = span_string("");
         if (kind <= AUDIENCE_PREFIXES)

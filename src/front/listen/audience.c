@@ -32,8 +32,8 @@ bool audience_next(struct audience_walk *walk, struct audience_entry *out)
         if (walk->named && item_key_number(item.key, 0, HASH_SIZE) != walk->hash)
             return false;
         *out = (struct audience_entry){.name = span_of(item.key.data + HEAD_SIZE, item.key.size - HEAD_SIZE),
-                                     .place = (uint32_t)item_key_number(item.key, HASH_SIZE, PLACE_SIZE),
-                                     .stamp = load_u64(item.value.data)};
+                                       .place = (uint32_t)item_key_number(item.key, HASH_SIZE, PLACE_SIZE),
+                                       .stamp = load_u64(item.value.data)};
         if (!walk->named || span_equal(out->name, walk->name))
             return true;
     }

@@ -1,5 +1,5 @@
-/* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the audiences follow
- * as these are delivered: so just those get a message whom its PUBLISH has counted. */
+/* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the audiences
+ * follow as these are delivered: so just those get a message whom its PUBLISH has counted. */
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "service/kv/kv_glob.h"

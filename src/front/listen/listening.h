@@ -69,7 +69,7 @@ struct listening {
     struct item_pool pool;
     struct audience audiences[AUDIENCE_KINDS];
     struct audience keys; /* that are tracked */
-    uint64_t keys_max;  /* tracking-table-max-keys; 0: no limit */
+    uint64_t keys_max;    /* tracking-table-max-keys; 0: no limit */
     uint64_t stamps, keys_evicted;
     struct push_limit limits[LIMIT_CLASSES];
     struct connection *reader; /* while its read is executed on this node's own state */

@@ -1,0 +1,28 @@
+/* Members that change (node/node_members.h), as clients see it.
+ *
+ *     member_change.c    MEMBER.ADMIT, DISMISS, PLAN, CANCEL
+ *     member_list.c      MEMBER.LIST
+ *     member_leaving.c   a node that was left out serves the connections that it had, and then goes */
+#ifndef LOCKSTEP_FRONT_MEMBERS_MEMBERSHIP_H
+#define LOCKSTEP_FRONT_MEMBERS_MEMBERSHIP_H
+
+#include "front/front_internal.h"
+#include "node/node_members.h"
+
+front_control front_member_admit, front_member_dismiss, front_member_plan, front_member_cancel;
+front_plain front_member_list;
+
+/* Is there a plan for other members than it has? */
+bool front_members_change(const struct front *front, uint32_t group);
+
+void front_leaving_turn(struct front *front);
+/* NULL: the node does not leave that group. */
+const struct departure *front_departure(const struct front *front, uint32_t group);
+/* Did the connection come when the node was leaving that group already? */
+bool front_came_late(const struct connection *connection, uint32_t group);
+/* How many that came before are still there. */
+uint32_t front_staying_count(const struct front *front, uint32_t group);
+/* For a connection with LACKS_SEAT: NULL when the command only concerns this node, else the error. */
+const char *front_send_away(const struct front_call *call);
+
+#endif
