@@ -15,6 +15,7 @@
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
 #include "host/real/socket.h"
+#include "node/node_members.h"
 
 enum { WHY_SIZE_MAX = 1024 };
 
@@ -140,7 +141,7 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
         snprintf(why, why_size, "a gateway needs the nodes that it asks: name them with --peers 1=host:port,...");
         return ERROR_INVALID;
     }
-    if (options->id == 0) {
+    if (options->id == 0 && !host->joins) {
         snprintf(why, why_size, "a node needs an id from 1 on: give it with --id");
         return ERROR_INVALID;
     }
@@ -156,7 +157,9 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
                  options->log_bytes, HOST_LOG_BYTES_MIN >> 20);
         return ERROR_INVALID;
     }
-    int status = members_parse(options->peers, options->gateway ? 0 : options->id, &host->members, why, why_size);
+    int status = members_parse(options->peers, options->gateway || host->joins ? 0 : options->id, &host->members, why,
+                               why_size);
+    host->named = host->members;
     if (status == OK)
         status = check_clients(host, why, why_size);
     if (status == OK)
@@ -266,6 +269,8 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
                                      .tls = &host_tls_door,
                                      .look = front_look,
                                      .figures = host_print_figures,
+                                     .expect_nodes = host_expect_nodes,
+                                     .gateway = host_gateway,
                                      .trouble = front_trouble,
                                      .ignored = front_ignored,
                                      .clients = front_clients};
@@ -323,17 +328,26 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
         .listen = {host->peer_listen[0], host->peer_listen[1]},
         .peers = peers,
         .peer_count = count,
+        .named = &host->named,
     };
     return transport_create(&host->transport, &options, why, why_size);
 }
 
 static int make_parts(struct real_host *host, char *why, size_t why_size)
 {
-    int status = check_options(host, why, why_size);
+    int status = real_host_joins(&host->options) ? open_disk(host, why, why_size) : OK;
+    if (host->disk != NULL)
+        status = host_recall_joining(host, why, why_size);
+    if (status == OK)
+        status = check_options(host, why, why_size);
+    if (status == OK && host->joins)
+        status = host_join(host, why, why_size);
     if (status == OK)
         status = host_check_group(host, why, why_size);
-    if (status == OK)
+    if (status == OK && host->disk == NULL)
         status = open_disk(host, why, why_size);
+    if (status == OK && host->options.gateway)
+        host_recall_members(host);
     if (status == OK)
         status = host_make_node(host, why, why_size);
     if (status == OK)
@@ -384,17 +398,23 @@ int real_host_create(struct real_host **out, const struct host_options *options,
         reword(options, why, why_size);
         return status;
     }
+    options = &host->options;
+    struct roster roster;
+    uint32_t nodes = host->members.count;
+    if (node_roster(host->node, 0, &roster))
+        nodes = roster.seat_count + (!options->gateway && roster_place(&roster, options->id) < 0);
     if (options->gateway)
         report(&host->report, REPORT_NOTICE, "gateway %u of %u nodes has started, incarnation %" PRIu64 ", data in %s",
-               options->id, host->members.count, node_incarnation(host->node), options->data);
+               options->id, nodes, node_incarnation(host->node), options->data);
     else
         report(&host->report, REPORT_NOTICE, "node %u of %u has started, incarnation %" PRIu64 ", data in %s",
-               options->id, host->members.count, node_incarnation(host->node), options->data);
+               options->id, nodes, node_incarnation(host->node), options->data);
     if (options->release != NULL)
         report(&host->report, REPORT_NOTICE, "this is %s", options->release);
     host_tell_findings(host);
+    host_follow_rosters(host);
     uint64_t damaged = node_wal_counters(host->node)->damaged_records;
-    if (damaged > 0 && host->node_options.peer_count > 0)
+    if (damaged > 0 && nodes > 1)
         report(&host->report, REPORT_WARNING,
                "node %u: its log is damaged, %" PRIu64 " records are lost; it fetches them from the other nodes",
                options->id, damaged);
@@ -451,6 +471,11 @@ bool real_host_begins_anew(const struct real_host *host)
 const char *real_host_failure(const struct real_host *host)
 {
     return node_failure(host->node);
+}
+
+const struct host_options *real_host_options(const struct real_host *host)
+{
+    return &host->options;
 }
 
 struct node *real_host_node(const struct real_host *host)

@@ -13,6 +13,7 @@
 
 #include "front/front.h"
 #include "host/real/clients.h"
+#include "host/real/joining.h"
 #include "host/real/parcel.h"
 #include "host/real/report.h"
 #include "node/node.h"
@@ -22,6 +23,9 @@ struct real_host;
 struct host_options {
     bool gateway;             /* no node of the cluster but a client of all its nodes, which `peers` names */
     uint32_t id;
+    bool id_given;           /* else a node that joins, or has joined, has the number that its cluster gave it */
+    const char *join;        /* a port for clients of the cluster to join; NULL or "": none; read by real_host_create */
+    join_asker *ask_to_join; /* needed beside it */
     const char *listen;       /* "host:port" for clients; NULL: no socket for clients */
     const char *advertise;    /* address that clients elsewhere reach this node at; NULL: the same */
     const char *peer_listen; /* "host:port" for the other nodes; NULL: the host of `listen`, the port that `peers` gives
@@ -94,6 +98,9 @@ int real_host_check_protocol(const char *protocol, uint32_t node_count, bool sig
  * gives to outgoing connections, below. */
 int real_host_peer_port(int client_port);
 
+/* Is it to join, or has it? Then its directory says more than its options. */
+bool real_host_joins(const struct host_options *options);
+
 /* Starts everything. Texts are copied. 0, or a negative error with a sentence in `why` that says what happened, to
  * what, and what to do. */
 int real_host_create(struct real_host **out, const struct host_options *options, char *why, size_t why_size);
@@ -127,6 +134,8 @@ void real_host_destroy(struct real_host *host);
 /* Calls turn at the end of the present pass, although nothing arrived from outside: a request came from within. */
 void real_host_wake(struct real_host *host);
 
+/* With what a node that has joined was told. */
+const struct host_options *real_host_options(const struct real_host *host);
 struct node *real_host_node(const struct real_host *host);
 struct front *real_host_front(const struct real_host *host);
 struct report *real_host_report(struct real_host *host);

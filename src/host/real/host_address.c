@@ -179,6 +179,46 @@ static int choose_peer_listen(struct real_host *host, const char *name, int clie
     return OK;
 }
 
+/* 0: it has none for clients. */
+static int client_port_of(const struct host_options *options, char name[SOCKET_HOST_SIZE_MAX])
+{
+    char digits[SOCKET_PORT_SIZE_MAX];
+    bool has = options->listen != NULL && socket_address_fault(options->listen, name, digits) == NULL;
+    return has ? (int)strtol(digits, NULL, 10) : 0;
+}
+
+/* Where it listens for nodes, or would. */
+static void note_peer_address(struct real_host *host)
+{
+    char name[SOCKET_HOST_SIZE_MAX], usual[sizeof host->peer_listen[0]] = "";
+    int port = client_port_of(&host->options, name);
+    if (port != 0)
+        print(usual, sizeof usual, name, real_host_peer_port(port));
+    const char *const choices[] = {usual, host->options.peer_listen, host->peer_listen[0],
+                                   members_address(&host->named, host->options.id)};
+    for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++)
+        if (choices[i] != NULL && choices[i][0] != '\0')
+            memmove(host->peer_address, choices[i], strnlen(choices[i], sizeof host->peer_address - 2) + 1);
+    members_address_narrow(host->peer_address, sizeof host->peer_address, host->client_address);
+}
+
+int host_choose_peer_listen(struct real_host *host, char *why, size_t why_size)
+{
+    const char *given = host->options.peer_listen;
+    char name[SOCKET_HOST_SIZE_MAX];
+    int port = client_port_of(&host->options, name), status = ERROR_INVALID;
+    if (given != NULL && given[0] != '\0') {
+        snprintf(host->peer_listen[0], sizeof host->peer_listen[0], "%s", given);
+        status = check_address(host, given, "--peer-listen", why, why_size);
+    } else if (port != 0) {
+        status = choose_peer_listen(host, name, port, why, why_size);
+    } else {
+        snprintf(why, why_size, "a node with peers needs --peer-listen, the address that they connect to");
+    }
+    note_peer_address(host);
+    return status;
+}
+
 int host_choose_addresses(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
@@ -195,23 +235,15 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size)
         status = read_client_address(host, options->advertise, "--advertise", elsewhere, &port_elsewhere, why,
                                      why_size);
     }
-    if (!options->gateway && host->members.count == 1 && host->members.addresses[0][0] != '\0')
+    if (!options->gateway && !host->joins && host->members.count == 1 && host->members.addresses[0][0] != '\0')
         report(&host->report, REPORT_WARNING,
                "--peers lists node %u alone, so it is a cluster of one: if there are others, all of "
                "them belong into every node's --peers",
                options->id);
-    bool dialled = !options->gateway && (host->members.count > 1 || host->client_count > 0);
+    bool dialled = !options->gateway && (host->joins || host->members.count > 1 || host->client_count > 0);
     bool given = options->peer_listen != NULL && options->peer_listen[0] != '\0';
     if (status == OK && given)
         status = check_address(host, options->peer_listen, "--peer-listen", why, why_size);
-    if (status != OK || !dialled)
-        return status;
-    if (given) {
-        snprintf(host->peer_listen[0], sizeof host->peer_listen[0], "%s", options->peer_listen);
-        return OK;
-    }
-    if (options->listen != NULL)
-        return choose_peer_listen(host, name, port, why, why_size);
-    snprintf(why, why_size, "a node with peers needs --peer-listen, the address that they connect to");
-    return ERROR_INVALID;
+    note_peer_address(host);
+    return status == OK && dialled ? host_choose_peer_listen(host, why, why_size) : status;
 }

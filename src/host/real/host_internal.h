@@ -18,6 +18,7 @@
 enum {
     HOST_TEXTS = 15,
     PEERS_MAX = MEMBERS_MAX + 2 * DIRECTORY_CLIENTS_MAX,
+    HOST_PATH_SIZE = 4096,
     HOST_LOG_BYTES_MIN = 16 << 20,
 };
 
@@ -26,6 +27,16 @@ struct complaint {
     uint32_t node; /* whom it is about */
     uint64_t told;
     int64_t told_ns;
+};
+
+struct rosters_followed {
+    bool known;
+    uint64_t changes; /* node_roster_changes */
+    uint32_t count;
+    struct roster_told { /* to the log */
+        uint32_t group, instance, flags;
+        bool seated;
+    } told[DIRECTORY_GROUPS_MAX + 1];
 };
 
 struct real_host {
@@ -41,7 +52,14 @@ struct real_host {
 
     struct host_options options;
     char *texts[HOST_TEXTS]; /* copies of the options' texts */
-    struct members members;
+    struct members named;    /* by --peers */
+    struct members members;  /* the same, or those of the time when the node joined */
+    bool joins;              /* or has joined */
+    uint64_t data_cluster;   /* of one that joins: join_wish.cluster */
+    struct joining joining;
+    int64_t note_members_ns; /* of a gateway: when; 0: nothing has changed */
+    struct rosters_followed rosters;
+    char peer_address[MEMBERS_ADDRESS_SIZE_MAX]; /* that other nodes are to dial; "": there is none */
     uint32_t peer_ids[MEMBERS_MAX];
     uint32_t client_ids[DIRECTORY_CLIENTS_MAX]; /* known from the start */
     uint32_t client_count;
@@ -86,6 +104,8 @@ struct real_host {
 /* Fills in the addresses, of which the options may leave some open. 0, or a negative error with a sentence: one makes
  * no sense, is open to the network, or is taken. */
 int host_choose_addresses(struct real_host *host, char *why, size_t why_size);
+/* The part of that for other nodes, which a cluster of one leaves out until it grows. */
+int host_choose_peer_listen(struct real_host *host, char *why, size_t why_size);
 /* Must clients of other machines give one? */
 bool host_has_password(const struct host_options *options);
 
@@ -102,6 +122,7 @@ int host_users_begin(struct real_host *host, char *why, size_t why_size);
 int host_check_group(struct real_host *host, char *why, size_t why_size);
 /* Opens the data directory and makes the node. The same. */
 int host_make_node(struct real_host *host, char *why, size_t why_size);
+const char *host_keys_path(const struct host_options *options, char out[HOST_PATH_SIZE]);
 uint64_t host_draw_seed(void);
 /* A heap of that size, or of half of the address space that is left where that is limited (ulimit -v). NULL: there is
  * none. */
@@ -121,6 +142,25 @@ extern const struct front_tls_door host_tls_door;
 
 /* For front_host.figures. */
 void host_print_figures(void *context, struct buffer *out);
+
+/* ---- host_join.c: 0, or a negative error with a sentence ---- */
+
+/* Sets `joins`, and the id of the options: 0 as long as it has none. */
+int host_recall_joining(struct real_host *host, char *why, size_t why_size);
+/* Asks the cluster unless it has, and completes options and members. */
+int host_join(struct real_host *host, char *why, size_t why_size);
+/* A gateway keeps the same note, of the members as it last heard of them: those of its --peers may all be gone. */
+void host_recall_members(struct real_host *host);
+void host_note_members(struct real_host *host);
+
+/* ---- host_roster.c ---- */
+
+/* Of node_options and front_host. */
+void host_describe(void *context, struct seat *seat);
+bool host_gateway(void *context, uint32_t place, struct seat *out);
+bool host_expect_nodes(void *context, const char *local, char *why, size_t why_size);
+/* Before the first turn, and after each. */
+void host_follow_rosters(struct real_host *host);
 
 /* ---- loop.c ---- */
 

@@ -23,8 +23,6 @@
 #include "service/directory/kv_groups.h"
 #include "service/none/none.h"
 
-enum { PATH_SIZE = 4096 };
-
 uint64_t host_draw_seed(void)
 {
     uint64_t seed;
@@ -55,7 +53,7 @@ static uint64_t tag_of(const struct real_host *host, const char *protocol)
 
 static uint64_t cluster_identity(const struct real_host *host)
 {
-    return tag_of(host, host->options.protocol);
+    return host->joins ? host->joining.tag : tag_of(host, host->options.protocol);
 }
 
 /* ---- the specification ---- */
@@ -80,7 +78,7 @@ static void fill_spec(struct real_host *host, const struct protocol *protocol, u
         .self = options->id,
         .members = host->members.nodes,
         .member_count = host->members.count,
-        .k = faults_masked(protocol, host->members.count),
+        .k = host->joins ? host->joining.k : faults_masked(protocol, host->members.count),
         .protocol = protocol,
         .service = &kv_groups_service,
         .hash_key = {hash_mix(identity, 1), hash_mix(identity, 2)},
@@ -150,19 +148,45 @@ static int refuse_keys(struct real_host *host, const char *path, const char *wha
     return ERROR_NOT_FOUND;
 }
 
+const char *host_keys_path(const struct host_options *options, char out[HOST_PATH_SIZE])
+{
+    snprintf(out, HOST_PATH_SIZE, "%s/keys", options->data);
+    return options->keys != NULL && options->keys[0] != '\0' ? options->keys : out;
+}
+
+/* A node that has joined has files for its secret, and for gateways that it was not told of. */
+static int open_told_keys(struct real_host *host, const char *path, char *why, size_t why_size)
+{
+    const struct joining *joining = &host->joining;
+    uint8_t own[PROOF_KEY_SIZE];
+    int status = proof_sodium_show(path, own, why, why_size);
+    if (status == OK)
+        status = proof_sodium_open(&host->keys, path, joining->node, host->client_ids + joining->gateway_count,
+                                   host->client_count - joining->gateway_count, why, why_size);
+    if (status != OK)
+        return status;
+    for (uint32_t i = 0; i < joining->member_count; i++)
+        proof_sodium_set(host->keys, joining->members[i].node, joining->members[i].key);
+    for (uint32_t i = 0; i < joining->gateway_count; i++)
+        proof_sodium_set(host->keys, joining->gateways[i].node, joining->gateways[i].key);
+    proof_sodium_set(host->keys, joining->node, own);
+    return OK;
+}
+
 static int open_keys(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
-    char beside[PATH_SIZE], sentence[PATH_SIZE + 64];
-    snprintf(beside, sizeof beside, "%s/keys", options->data);
-    bool named = options->keys != NULL && options->keys[0] != '\0';
-    const char *path = named ? options->keys : beside;
+    char beside[HOST_PATH_SIZE], sentence[HOST_PATH_SIZE + 64];
+    const char *path = host_keys_path(options, beside);
+    bool named = path != beside;
     if (!spec_proven(&host->spec)) {
         if (!named)
             return OK;
         snprintf(why, why_size, "--keys is for protocols that mask nodes that lie, and %s does not", options->protocol);
         return ERROR_INVALID;
     }
+    if (host->joins)
+        return open_told_keys(host, path, why, why_size);
     if (!is_directory(path)) {
         snprintf(sentence, sizeof sentence, "there is no directory of keys %s", path);
         return refuse_keys(host, path, sentence, why, why_size);
@@ -319,6 +343,8 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->missing_count = host->missing_count;
     if (options->accept_loss != NULL)
         node->accept_loss = (uint32_t)strtoul(options->accept_loss, NULL, 16);
+    node->describe = host_describe;
+    node->describe_context = host;
     node->progress = tell_progress;
     node->progress_context = host;
     node->service_log = (struct service_log){host, tell_script_line};

@@ -5,16 +5,9 @@
 #include "front/handover/handover.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "node/node_members.h"
 
 static const int64_t STEP_NS = NS_PER_S, ANSWERS_NS_MAX = 30 * NS_PER_S;
-
-/* THE PLACE TO GIVE THE LEAD AWAY. Asked once a turn, while clients are still served, until it says false or STEP_NS
- * is over. Without it the others elect a leader when this one has gone. */
-static bool gives_lead_away(struct real_host *host)
-{
-    (void)host;
-    return false;
-}
 
 static bool owes_answers(const struct real_host *host)
 {
@@ -60,13 +53,15 @@ bool real_host_hand_over(struct real_host *host)
 void host_stop_turn(struct real_host *host)
 {
     bool late = clock_monotone_ns() >= host->stop_by_ns;
-    if (host->stopping == STOP_LEAD && (late || !gives_lead_away(host))) {
+    if (host->stopping == STOP_LEAD && (late || !node_step_down(host->node))) {
         take_no_requests(host);
     } else if (host->stopping == STOP_ANSWERS && (late || !owes_answers(host))) {
         enter(host, STOP_OUTPUT, STEP_NS);
     } else if (host->stopping == STOP_OUTPUT && (late || host->clients == NULL || clients_unsent(host->clients) == 0)) {
         host->stopped = true;
         uv_stop(&host->loop);
+    } else if (node_wants_turn(host->node)) {
+        real_host_wake(host);
     }
 }
 

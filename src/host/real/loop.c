@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "node/node_members.h"
 
 enum {
     ROUNDS_PER_TURN_MAX = 4, /* then new inputs are gathered before more is done */
@@ -22,7 +23,8 @@ static void fail(struct real_host *host, const char *why)
         return;
     host->failed = true;
     host->stopped = true;
-    report(&host->report, REPORT_ERROR, "node %u stops: %s", host->options.id, why);
+    report(&host->report, node_is_removed(host->node) ? REPORT_NOTICE : REPORT_ERROR, "node %u stops: %s",
+           host->options.id, why);
     uv_stop(&host->loop);
 }
 
@@ -34,6 +36,7 @@ static void step(struct real_host *host)
         int64_t wall_ns = clock_wall_ns();
         node_turn(host->node, now_ns, wall_ns);
         transport_compact(host->transport);
+        host_follow_rosters(host);
         transport_follow(host->transport);
         if (!front_turn(host->front, now_ns, wall_ns))
             return;
@@ -164,7 +167,7 @@ int real_host_run(struct real_host *host)
 {
     while (!host->stopped)
         uv_run(&host->loop, UV_RUN_DEFAULT);
-    return host->failed ? 1 : 0;
+    return host->failed && !node_is_removed(host->node) ? 1 : 0;
 }
 
 bool real_host_run_once(struct real_host *host, int timeout_ms)

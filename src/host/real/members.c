@@ -117,6 +117,30 @@ int members_parse(const char *text, uint32_t self, struct members *out, char *wh
     return ERROR_INVALID;
 }
 
+const char *members_address(const struct members *members, uint32_t node)
+{
+    for (uint32_t i = 0; i < members->count; i++)
+        if (members->nodes[i] == node)
+            return members->addresses[i];
+    return "";
+}
+
+void members_address_narrow(char *address, size_t size, const char *seen)
+{
+    char host[SOCKET_HOST_SIZE_MAX], port[SOCKET_PORT_SIZE_MAX], seen_port[SOCKET_PORT_SIZE_MAX];
+    if (socket_address_fault(address, host, port) == NULL &&
+        (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) &&
+        socket_address_fault(seen, host, seen_port) == NULL)
+        snprintf(address, size, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port);
+}
+
+void members_print(const uint32_t *nodes, uint32_t count, char *out, size_t size)
+{
+    snprintf(out, size, "-");
+    for (size_t i = 0, length = 0; i < count && length < size; i++)
+        length += (size_t)snprintf(out + length, size - length, "%s%" PRIu32, i > 0 ? "," : "", nodes[i]);
+}
+
 uint64_t members_identity(const struct members *members, const char *cluster_name)
 {
     static const uint64_t key[2] = {UINT64_C(0x6c6f636b73746570), UINT64_C(0x636c757374657231)};

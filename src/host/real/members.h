@@ -20,6 +20,13 @@ struct members {
  * entry, an id twice, an address twice, or `self` missing. */
 int members_parse(const char *text, uint32_t self, struct members *out, char *why, size_t why_size);
 
+/* "": it is not listed. */
+const char *members_address(const struct members *members, uint32_t node);
+/* An address whose host is 0.0.0.0 or :: gets the host of `seen`, if that is an address. */
+void members_address_narrow(char *address, size_t size, const char *seen);
+/* "1,2,3", or "-". */
+void members_print(const uint32_t *nodes, uint32_t count, char *out, size_t size);
+
 /* What makes two clusters different: a hash of the cluster's name and its first members, in whatever order they were
  * listed. */
 uint64_t members_identity(const struct members *members, const char *cluster_name);

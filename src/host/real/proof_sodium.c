@@ -22,7 +22,7 @@ _Static_assert(HALF == crypto_scalarmult_SCALARBYTES && HALF == crypto_sign_SEED
 struct shared {
     uint32_t node; /* 0: the place is free */
     uint8_t mac[crypto_generichash_KEYBYTES];
-    uint8_t public_sign[crypto_sign_PUBLICKEYBYTES];
+    uint8_t public[FILE_SIZE];
 };
 
 struct proof_sodium {
@@ -127,6 +127,36 @@ int proof_sodium_show(const char *directory, uint8_t out[PROOF_KEY_SIZE], char *
     return error;
 }
 
+static int make_secret(const char *directory, const char *path, char *why, size_t why_size)
+{
+    char next[PATH_SIZE];
+    uint8_t secret[FILE_SIZE];
+    snprintf(next, sizeof next, "%s/secret.new", directory);
+    (void)mkdir(directory, S_IRWXU); /* writing tells what is wrong */
+    (void)unlink(next);
+    randombytes_buf(secret, sizeof secret);
+    int error = write_file(next, secret, S_IRUSR | S_IWUSR, why, why_size);
+    sodium_memzero(secret, sizeof secret);
+    if (error < 0)
+        return error;
+    int folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0 || rename(next, path) != 0 || (fsync(folder) != 0 && errno != EINVAL))
+        error = refuse(why, why_size, ERROR_IO, strerror(errno), path);
+    if (folder >= 0)
+        close(folder);
+    return error;
+}
+
+int proof_sodium_own(const char *directory, uint8_t out[PROOF_KEY_SIZE], char *why, size_t why_size)
+{
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%s/secret", directory);
+    int error = begin(why, why_size);
+    if (error == 0 && access(path, F_OK) != 0)
+        error = make_secret(directory, path, why, why_size);
+    return error < 0 ? error : proof_sodium_show(directory, out, why, why_size);
+}
+
 /* BLAKE2b of the shared point and both public keys, the lower node's first (libsodium's advice for its points). */
 static bool share(const uint8_t *secret, const uint8_t *own, const uint8_t *other, bool own_first, struct shared *out)
 {
@@ -147,7 +177,7 @@ static bool share(const uint8_t *secret, const uint8_t *own, const uint8_t *othe
 static bool learn(const struct proof_sodium *keys, uint32_t node, const uint8_t *public, struct shared *out)
 {
     out->node = node;
-    memcpy(out->public_sign, public + HALF, HALF);
+    memcpy(out->public, public, FILE_SIZE);
     return share(keys->secret_mac, keys->public_mac, public, keys->self <= node, out);
 }
 
@@ -206,6 +236,34 @@ void proof_sodium_close(struct proof_sodium *keys)
 {
     sodium_memzero(keys, sizeof *keys);
     free(keys);
+}
+
+/* Or keys->count. */
+static uint32_t file_place(const struct proof_sodium *keys, uint32_t node)
+{
+    uint32_t place = 0;
+    while (place < keys->count && keys->nodes[place].node != node)
+        place++;
+    return place;
+}
+
+void proof_sodium_set(struct proof_sodium *keys, uint32_t node, const uint8_t key[PROOF_KEY_SIZE])
+{
+    uint32_t place = file_place(keys, node);
+    if (place == PROOF_SODIUM_NODES_MAX ||
+        (place < keys->count && memcmp(keys->nodes[place].public, key, FILE_SIZE) == 0))
+        return;
+    keys->count += place == keys->count;
+    if (!learn(keys, node, key, &keys->nodes[place]))
+        randombytes_buf(keys->nodes[place].mac, sizeof keys->nodes[place].mac);
+}
+
+bool proof_sodium_key(const struct proof_sodium *keys, uint32_t node, uint8_t out[PROOF_KEY_SIZE])
+{
+    uint32_t place = file_place(keys, node);
+    if (place < keys->count)
+        memcpy(out, keys->nodes[place].public, FILE_SIZE);
+    return place < keys->count;
 }
 
 static const struct shared *find(const struct proof_sodium *keys, uint32_t node)
@@ -275,7 +333,7 @@ static bool signed_by(void *context, uint32_t node, struct span head, struct spa
     (void)crypto_sign_init(&state);
     (void)crypto_sign_update(&state, head.data, head.size);
     (void)crypto_sign_update(&state, body.data, body.size);
-    return crypto_sign_final_verify(&state, signature, shared->public_sign) == 0;
+    return crypto_sign_final_verify(&state, signature, shared->public + HALF) == 0;
 }
 
 struct proof_door proof_sodium_door(struct proof_sodium *keys)

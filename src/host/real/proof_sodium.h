@@ -24,11 +24,18 @@ int proof_sodium_new(const char *directory, uint32_t node, char *why, size_t why
 /* The public bytes that belong to the directory's `secret`. 0, or a negative error with a sentence. */
 int proof_sodium_show(const char *directory, uint8_t out[PROOF_KEY_SIZE], char *why, size_t why_size);
 
+/* The same; directory and secret are made if there are none, whole or not at all. */
+int proof_sodium_own(const char *directory, uint8_t out[PROOF_KEY_SIZE], char *why, size_t why_size);
+
 /* Reads the keys of this node and of `nodes` (which may include it). The object is from the system's heap; free it with
  * proof_sodium_close, which wipes the keys. 0, or a negative error with a sentence that names the file. */
 int proof_sodium_open(struct proof_sodium **out, const char *directory, uint32_t self, const uint32_t *nodes,
                       uint32_t node_count, char *why, size_t why_size);
 void proof_sodium_close(struct proof_sodium *keys);
+/* As if the node's file held these bytes. */
+void proof_sodium_set(struct proof_sodium *keys, uint32_t node, const uint8_t key[PROOF_KEY_SIZE]);
+/* What its file held; false: it has none. */
+bool proof_sodium_key(const struct proof_sodium *keys, uint32_t node, uint8_t out[PROOF_KEY_SIZE]);
 /* The door; it lives as long as the keys. */
 struct proof_door proof_sodium_door(struct proof_sodium *keys);
 

@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/transport_internal.h"
+#include "node/succession/roster.h"
 
 enum {
     ACCEPTED_PER_TURN_MAX = 16,
@@ -357,11 +358,16 @@ static int listen_for_peers(struct transport *transport, const char *const texts
     return OK;
 }
 
+int transport_listen(struct transport *transport, const char *address, char *why, size_t why_size)
+{
+    return start_listening(transport, &transport->listeners[0], address, why, why_size);
+}
+
 /* ---- all of it ---- */
 
 int transport_create(struct transport **out, const struct transport_options *options, char *why, size_t why_size)
 {
-    uint32_t capacity = options->peer_count + (options->client ? 0 : DIRECTORY_CLIENTS_MAX);
+    uint32_t capacity = options->peer_count + DIRECTORY_CLIENTS_MAX + 2 * ROSTER_SEATS_MAX;
     struct transport *transport = calloc(1, sizeof *transport);
     struct peer **peers = calloc(capacity + 1, sizeof(struct peer *));
     if (transport == NULL || peers == NULL) {
@@ -377,6 +383,7 @@ int transport_create(struct transport **out, const struct transport_options *opt
         .client = options->client,
         .signs = options->signs != NULL ? options->signs : socket_signs,
         .peers = peers,
+        .named = options->named,
         .peer_capacity = capacity,
         .listeners = {{.fd = -1}, {.fd = -1}},
     };

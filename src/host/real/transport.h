@@ -21,6 +21,7 @@
 
 #include <uv.h>
 
+#include "host/real/members.h"
 #include "host/real/report.h"
 #include "host/real/signs.h"
 #include "host/real/tls/tls_settings.h"
@@ -43,6 +44,7 @@ struct transport_options {
     const char *listen[2];
     const struct transport_peer *peers; /* borrowed for the call */
     uint32_t peer_count;
+    const struct members *named; /* whose addresses count before those of the roster; borrowed; NULL: none */
     bool (*signs)(int fd, struct signs *out); /* NULL: what the kernel knows (socket_signs) */
 };
 
@@ -63,7 +65,9 @@ struct transport_counters {
 
 /* Listens, and begins to dial. 0, or a negative error with a sentence in `why`. */
 int transport_create(struct transport **out, const struct transport_options *options, char *why, size_t why_size);
-/* After node_turn: clients that were expelled are disconnected. */
+/* For one that was made without a port. The same. */
+int transport_listen(struct transport *transport, const char *address, char *why, size_t why_size);
+/* After node_turn: who has become a peer of the node is dialled, who is none any more is disconnected. */
 void transport_follow(struct transport *transport);
 /* After node_turn: the received bytes that the node has taken may go. */
 void transport_compact(struct transport *transport);

@@ -112,7 +112,7 @@ static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *
 {
     struct peer *peer = request->data;
     peer->resolving = false;
-    if (peer->transport->closing) {
+    if (peer->transport->closing || peer->address == NULL) {
         uv_freeaddrinfo(found);
         return;
     }

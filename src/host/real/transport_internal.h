@@ -37,6 +37,7 @@ struct peer {
     char *address; /* NULL: a client's, which is not needed */
     bool dialled;  /* by us, at once; else it is for the peer to dial, and for us only when it does not */
     bool enrolled; /* by the directory, while the node ran */
+    bool visits;   /* neither that nor a node of the cluster: the node may forget it in any turn */
     struct link *link;    /* that is up, or NULL */
     struct link *dialing; /* the latest attempt, or NULL */
     struct link *patient; /* an older one that may yet be answered, or NULL */
@@ -75,7 +76,9 @@ struct transport {
     bool client;
     struct peer **peers;
     uint32_t peer_count, peer_capacity;
-    uint64_t followed; /* version of the directory */
+    const struct members *named;
+    uint64_t followed, followed_rosters; /* version of the directory; node_roster_changes */
+    bool settled;                        /* nothing changes until one of these does */
     struct listener listeners[2];
     uv_timer_t timer;
     const struct tls_settings *tls;
@@ -158,7 +161,7 @@ void peer_dial_later(struct peer *peer, bool was_steady);
 struct peer *peer_new(struct transport *transport, const struct transport_peer *from);
 void peer_free(struct peer *peer);
 struct peer *peer_find(struct transport *transport, uint32_t node);
-/* The directory enrols a client that has no place here yet: makes one. NULL: there is no room. */
-struct peer *transport_enrolled(struct transport *transport, uint32_t node);
+/* The node knows one that has no place here yet: makes one. NULL: there is no room. */
+struct peer *transport_add_peer(struct transport *transport, uint32_t node);
 
 #endif

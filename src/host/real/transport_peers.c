@@ -1,10 +1,11 @@
-/* Who there is to be connected with (transport.h): the nodes of the cluster from the start, its clients as the directory
- * enrols and expels them. */
+/* Who there is to be connected with (transport.h): the node's peers. They change with the first roster and with the
+ * directory, and for a moment there may be a visitor, which only exchanges rosters. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 
 #include "host/real/transport_internal.h"
+#include "node/node_members.h"
 
 struct peer *peer_find(struct transport *transport, uint32_t node)
 {
@@ -45,36 +46,98 @@ struct peer *peer_new(struct transport *transport, const struct transport_peer *
     return NULL;
 }
 
-struct peer *transport_enrolled(struct transport *transport, uint32_t node)
+struct peer *transport_add_peer(struct transport *transport, uint32_t node)
 {
-    if (transport->client || transport->peer_count == transport->peer_capacity)
+    if (transport->peer_count == transport->peer_capacity)
         return NULL;
     struct peer *peer = peer_new(transport, &(struct transport_peer){.node = node});
     if (peer == NULL)
         return NULL;
-    peer->enrolled = true;
+    peer->enrolled = directory_client(node_directory(transport->node), node) != NULL;
+    peer->visits = !peer->enrolled;
     transport->peers[transport->peer_count++] = peer;
+    transport->settled = false;
     return peer;
+}
+
+static void peer_move(struct peer *peer, const char *address)
+{
+    bool known = address[0] == '\0' || (peer->address != NULL && strcmp(peer->address, address) == 0);
+    char *copy = known ? NULL : strdup(address);
+    if (copy == NULL)
+        return;
+    peer_dial_end(peer);
+    free(peer->address);
+    peer->address = copy;
+    peer->known[0] = '\0';
+    peer->dialled = peer->transport->client || peer->transport->self > peer->node;
+    peer_dial_in_turn(peer);
+}
+
+static void follow_node(struct transport *transport, const struct roster *roster, uint32_t node)
+{
+    struct peer *peer = peer_find(transport, node);
+    if (peer == NULL && (peer = transport_add_peer(transport, node)) == NULL)
+        return;
+    const char *named = transport->named != NULL ? members_address(transport->named, node) : "";
+    int place = roster_place(roster, node);
+    peer->visits = false;
+    peer_move(peer, named[0] == '\0' && place >= 0 ? roster->seats[place].address : named);
+}
+
+static bool find_status(const struct peer *peer, struct node_peer_status *out)
+{
+    for (uint32_t place = 0; node_peer_status(peer->transport->node, place, out); place++)
+        if (out->node == peer->node)
+            return true;
+    return false;
+}
+
+/* False: it may be freed. */
+static bool peer_stays(struct peer *peer)
+{
+    struct transport *transport = peer->transport;
+    struct node_peer_status status;
+    bool listed = find_status(peer, &status);
+    /* One that was enrolled again under another key has to greet again, too. */
+    if (peer->link != NULL && !node_peer_welcome(transport->node, peer->node)) {
+        if (peer->enrolled)
+            report(transport->report, REPORT_NOTICE, "client %u was expelled", peer->node);
+        link_close(peer->link);
+    }
+    if (peer->address != NULL && (!listed || status.client)) {
+        report(transport->report, REPORT_NOTICE, "node %u has left the cluster", peer->node);
+        peer_dial_end(peer);
+        free(peer->address);
+        peer->address = NULL;
+        peer->dialled = false;
+        peer->visits = true;
+    }
+    if (peer->visits)
+        transport->settled = false;
+    return listed || peer->resolving;
 }
 
 void transport_follow(struct transport *transport)
 {
-    const struct directory *directory = node_directory(transport->node);
-    if (directory->version == transport->followed)
+    uint64_t version = node_directory(transport->node)->version, changes = node_roster_changes(transport->node);
+    if (transport->settled && version == transport->followed && changes == transport->followed_rosters)
         return;
-    transport->followed = directory->version;
+    transport->followed = version;
+    transport->followed_rosters = changes;
+    transport->settled = true;
     for (uint32_t i = transport->peer_count; i-- > 0;) {
-        struct peer *peer = transport->peers[i];
-        if (!peer->enrolled)
+        if (peer_stays(transport->peers[i]))
             continue;
-        /* One that was enrolled again under another key has to greet again, too. */
-        if (peer->link != NULL && !node_peer_welcome(transport->node, peer->node)) {
-            report(transport->report, REPORT_NOTICE, "client %u was expelled", peer->node);
-            link_close(peer->link);
-        }
-        if (directory_client(directory, peer->node) != NULL)
-            continue;
+        peer_free(transport->peers[i]);
         transport->peers[i] = transport->peers[--transport->peer_count];
-        peer_free(peer);
     }
+    struct roster roster;
+    struct node_peer_status status;
+    if (!node_roster(transport->node, 0, &roster))
+        return;
+    for (uint32_t place = 0; node_peer_status(transport->node, place, &status); place++)
+        if (!status.client)
+            follow_node(transport, &roster, status.node);
+    transport_schedule(transport);
 }

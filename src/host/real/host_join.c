@@ -1,0 +1,244 @@
+/* A node that joins a running cluster (joining.h).
+ *
+ * Nothing of the node is in the directory before the note is. That has a fixed size: u32 node, k, signatures, members,
+ * gateways; u64 tag; name, protocol; all places for members, then for gateways, each u32 node, key, address. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "base/heap_system.h"
+#include "host/real/host_internal.h"
+#include "node/node_members.h"
+#include "storage/note.h"
+
+#define NOTE_NAME "joined"
+
+enum {
+    TEXTS_AT = 28,
+    SEAT_SIZE = 4 + PROOF_KEY_SIZE + ROSTER_ADDRESS_SIZE,
+    MEMBERS_AT = TEXTS_AT + 2 * JOINING_TEXT_SIZE,
+    GATEWAYS_AT = MEMBERS_AT + ROSTER_MEMBERS_MAX * SEAT_SIZE,
+    NOTE_SIZE = GATEWAYS_AT + DIRECTORY_CLIENTS_MAX * SEAT_SIZE,
+    SCRATCH_SIZE = 1 << 20,
+};
+_Static_assert((int)NOTE_SIZE <= (int)NOTE_BYTES_MAX, "it is one note");
+
+/* ---- the note ---- */
+
+static void store_seats(uint8_t *out, const struct seat *seats, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++, out += SEAT_SIZE) {
+        store_u32(out, seats[i].node);
+        memcpy(out + 4, seats[i].key, PROOF_KEY_SIZE);
+        memcpy(out + 4 + PROOF_KEY_SIZE, seats[i].address, ROSTER_ADDRESS_SIZE);
+    }
+}
+
+static void load_seats(const uint8_t *bytes, struct seat *seats, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++, bytes += SEAT_SIZE) {
+        seats[i].node = load_u32(bytes);
+        memcpy(seats[i].key, bytes + 4, PROOF_KEY_SIZE);
+        memcpy(seats[i].address, bytes + 4 + PROOF_KEY_SIZE, ROSTER_ADDRESS_SIZE - 1);
+    }
+}
+
+static int write_note(const struct real_host *host)
+{
+    const struct joining *joining = &host->joining;
+    uint8_t bytes[NOTE_SIZE] = {0};
+    store_u32(bytes, joining->node);
+    store_u32(bytes + 4, joining->k);
+    store_u32(bytes + 8, joining->signatures);
+    store_u32(bytes + 12, joining->member_count);
+    store_u32(bytes + 16, joining->gateway_count);
+    store_u64(bytes + 20, joining->tag);
+    memcpy(bytes + TEXTS_AT, joining->name, JOINING_TEXT_SIZE);
+    memcpy(bytes + TEXTS_AT + JOINING_TEXT_SIZE, joining->protocol, JOINING_TEXT_SIZE);
+    store_seats(bytes + MEMBERS_AT, joining->members, joining->member_count);
+    store_seats(bytes + GATEWAYS_AT, joining->gateways, joining->gateway_count);
+    struct heap *heap = heap_create_system(SCRATCH_SIZE);
+    if (heap == NULL)
+        return ERROR_NO_MEMORY;
+    int status = note_write(real_disk_door(host->disk), heap, NOTE_NAME, 0, 0, span_of(bytes, sizeof bytes));
+    heap_destroy_system(heap);
+    return status;
+}
+
+static int read_note(struct disk *disk, struct heap *heap, struct joining *out)
+{
+    uint8_t bytes[NOTE_BYTES_MAX];
+    size_t size = 0;
+    int status = note_read(disk, heap, NOTE_NAME, 0, 0, bytes, &size);
+    if (status != OK)
+        return status;
+    if (size != NOTE_SIZE || load_u32(bytes + 12) > ROSTER_MEMBERS_MAX || load_u32(bytes + 16) > DIRECTORY_CLIENTS_MAX)
+        return ERROR_CORRUPT;
+    *out = (struct joining){.node = load_u32(bytes),
+                            .k = load_u32(bytes + 4),
+                            .signatures = load_u32(bytes + 8) != 0,
+                            .member_count = load_u32(bytes + 12),
+                            .gateway_count = load_u32(bytes + 16),
+                            .tag = load_u64(bytes + 20)};
+    memcpy(out->name, bytes + TEXTS_AT, JOINING_TEXT_SIZE - 1);
+    memcpy(out->protocol, bytes + TEXTS_AT + JOINING_TEXT_SIZE, JOINING_TEXT_SIZE - 1);
+    load_seats(bytes + MEMBERS_AT, out->members, out->member_count);
+    load_seats(bytes + GATEWAYS_AT, out->gateways, out->gateway_count);
+    return OK;
+}
+
+/* ---- before the options are checked ---- */
+
+static bool is_given(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+bool real_host_joins(const struct host_options *options)
+{
+    char path[HOST_PATH_SIZE];
+    if (options->gateway || !is_given(options->data))
+        return false;
+    snprintf(path, sizeof path, "%s/" NOTE_NAME, options->data);
+    return is_given(options->join) || access(path, F_OK) == 0;
+}
+
+int host_recall_joining(struct real_host *host, char *why, size_t why_size)
+{
+    struct host_options *options = &host->options;
+    struct heap *heap = heap_create_system(SCRATCH_SIZE);
+    if (heap == NULL)
+        return ERROR_NO_MEMORY;
+    struct identity identity;
+    struct disk *disk = real_disk_door(host->disk);
+    int status = read_note(disk, heap, &host->joining);
+    bool has_data = identity_read(disk, heap, &identity) == OK && identity.standing == STANDING_MEMBER;
+    heap_destroy_system(heap);
+    if (status != OK && !is_given(options->join)) {
+        snprintf(why, why_size,
+                 "the file %s/" NOTE_NAME " cannot be read (%s); start with --join to have it made again",
+                 options->data, error_text(status));
+        return status;
+    }
+    uint32_t own = status == OK ? host->joining.node : has_data ? identity.node : 0;
+    if (own != 0 && options->id_given && own != options->id) {
+        snprintf(why, why_size, "the data directory belongs to node %u, this is node %u; give the right --data or --id",
+                 own, options->id);
+        return ERROR_WRONG_NODE;
+    }
+    bool founder = status == ERROR_NOT_FOUND && has_data && is_given(options->peers);
+    host->joins = !founder;
+    host->data_cluster = has_data ? identity.cluster : 0;
+    if (!options->id_given)
+        options->id = own;
+    return OK;
+}
+
+/* ---- after that ---- */
+
+static int ask(struct real_host *host, char *why, size_t why_size)
+{
+    const struct host_options *options = &host->options;
+    char keys[HOST_PATH_SIZE];
+    struct join_wish wish = {options->join, host->peer_address, host_keys_path(options, keys), options->id,
+                             host->data_cluster};
+    int status = options->ask_to_join(&wish, &host->joining, why, why_size);
+    if (status != OK)
+        return status;
+    status = write_note(host);
+    if (status != OK)
+        snprintf(why, why_size, "the file %s/" NOTE_NAME " cannot be written: %s", options->data, error_text(status));
+    return status;
+}
+
+static void take_members(struct real_host *host)
+{
+    const struct joining *joining = &host->joining;
+    host->members.count = joining->member_count;
+    for (uint32_t i = 0; i < joining->member_count; i++) {
+        host->members.nodes[i] = joining->members[i].node;
+        memcpy(host->members.addresses[i], joining->members[i].address, ROSTER_ADDRESS_SIZE);
+    }
+}
+
+static void add_gateway(struct real_host *host, uint32_t node)
+{
+    for (uint32_t i = 0; i < host->client_count; i++)
+        if (host->client_ids[i] == node)
+            return;
+    if (host->client_count < DIRECTORY_CLIENTS_MAX)
+        host->client_ids[host->client_count++] = node;
+}
+
+/* Those that it was told of come first, then those of its own options. */
+static void take_gateways(struct real_host *host)
+{
+    uint32_t own[DIRECTORY_CLIENTS_MAX], own_count = host->client_count;
+    memcpy(own, host->client_ids, sizeof own);
+    host->client_count = host->joining.gateway_count;
+    for (uint32_t i = 0; i < host->client_count; i++)
+        host->client_ids[i] = host->joining.gateways[i].node;
+    for (uint32_t i = 0; i < own_count; i++)
+        add_gateway(host, own[i]);
+}
+
+int host_join(struct real_host *host, char *why, size_t why_size)
+{
+    struct host_options *options = &host->options;
+    const struct joining *joining = &host->joining;
+    int status = joining->node == 0 ? ask(host, why, why_size) : OK;
+    if (status != OK)
+        return status;
+    options->id = joining->node;
+    options->cluster_name = joining->name;
+    options->protocol = joining->protocol;
+    options->signatures = joining->signatures;
+    options->init = false;
+    take_members(host);
+    take_gateways(host);
+    return OK;
+}
+
+/* ---- gateways ---- */
+
+/* One that is given other --peers begins anew with those. */
+static uint64_t tag_of_peers(const struct real_host *host)
+{
+    return members_identity(&host->named, host->options.cluster_name);
+}
+
+void host_recall_members(struct real_host *host)
+{
+    struct joining *noted = &host->joining;
+    struct heap *heap = heap_create_system(SCRATCH_SIZE);
+    bool found = heap != NULL && read_note(real_disk_door(host->disk), heap, noted) == OK;
+    heap_destroy_system(heap);
+    if (!found || noted->tag != tag_of_peers(host) || noted->member_count < host->options.vote)
+        return;
+    take_members(host);
+    host->spec.member_count = noted->member_count;
+    if (host->keys == NULL)
+        return;
+    host->spec.k = noted->k;
+    for (uint32_t i = 0; i < noted->member_count; i++)
+        proof_sodium_set(host->keys, noted->members[i].node, noted->members[i].key);
+}
+
+void host_note_members(struct real_host *host)
+{
+    struct roster roster;
+    host->note_members_ns = 0;
+    if (!node_roster(host->node, 0, &roster) || roster.version == 0)
+        return;
+    struct joining *note = &host->joining;
+    *note = (struct joining){.node = host->options.id, .k = roster.k, .tag = tag_of_peers(host)};
+    for (uint32_t i = 0; i < roster.seat_count && note->member_count < ROSTER_MEMBERS_MAX; i++)
+        if ((roster.seats[i].flags & SEAT_MEMBER) != 0)
+            note->members[note->member_count++] = roster.seats[i];
+    int status = write_note(host);
+    if (status != OK)
+        report(&host->report, REPORT_WARNING,
+               "gateway %u cannot note the members (%s): its next start may need them in --peers", host->options.id,
+               error_text(status));
+}

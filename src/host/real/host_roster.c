@@ -1,0 +1,121 @@
+/* The host follows the rosters (host_internal.h): addresses, keys, the port for nodes, and what the log is told. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "host/real/clock.h"
+#include "host/real/host_internal.h"
+#include "node/node_members.h"
+
+/* A note waits for the disk, which is not to lengthen the pause of a succession. */
+static const int64_t NOTE_DELAY_NS = 50 * NS_PER_MS;
+
+void host_describe(void *context, struct seat *seat)
+{
+    const struct real_host *host = context;
+    const char *address = members_address(&host->members, seat->node);
+    if (address[0] == '\0' && seat->node == host->options.id)
+        address = host->peer_address;
+    if (strlen(address) < sizeof seat->address) /* else that node has to dial */
+        strcpy(seat->address, address);
+    if (host->keys != NULL)
+        (void)proof_sodium_key(host->keys, seat->node, seat->key);
+}
+
+bool host_gateway(void *context, uint32_t place, struct seat *out)
+{
+    struct real_host *host = context;
+    if (place >= host->client_count)
+        return false;
+    *out = (struct seat){.node = host->client_ids[place]};
+    host_describe(host, out);
+    return true;
+}
+
+bool host_expect_nodes(void *context, const char *local, char *why, size_t why_size)
+{
+    struct real_host *host = context;
+    if (host->peer_listen[0][0] == '\0' &&
+        (host_choose_peer_listen(host, why, why_size) != OK ||
+         transport_listen(host->transport, host->peer_listen[0], why, why_size) != OK)) {
+        host->peer_listen[0][0] = '\0';
+        return false;
+    }
+    members_address_narrow(host->peer_address, sizeof host->peer_address, local);
+    return true;
+}
+
+static void follow_first(struct real_host *host, const struct roster *roster)
+{
+    char why[512];
+    uint8_t former[PROOF_KEY_SIZE];
+    /* Who has lost its disk has another key than its file here, which the door would keep. */
+    for (uint32_t i = 0; i < roster->seat_count && host->keys != NULL; i++)
+        if (seat_has_key(&roster->seats[i]) && roster->seats[i].node != host->options.id &&
+            proof_sodium_key(host->keys, roster->seats[i].node, former))
+            proof_sodium_set(host->keys, roster->seats[i].node, roster->seats[i].key);
+    if (host->options.gateway && host->note_members_ns == 0)
+        host->note_members_ns = clock_monotone_ns() + NOTE_DELAY_NS;
+    if (!host->options.gateway && roster->seat_count > 1 && !host_expect_nodes(host, "", why, sizeof why))
+        report(&host->report, REPORT_WARNING, "node %u cannot open its port for other nodes, so it dials them: %s",
+               host->options.id, why);
+}
+
+/* ---- the log ---- */
+
+static void tell_members(struct real_host *host, const char *name, const struct roster *roster)
+{
+    uint32_t members[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_MEMBER, members);
+    char list[ROSTER_MEMBERS_MAX * 12];
+    members_print(members, count, list, sizeof list);
+    report(&host->report, REPORT_NOTICE, "group %s has the members %s and k = %u, from index %llu on", name, list,
+           roster->k, (unsigned long long)roster->index);
+}
+
+static void tell_seat(struct real_host *host, const struct group_spec *spec, uint32_t flags)
+{
+    uint32_t id = host->options.id;
+    if ((flags & SEAT_LEAVES) != 0)
+        report(&host->report, REPORT_NOTICE, "node %u leaves group %s once its present clients have gone", id,
+               spec->name);
+    else if (flags == 0 && spec->group == 0)
+        report(&host->report, REPORT_NOTICE,
+               "node %u is admitted, and has no vote yet. Next: `lockstep member add %u -a %s`, or `lockstep member "
+               "replace OLD %u -a %s`",
+               id, id, host->client_address, id, host->client_address);
+}
+
+static struct roster_told tell(struct real_host *host, const struct group_spec *spec, const struct roster *roster)
+{
+    int place = roster_place(roster, host->options.id);
+    struct roster_told before = {0},
+                       now = {spec->group, roster->instance, place >= 0 ? roster->seats[place].flags : 0, place >= 0};
+    for (uint32_t i = 0; i < host->rosters.count; i++)
+        if (host->rosters.told[i].group == spec->group)
+            before = host->rosters.told[i];
+    if (now.instance != before.instance)
+        tell_members(host, spec->name, roster);
+    if (now.seated && (!before.seated || now.flags != before.flags))
+        tell_seat(host, spec, now.flags);
+    return now;
+}
+
+void host_follow_rosters(struct real_host *host)
+{
+    if (host->note_members_ns != 0 && (host->stopping != STOP_NONE || clock_monotone_ns() >= host->note_members_ns))
+        host_note_members(host);
+    if (host->rosters.known && host->rosters.changes == node_roster_changes(host->node))
+        return;
+    struct rosters_followed now = {.known = true, .changes = node_roster_changes(host->node)};
+    struct node_group_status status;
+    struct roster roster;
+    uint32_t group;
+    for (uint32_t place = 0; place <= DIRECTORY_GROUPS_MAX && node_group_number(host->node, place, &group); place++) {
+        if (!node_roster(host->node, group, &roster) || !node_group_status(host->node, group, &status))
+            continue;
+        if (group == 0)
+            follow_first(host, &roster);
+        now.told[now.count++] = tell(host, status.spec, &roster);
+    }
+    host->rosters = now;
+}
