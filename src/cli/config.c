@@ -13,6 +13,7 @@ enum { SETTINGS_MAX = 128 };
 
 struct config {
     struct host_options host;
+    const struct host_options *shown; /* NULL: those */
     const struct subcommand *command;
     struct config_text *texts; /* of the files, which values point into */
     struct front_parameter parameters[2 * CONFIG_OPTIONS_MAX];
@@ -135,7 +136,7 @@ static size_t parameter_get(void *context, const char *name, char *out, size_t s
     const struct config *config = context;
     const struct option *option = subcommand_option(config->command, name, strlen(name));
     uint64_t bytes;
-    size_t length = option_print(&config->host, option, out, size);
+    size_t length = option_print(config->shown != NULL ? config->shown : &config->host, option, out, size);
     if (option->kind == OPTION_BYTES) { /* 16777216 rather than 16mb: programs ask, as they ask Redis */
         memcpy(&bytes, (const char *)&config->host + option->offset, sizeof bytes);
         length = (size_t)snprintf(out, size, "%" PRIu64, bytes);
@@ -167,6 +168,8 @@ int config_read(struct config **out, const struct subcommand *command, int argc,
     config->command = command;
     config_defaults(&config->host);
     config->host.gateway = strcmp(command->name, "gateway") == 0;
+    uint32_t usual_id = config->host.id;
+    config->host.id = 0; /* which no option can give */
     struct host_options defaults = config->host;
     /* Flags win over the file, and name it: so they are read before it and after it. */
     bool good = environment_and_flags_read(config, argc, argv, why, why_size);
@@ -182,11 +185,18 @@ int config_read(struct config **out, const struct subcommand *command, int argc,
         config_free(config);
         return ERROR_INVALID;
     }
+    config->host.id_given = config->host.id != 0;
+    config->host.id = config->host.id_given ? config->host.id : usual_id;
     parameters_fill(config);
     config->host.settings = config->settings;
     config->host.setting_places = config->places;
     *out = config;
     return OK;
+}
+
+void config_show(struct config *config, const struct host_options *options)
+{
+    config->shown = options;
 }
 
 void config_free(struct config *config)

@@ -29,5 +29,7 @@ void config_free(struct config *config);
 
 /* What the host needs; borrowed from the configuration. CONFIG GET of a running node reads the same table. */
 const struct host_options *config_host_options(const struct config *config);
+/* CONFIG GET shows these instead: a node that joins is told some of them. Borrowed. */
+void config_show(struct config *config, const struct host_options *options);
 
 #endif

@@ -16,6 +16,8 @@ static const struct subcommand *const commands[] = {
     &cli_doctor,
     &cli_top,
     &cli_level,
+    &cli_member,
+    &cli_leader,
     &cli_import,
     &cli_export,
     &cli_protocols,

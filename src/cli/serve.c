@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "cli/build.h"
 #include "cli/cli.h"
+#include "cli/members/join.h"
 #include "cli/secrets.h"
 #include "cli/serve.h"
 #include "cli/systemd.h"
@@ -37,6 +38,7 @@ enum { TICK_MS = 100, RELEASE_US = 50000, RELEASE_TRIES = 200 };
 struct serving {
     const char *command;
     struct host_options options;
+    struct config *config;
     struct parcel parcel;
     struct real_host *host;
     int predecessor; /* the connection to one that stands by until this one serves; negative: none */
@@ -99,7 +101,7 @@ static int stand_by(struct serving *serving)
     serving->door.successor = -1;
     if (status == OK)
         report(real_host_report(serving->host), REPORT_WARNING, "node %u goes on here: its new process did not come up",
-               serving->options.id);
+               real_host_options(serving->host)->id);
     return status;
 }
 
@@ -128,6 +130,7 @@ static void begin(struct serving *serving)
     if (real_host_handle_signals(host) != 0)
         fprintf(stderr, "lockstep %s: warning: SIGTERM cannot be handled, so it will end the node at once\n",
                 serving->command);
+    config_show(serving->config, real_host_options(host));
     real_host_unpack(host);
     systemd_forget();
     if (serving->predecessor >= 0)
@@ -191,14 +194,15 @@ static bool inherit(struct serving *serving)
     return false;
 }
 
-static int run_until_done(const char *command, const struct config *config)
+static int run_until_done(const char *command, struct config *config)
 {
-    struct serving serving = {command, *config_host_options(config), .predecessor = -1, .door.successor = -1};
+    struct serving serving = {command, *config_host_options(config), config, .predecessor = -1, .door.successor = -1};
     serving.options.build = cli_build();
     serving.options.commit = cli_commit();
     serving.options.release = cli_release();
     serving.options.starting = systemd_starting;
     serving.options.parcel = &serving.parcel;
+    join_prepare(&serving.options);
     int result = inherit(&serving) ? CLI_AGAIN : CLI_FAILED;
     while (result == CLI_AGAIN) {
         result = run(&serving);

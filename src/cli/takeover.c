@@ -67,7 +67,8 @@ static int hear(int fd, int timeout_ms, uint8_t out[MESSAGE_SIZE_MAX], struct pa
 static bool fits(struct real_host *host, const uint8_t *ask, char *why, size_t why_size)
 {
     uint32_t id = node_id(real_host_node(host)), level = node_levels(real_host_node(host)).agreed;
-    if (load_u32(ask + ASK_ID_AT) != id)
+    uint32_t asked = load_u32(ask + ASK_ID_AT); /* 0: the directory says */
+    if (asked != 0 && asked != id)
         snprintf(why, why_size, "it is node %u; give the right --data or --id", id);
     else if (load_u32(ask + ASK_LEVEL_AT) < level)
         snprintf(why, why_size, "the cluster is at level %u, which the new program does not speak", level);
@@ -186,7 +187,7 @@ static int knock(const char *data, char *why, size_t why_size)
 static int receive(int fd, const struct host_options *options, char *why, size_t why_size)
 {
     uint8_t message[MESSAGE_SIZE_MAX] = {ASK};
-    store_u32(message + ASK_ID_AT, options->id);
+    store_u32(message + ASK_ID_AT, options->id_given || !real_host_joins(options) ? options->id : 0);
     store_u32(message + ASK_LEVEL_AT, LEVEL_NEWEST);
     store_u32(message + ASK_FORMAT_MIN_AT, HANDOVER_FORMAT);
     store_u32(message + ASK_FORMAT_MAX_AT, HANDOVER_FORMAT);

@@ -58,21 +58,32 @@ static bool all_run(const struct up_cluster *cluster)
     int64_t now_ns = clock_monotone_ns();
     for (int i = 0; i < up_process_count(cluster); i++) {
         const struct up_node *node = &cluster->nodes[i];
+        if (node->removed)
+            continue;
         if (node->pid == 0 || (node->starts > 1 && now_ns - node->started_ns < SETTLED_MS * NS_PER_MS))
             return false;
     }
     return true;
 }
 
+/* That clients are sent to; NULL: all were removed. */
+static const struct up_node *first_process(const struct up_cluster *cluster)
+{
+    for (int i = cluster->gateway ? cluster->count : 0; i < up_process_count(cluster); i++)
+        if (!cluster->nodes[i].removed)
+            return &cluster->nodes[i];
+    return NULL;
+}
+
 /* Does a linearizable read work, and is it our cluster that answers? */
 static bool is_ready(const struct up_cluster *cluster)
 {
-    const struct up_node *first = &cluster->nodes[cluster->gateway ? cluster->count : 0];
+    const struct up_node *first = first_process(cluster);
     struct node_view view;
     char address[32], why[256];
     if (!all_run(cluster) || !ask_own(first, &view))
         return false;
-    snprintf(address, sizeof address, "127.0.0.1:%d", cluster->port);
+    snprintf(address, sizeof address, "127.0.0.1:%d", first->port);
     struct resp_client *client;
     if (resp_client_open(&client, address, ASK_TIMEOUT_MS, why, sizeof why) != OK)
         return false;
@@ -96,6 +107,8 @@ static void look(const struct up_cluster *cluster, struct summary *out)
     size_t length = 0;
     for (int i = 0; i < cluster->count; i++) {
         struct node_view view;
+        if (cluster->nodes[i].removed)
+            continue;
         if (!ask_own(&cluster->nodes[i], &view)) {
             length += (size_t)snprintf(out->down + length, sizeof out->down - length, "%s%d", length > 0 ? ", " : "",
                                        i + 1);
@@ -176,7 +189,7 @@ static bool failed_at_start(struct up *up)
         return false;
     for (int i = 0; i < up_process_count(&up->cluster); i++) {
         const struct up_node *node = &up->cluster.nodes[i];
-        if (node->pid == 0 && (node->starts > 1 || !up->cluster.restart)) {
+        if (node->pid == 0 && !node->removed && (node->starts > 1 || !up->cluster.restart)) {
             char last[1024];
             up_node_last_words(&up->cluster, node, last, sizeof last);
             fprintf(stderr, "lockstep up: %s %u does not come up: %s%s\n", up_process_kind(&up->cluster, node), node->id,
@@ -221,6 +234,10 @@ static int watch(struct up *up, const sigset_t *signals)
         up_nodes_reap(&up->cluster, false);
         if (failed_at_start(up))
             return CLI_FAILED;
+        if (first_process(&up->cluster) == NULL) {
+            fputs("stopping: all nodes here were removed from the cluster; --fresh begins a new one\n", stderr);
+            return CLI_OK;
+        }
         up_nodes_restart(&up->cluster);
         if (!up->ready && is_ready(&up->cluster)) {
             up->ready = true;
@@ -228,7 +245,7 @@ static int watch(struct up *up, const sigset_t *signals)
             if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, false))
                 fprintf(stderr, "lockstep up: cannot write in %s: %s\n", up->cluster.data, strerror(errno));
             up->cluster.init = false;
-            printf("ready: redis-cli -p %d", up->cluster.port);
+            printf("ready: redis-cli -p %d", first_process(&up->cluster)->port);
             up_tls_print_options(&up->cluster);
             putchar('\n');
             if (up->cluster.gateway)

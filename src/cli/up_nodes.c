@@ -253,6 +253,14 @@ static struct up_node *node_of(struct up_cluster *cluster, pid_t pid)
     return NULL;
 }
 
+/* One that was only told to stop ends with 0 too. */
+static bool was_removed(const struct up_cluster *cluster, const struct up_node *node, int status)
+{
+    char tail[LOG_TAIL_SIZE + 1];
+    (void)log_tail(cluster, node, tail);
+    return status == 0 && strstr(tail, "stops: it was removed from its cluster") != NULL;
+}
+
 /* True if it will be started again. */
 static bool ended(struct up_cluster *cluster, struct up_node *node, int status)
 {
@@ -260,13 +268,16 @@ static bool ended(struct up_cluster *cluster, struct up_node *node, int status)
     int64_t now_ns = clock_monotone_ns();
     bool early = now_ns - node->started_ns < EARLY_S * NS_PER_S;
     describe_end(status, how, sizeof how);
+    node->removed = was_removed(cluster, node, status);
+    if (node->removed)
+        snprintf(how, sizeof how, "was removed from the cluster");
     if (!early || node->backoff_ns == 0)
         node->backoff_ns = BACKOFF_MIN_NS;
     /* Where the status line stands on a terminal, the report begins on a line of its own. */
     fprintf(stderr, "%s%s %u (process %d) %s", isatty(STDOUT_FILENO) == 1 ? "\n" : "", up_process_kind(cluster, node),
             node->id, (int)node->pid, how);
     node->pid = 0;
-    if (!cluster->restart) {
+    if (!cluster->restart || node->removed) {
         fputs("; it is not started again\n", stderr);
         return false;
     }
@@ -300,7 +311,7 @@ void up_nodes_restart(struct up_cluster *cluster)
     for (int i = 0; i < up_process_count(cluster); i++) {
         struct up_node *node = &cluster->nodes[i];
         char why[PATH_SIZE_MAX + 128];
-        if (node->pid != 0 || !cluster->restart || node->restart_at_ns > now_ns)
+        if (node->pid != 0 || node->removed || !cluster->restart || node->restart_at_ns > now_ns)
             continue;
         if (!up_node_start(cluster, node, why, sizeof why)) {
             fprintf(stderr, "lockstep up: %s\n", why);

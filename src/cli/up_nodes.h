@@ -18,6 +18,7 @@ struct up_node {
     int64_t restart_at_ns;  /* not running: when to start it again */
     int64_t backoff_ns;
     uint64_t starts;
+    bool removed; /* from the cluster, so it has ended for good */
 };
 
 struct up_cluster {

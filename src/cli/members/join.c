@@ -1,0 +1,145 @@
+/* Being admitted (join.h). Nothing is noted here but the secret: a seat that has this node's address and key, was never
+ * a member's and is not in use, is from an attempt that crashed. */
+#include "cli/members/join.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "base/error.h"
+#include "cli/members/census.h"
+#include "cli/resp_client.h"
+#include "host/real/clock.h"
+#include "host/real/proof_sodium.h"
+#include "host/real/tls/tls_context.h"
+
+static bool is_loopback(const char *text)
+{
+    struct socket_address address;
+    char why[256];
+    return socket_address_parse(text, &address, why, sizeof why) == OK && socket_address_is_loopback(&address);
+}
+
+static bool describe_self(struct census *census, const struct join_wish *wish, struct seat *out)
+{
+    char address[MEMBERS_ADDRESS_SIZE_MAX];
+    snprintf(address, sizeof address, "%s", wish->address);
+    members_address_narrow(address, sizeof address, census->local);
+    if (strlen(address) >= sizeof out->address) {
+        snprintf(census->why, sizeof census->why, "the address %s is over the limit of 127 bytes", address);
+        return false;
+    }
+    if (is_loopback(address) && !is_loopback(census->local)) {
+        snprintf(census->why, sizeof census->why,
+                 "its nodes could not reach this one at %s; give --listen an address of this machine", address);
+        return false;
+    }
+    strcpy(out->address, address);
+    return !listed_group_masks_lies(census_group(census, 0)) ||
+           proof_sodium_own(wish->keys, out->key, census->why, sizeof census->why) == OK;
+}
+
+static bool is_like(const struct listed_node *node, const struct seat *own)
+{
+    return node != NULL && strcmp(node->seat.address, own->address) == 0 &&
+           memcmp(node->seat.key, own->key, sizeof own->key) == 0;
+}
+
+static uint32_t choose_number(const struct member_view *view, const struct seat *own)
+{
+    for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
+        if (is_like(node, own) && !node->connected && !node_set_has(&view->groups[0].members, node->seat.node) &&
+            !node_set_has(&view->groups[0].leaving, node->seat.node))
+            return node->seat.node;
+    return view->next;
+}
+
+static enum asked admit(struct census *census, const struct seat *own, bool replace)
+{
+    char number[16], key[2 * PROOF_KEY_SIZE + 1];
+    snprintf(number, sizeof number, "%u", own->node);
+    sodium_bin2hex(key, sizeof key, own->key, sizeof own->key);
+    const char *const words[] = {"MEMBER.ADMIT", number, own->address, "KEY", key, replace ? "REPLACE" : NULL, NULL};
+    enum asked asked = census_command(census, census_group(census, 0), words);
+    return asked == ASKED_DONE ? ASKED_AGAIN : asked; /* the next look shows it */
+}
+
+static void take_over(const struct member_view *view, uint32_t node, struct joining *out)
+{
+    const struct listed_group *first = &view->groups[0];
+    *out = (struct joining){.node = node, .k = first->k, .tag = view->tag, .signatures = view->signatures};
+    strcpy(out->name, view->name);
+    strcpy(out->protocol, first->protocol);
+    for (uint32_t i = 0; i < view->node_count && out->member_count < ROSTER_MEMBERS_MAX; i++)
+        if (node_set_has(&first->members, view->nodes[i].seat.node))
+            out->members[out->member_count++] = view->nodes[i].seat;
+    out->gateway_count = view->gateway_count;
+    memcpy(out->gateways, view->gateways, sizeof out->gateways);
+}
+
+static enum asked attempt(struct census *census, const struct join_wish *wish, struct joining *out)
+{
+    enum asked asked = census_take(census);
+    if (asked != ASKED_DONE)
+        return asked;
+    const struct member_view *view = census_witness(census, 0);
+    struct seat own = {0};
+    if (view->cluster == 0) {
+        snprintf(census->why, sizeof census->why, "it has not formed yet, or none of its members answers");
+        return ASKED_AGAIN;
+    }
+    if (wish->cluster != 0 && wish->cluster != view->cluster) {
+        snprintf(census->why, sizeof census->why,
+                 "the data directory belongs to another cluster; give an empty --data");
+        return ASKED_REFUSED;
+    }
+    if (!describe_self(census, wish, &own))
+        return ASKED_REFUSED;
+    own.node = wish->node != 0 ? wish->node : choose_number(view, &own);
+    const struct listed_node *seated = member_view_node(view, own.node);
+    if (seated != NULL && seated->connected) {
+        snprintf(census->why, sizeof census->why, "node %u is running, at %s; leave --id out to join as a new node",
+                 own.node, seated->client_address);
+        return census_view_of(census, own.node) != NULL ? ASKED_REFUSED : ASKED_AGAIN;
+    }
+    if (!is_like(seated, &own))
+        return admit(census, &own, seated != NULL);
+    take_over(view, own.node, out);
+    return ASKED_DONE;
+}
+
+static int join_ask(const struct join_wish *wish, struct joining *out, char *why, size_t why_size)
+{
+    struct census *census = calloc(1, sizeof *census);
+    if (census == NULL)
+        return ERROR_NO_MEMORY;
+    census->contact = wish->contact;
+    int64_t until_ns = clock_monotone_ns() + CENSUS_PATIENCE_S * NS_PER_S;
+    enum asked asked;
+    while ((asked = attempt(census, wish, out)) == ASKED_AGAIN && clock_monotone_ns() < until_ns)
+        census_pause();
+    if (asked != ASKED_DONE)
+        snprintf(why, why_size, "cannot join the cluster at %s: %s", wish->contact, census->why);
+    free(census);
+    return asked == ASKED_DONE ? OK : ERROR_INVALID;
+}
+
+void join_prepare(struct host_options *options)
+{
+    struct reach *reach = reach_of_process();
+    const char *const *tls = options->tls;
+    options->ask_to_join = join_ask;
+    if (options->join == NULL)
+        return;
+    if (resp_client_password() == NULL && options->password != NULL)
+        setenv("REDISCLI_AUTH", options->password, 1);
+    if (reach_has_tls(reach) || getenv("LOCKSTEP_CLI_TLS") != NULL || !tls_given(tls[TLS_PORT]) ||
+        strcmp(tls[TLS_PORT], "0") == 0)
+        return;
+    bool apart = tls_given(tls[TLS_CLIENT_CERT_FILE]);
+    reach->cacert = tls[TLS_CA_CERT_FILE];
+    reach->cert = tls[apart ? TLS_CLIENT_CERT_FILE : TLS_CERT_FILE];
+    reach->key = tls[apart ? TLS_CLIENT_KEY_FILE : TLS_KEY_FILE];
+}

@@ -1,0 +1,187 @@
+/* lockstep member: what is asked for machines, as goals of their groups. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/members/member_table.h"
+#include "cli/words.h"
+#include "host/real/clock.h"
+#include "node/node_members.h"
+
+enum verb { LIST, CANCEL, ADD, REMOVE, REPLACE, VERBS };
+enum { ARRIVAL_S = 3 };
+
+struct wish {
+    enum verb verb;
+    uint32_t k;
+    struct node_set come, go;
+    uint32_t named[2 * ROSTER_MEMBERS_MAX], count; /* of REPLACE: pairs of old and new */
+};
+
+static void read_nodes(const struct pursuit *pursuit, char **words, struct wish *wish)
+{
+    for (uint32_t i = 0; i < wish->count; i++) {
+        uint32_t node = pursuit_node(pursuit, words[i]);
+        struct node_set *set = wish->verb == ADD || (wish->verb == REPLACE && i % 2 == 1) ? &wish->come : &wish->go;
+        if (node_set_has(&wish->come, node) || node_set_has(&wish->go, node))
+            subcommand_refuse(&cli_member, "node %u is named twice", node);
+        if (set->count == ROSTER_MEMBERS_MAX)
+            subcommand_refuse(&cli_member, "a group has at most %d members", ROSTER_MEMBERS_MAX);
+        node_set_add(set, node);
+        wish->named[i] = node;
+    }
+}
+
+static struct wish read_wish(const struct pursuit *pursuit, int count, char **argv)
+{
+    static const char *const verbs[VERBS] = {"list", "cancel", "add", "remove", "replace"};
+    struct wish wish = {.count = (uint32_t)count - 1};
+    while (wish.verb < VERBS && (count == 0 || strcmp(argv[1], verbs[wish.verb]) != 0))
+        wish.verb++;
+    if (wish.verb == VERBS || (wish.count > 0) != (wish.verb >= ADD) || (wish.verb == REPLACE && wish.count % 2 != 0))
+        subcommand_refuse(&cli_member,
+                          "it takes `list`, `add NODE...`, `remove NODE...`, `replace OLD NEW...` or `cancel`");
+    uint64_t k = PLAN_K_KEPT;
+    if (pursuit->k != NULL && (wish.verb < ADD || !words_whole(pursuit->k, 0, ROSTER_MEMBERS_MAX - 1, &k)))
+        subcommand_refuse(&cli_member, "--k takes a number from 0 to %d, beside add, remove or replace",
+                          ROSTER_MEMBERS_MAX - 1);
+    wish.k = (uint32_t)k;
+    read_nodes(pursuit, argv + 2, &wish);
+    return wish;
+}
+
+/* One that was started a moment ago gets that moment; of one that stays away the check of the goals tells. */
+static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
+{
+    struct census *census = &pursuit->census;
+    int64_t until_ns = clock_monotone_ns() + ARRIVAL_S * NS_PER_S;
+    for (uint32_t i = 0; i < wish->go.count; i++)
+        if (wish->go.nodes[i] >= census_witness(census, 0)->next)
+            return pursuit_fail(pursuit, "the cluster has no node %u; `lockstep member list` shows them",
+                                wish->go.nodes[i]);
+    for (uint32_t i = 0; i < wish->come.count; i++) {
+        while (!census_is_up(census, wish->come.nodes[i]) && clock_monotone_ns() < until_ns) {
+            census_pause();
+            (void)census_take(census);
+        }
+    }
+    return true;
+}
+
+/* ---- goals ---- */
+
+static bool takes_part(const struct listed_group *group, uint32_t node)
+{
+    return node_set_has(&group->members, node) || node_set_has(&group->planned, node);
+}
+
+/* Such a group grows with the cluster. */
+static bool is_on_all(const struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
+{
+    struct node_set before = node_set_without(&census_group(&pursuit->census, 0)->members, &wish->come);
+    return before.count > 0 && node_set_without(&before, &group->members).count == 0 && listed_group_can_change(group);
+}
+
+static void set_goal(struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
+{
+    bool meant = group->number == 0 || pursuit->group != NULL;
+    struct goal goal = {group->number, .k = wish->k, .cancels = wish->verb == CANCEL};
+    if (wish->verb == ADD && (meant || is_on_all(pursuit, wish, group)))
+        goal.come = wish->come;
+    for (uint32_t i = 0; wish->verb > ADD && i < wish->count; i += wish->verb == REPLACE ? 2 : 1) {
+        if (!meant && !takes_part(group, wish->named[i]))
+            continue;
+        node_set_add(&goal.go, wish->named[i]);
+        if (wish->verb == REPLACE)
+            node_set_add(&goal.come, wish->named[i + 1]);
+    }
+    if (!meant && goal.k > group->k) /* one that was made to mask less stays so */
+        goal.k = PLAN_K_KEPT;
+    if (meant || goal.come.count + goal.go.count > 0 || (goal.cancels && group->planned.count > 0))
+        pursuit->goals[pursuit->goal_count++] = goal;
+}
+
+/* A node joins `default` before the others and leaves it last, so with both kinds of change that group has two goals.
+ */
+static void set_goals(struct pursuit *pursuit, const struct wish *wish)
+{
+    const struct listed_group *group;
+    for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
+        set_goal(pursuit, wish, group);
+    struct goal *goals = pursuit->goals;
+    if (pursuit->goal_count <= 1 || wish->go.count == 0)
+        return;
+    goals[pursuit->goal_count++] = goals[0];
+    if (wish->come.count > 0)
+        goals[0] = (struct goal){.come = wish->come, .k = census_group(&pursuit->census, 0)->k};
+    else
+        memmove(goals, goals + 1, --pursuit->goal_count * sizeof *goals);
+}
+
+/* ---- those that go ---- */
+
+/* A member leaves by being left out; one that never was one must be told to. */
+static bool dismiss(struct pursuit *pursuit, uint32_t node)
+{
+    struct census *census = &pursuit->census;
+    char number[16];
+    snprintf(number, sizeof number, "%u", node);
+    for (int64_t until_ns = clock_monotone_ns() + CENSUS_PATIENCE_S * NS_PER_S;; (void)census_take(census)) {
+        const struct listed_group *first = census_group(census, 0);
+        if (!node_set_has(&first->seated, node) || node_set_has(&first->leaving, node))
+            return true;
+        if (census_command(census, first, (const char *const[]){"MEMBER.DISMISS", number, NULL}) == ASKED_REFUSED ||
+            clock_monotone_ns() > until_ns)
+            return pursuit_fail(pursuit, "node %u: %s", node, census->why);
+        census_pause();
+    }
+}
+
+static bool see_off(struct pursuit *pursuit, const struct wish *wish)
+{
+    bool from_cluster = pursuit->group == NULL || strcmp(pursuit->group, "default") == 0;
+    for (uint32_t i = 0; i < wish->go.count && from_cluster; i++) {
+        uint32_t node = wish->go.nodes[i];
+        if (!dismiss(pursuit, node))
+            return false;
+        const struct member_view *view = census_view_of(&pursuit->census, node);
+        if (view != NULL && view->groups[0].stays_for > 0)
+            printf("node %u is removed, and ends when its clients have gone (%u now)\n", node,
+                   view->groups[0].stays_for);
+        else
+            printf("node %u is removed\n", node);
+    }
+    return true;
+}
+
+static int member(int argc, char **argv)
+{
+    static struct pursuit pursuit;
+    struct wish wish = read_wish(&pursuit, pursuit_read(&pursuit, &cli_member, argc, argv), argv);
+    if (!pursuit_begin(&pursuit) || !find_nodes(&pursuit, &wish))
+        return CLI_FAILED;
+    if (wish.verb == LIST) {
+        member_table_print(&pursuit);
+        return CLI_OK;
+    }
+    set_goals(&pursuit, &wish);
+    return pursuit_run(&pursuit) && see_off(&pursuit, &wish) ? CLI_OK : CLI_FAILED;
+}
+
+const struct subcommand cli_member = {
+    "member",
+    "add, remove and replace the nodes of a running cluster",
+    member,
+    .argument = "list|add|remove|replace|cancel [NODE]...",
+    .options = pursuit_options,
+    .about =
+        "Changes the members of a cluster while clients go on. A new node is first started with `lockstep server --join\n"
+        "HOST:PORT`; its log and `list` name its number.\n"
+        "\n"
+        "  list                shows nodes, groups and plans\n"
+        "  add NODE...         makes them members of `default`, and of each group that is on all nodes\n"
+        "  remove NODE...      takes them out of all their groups; each ends when its clients have gone\n"
+        "  replace OLD NEW...  gives each NEW the place of its OLD in all groups, and removes that, dead or alive\n"
+        "  cancel              gives up the plans that are under way\n"
+        "\n"
+        "All groups are checked before the first is changed. After any interruption the same command goes on."};

@@ -1,0 +1,77 @@
+/* Nodes and groups, for people or programs (member_table.h). */
+#include "cli/members/member_table.h"
+
+#include <stdio.h>
+
+#include <jansson.h>
+
+static const char *standing(const struct listed_group *first, uint32_t node)
+{
+    return node_set_has(&first->members, node) ? "member" : node_set_has(&first->leaving, node) ? "leaving" : "learner";
+}
+
+static const char *or_dash(const char *text)
+{
+    return text[0] != '\0' ? text : "-";
+}
+
+static void print_table(const struct pursuit *pursuit, const struct member_view *view)
+{
+    const struct listed_group *group;
+    printf("%-5s %-22s %-22s %-9s %s\n", "NODE", "ADDRESS", "PEER ADDRESS", "STANDING", "UP");
+    for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
+        printf("%-5u %-22s %-22s %-9s %s\n", node->seat.node, or_dash(node->client_address),
+               or_dash(node->seat.address), standing(&view->groups[0], node->seat.node),
+               node->connected ? "yes" : "no");
+    printf("\n%-12s %-9s %-2s %-7s %-15s %-15s %s\n", "GROUP", "PROTOCOL", "K", "LEADER", "MEMBERS", "PLANNED",
+           "LEAVING");
+    for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++) {
+        char texts[4][NODE_SET_TEXT_SIZE];
+        struct node_set leader = {group->leader != 0, {group->leader}};
+        printf("%-12s %-9s %-2u %-7s %-15s %-15s %s\n", group->name, group->protocol, group->k,
+               node_set_print(&leader, texts[0]), node_set_print(&group->members, texts[1]),
+               node_set_print(&group->planned, texts[2]), node_set_print(&group->leaving, texts[3]));
+    }
+}
+
+static json_t *set_json(const struct node_set *set)
+{
+    json_t *array = json_array();
+    for (uint32_t i = 0; i < set->count; i++)
+        json_array_append_new(array, json_integer(set->nodes[i]));
+    return array;
+}
+
+static json_t *group_json(const struct listed_group *group)
+{
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "name", group->name, "protocol", group->protocol, "k",
+                     (json_int_t)group->k, "leader", (json_int_t)group->leader, "successions",
+                     (json_int_t)group->instance, "members", set_json(&group->members), "planned",
+                     set_json(&group->planned), "leaving", set_json(&group->leaving));
+}
+
+static json_t *node_json(const struct listed_group *first, const struct listed_node *node)
+{
+    return json_pack("{s:I, s:s, s:s, s:s, s:b}", "node", (json_int_t)node->seat.node, "address", node->client_address,
+                     "peer_address", node->seat.address, "standing", standing(first, node->seat.node), "up",
+                     (int)node->connected);
+}
+
+static void print_json(const struct pursuit *pursuit, const struct member_view *view)
+{
+    const struct listed_group *group;
+    json_t *nodes = json_array(), *groups = json_array();
+    for (uint32_t i = 0; i < view->node_count; i++)
+        json_array_append_new(nodes, node_json(&view->groups[0], &view->nodes[i]));
+    for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
+        json_array_append_new(groups, group_json(group));
+    json_t *all = json_pack("{s:o, s:o}", "nodes", nodes, "groups", groups);
+    json_dumpf(all, stdout, JSON_INDENT(2));
+    putchar('\n');
+    json_decref(all);
+}
+
+void member_table_print(const struct pursuit *pursuit)
+{
+    (pursuit->json ? print_json : print_table)(pursuit, census_witness(&pursuit->census, 0));
+}
