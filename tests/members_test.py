@@ -1,0 +1,317 @@
+"""Real clusters grow, shrink and exchange their machines while clients go on.
+
+usage: members_test.py [NAME[:PROTOCOL]]...
+"""
+import http.client
+import os
+import random
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from unittest import mock
+
+from gateway_cluster import Process, Up, refused, run, until, works
+from members_cluster import Cluster, Line, ask
+from ports import PEERS_ABOVE
+
+
+def one_to_seven_and_back(cluster):
+    cluster.found(1)
+    first = cluster.nodes[1]
+    assert "refused" in ask(first.port + PEERS_ABOVE, "PING"), "a node alone has no port for nodes"
+    assert ask(first.port, "SET", "large", "x" * 300000) == ask(first.port, "SAVE") == "OK"
+    cluster.count_at(first)
+    assert cluster.join(2) == [2, 3]
+    assert cluster.nodes[2].said("`lockstep member add 2")
+    cluster.count_at(cluster.nodes[3])
+    cluster.do("member", "add", 2, 3)
+    cluster.expect([1, 2, 3], 1)
+    cluster.check_counts()
+    cluster.restart_all()
+    assert "refused" not in ask(first.port + PEERS_ABOVE, "PING")
+    cluster.count_at(cluster.nodes[3])
+    cluster.do("member", "add", *cluster.join(4))
+    cluster.expect([1, 2, 3, 4, 5, 6, 7], 3)
+    cluster.refuses("--k 1", "member", "remove", 1, 4, 5, 6)
+    cluster.do("member", "remove", 1, 4, 5, 6, "--k", 1)
+    cluster.see_end(1, 4, 5, 6)
+    cluster.do("member", "remove", 2, 7, "--k", 0)
+    cluster.see_end(2, 7)
+    cluster.expect([3], 0)
+    cluster.check_counts()
+    last = cluster.nodes[3]
+    last.arguments = last.arguments[:-2]  # without --join
+    cluster.restart_all()
+    cluster.check_counts(last)
+    assert ask(last.port, "STRLEN", "large") == 300000
+    assert first.start().process.wait(40) == 0
+
+
+def four_to_seven_and_back(cluster):
+    cluster.found(4, gateway=True)
+    cluster.count_at(cluster.gateway)
+    cluster.do("member", "add", *cluster.join(3))
+    cluster.expect([1, 2, 3, 4, 6, 7, 8], 2)
+    cluster.do("member", "remove", 1, 2, 7, "--k", 1)
+    cluster.see_end(1, 2, 7)
+    cluster.do("leader", "transfer", 8)
+    assert cluster.group()["leader"] == 8
+    cluster.do("member", "remove", 3, 4, 8, "--k", 0)
+    cluster.see_end(3, 4, 8)
+    cluster.do("member", "add", *cluster.join(3))
+    cluster.expect([6, 9, 10, 11], 1)
+    cluster.check_counts(*cluster.nodes.values())
+
+
+def founders(cluster):
+    return 4 if cluster.protocol == "pbft" else 3
+
+
+def all_exchanged(cluster):
+    """Each while it leads, and has clients that count, wait and listen."""
+    cluster.found(founders(cluster), gateway=True)
+    cluster.create("side")
+    until("the gateway knows the group", lambda: works(cluster.gateway.port, "side:works"))
+    cluster.count_at(cluster.gateway)
+    cluster.count_at(cluster.gateway, "side:")
+    for old, machine in list(cluster.nodes.items()):
+        counters = cluster.count_at(machine), cluster.count_at(machine, "side:")
+        waiter, listener = Line(machine.port), Line(machine.port)
+        waiter.send("BLPOP", "side:jobs", 0)
+        listener.ask("SUBSCRIBE", "news")
+        cluster.do("leader", "transfer", old)
+        new, = cluster.join()
+        cluster.do("member", "replace", old, new)
+        until("it sends new clients away", lambda: "leaves its cluster" in ask(machine.port, "PING"))
+        assert ask(machine.port, "GET", "a").startswith("MOVED") and "redis_version" in ask(machine.port, "INFO")
+        assert ask(cluster.nodes[new].port, "RPUSH", "side:jobs", old) == 1
+        assert ask(cluster.nodes[new].port, "PUBLISH", "news", old) == 1
+        assert waiter.read() == ["side:jobs", str(old)] and listener.read() == ["message", "news", str(old)]
+        for end in counters[0].end, counters[1].end, waiter.close, listener.close:
+            end()
+        cluster.see_end(old)
+    cluster.expect(sorted(cluster.nodes), 1, "side")
+    assert sorted(cluster.nodes) in ask(cluster.gateway.port, "GROUP.INFO", "side")
+    cluster.check_counts(*cluster.nodes.values())
+    cluster.gateway.kill()
+    cluster.restart_all()
+    cluster.start(cluster.gateway)
+    until("the gateway finds the group", lambda: works(cluster.gateway.port, "side:works"))
+    cluster.check_counts(cluster.gateway)
+
+
+def dead_machines(cluster):
+    cluster.found(founders(cluster))
+    cluster.create("side")
+    cluster.do("leader", "transfer", 1)
+    cluster.count_at(cluster.nodes[1], "side:")
+    cluster.nodes[2].kill()
+    new, = cluster.join()
+    cluster.do("member", "replace", 2, new)
+    until("its seat is given up", lambda: 2 not in [node["node"] for node in cluster.listed()["nodes"]])
+    cluster.nodes[2].start()
+    cluster.see_end(2)
+    for lost in 3, new:  # each comes back as itself, with another address and key
+        cluster.nodes[lost].kill()
+        assert cluster.join(1, "--id", str(lost)) == [lost]
+        cluster.do("member", "add", lost)
+    cluster.check_counts()
+    cluster.nodes.pop(1).kill()
+    for node in cluster.nodes.values():
+        until("they are a quorum", lambda: works(node.port) and works(node.port, "side:works"))
+    cluster.check_counts(*cluster.nodes.values())
+
+
+def killed_in_the_middle(cluster):
+    seed = int(os.environ.get("LOCKSTEP_SEED", random.randrange(10**6)))
+    print(f"LOCKSTEP_SEED={seed}")
+    draw = random.Random(seed)
+    cluster.found(founders(cluster))
+    cluster.create("side")
+    for old in 1, 2:
+        new, machine = max(cluster.nodes) + 1, cluster.newcomer()
+        for _ in range(3):
+            machine.start()
+            time.sleep(draw.uniform(0, 0.08))
+            machine.kill()
+        cluster.start(machine)
+        cluster.nodes[new] = machine
+        assert cluster.listed()["nodes"][-1]["node"] == new, "it has one seat"
+        counter = cluster.count_at(cluster.nodes[3], "side:")
+        command = cluster.begin("member", "replace", old, new)
+        time.sleep(draw.uniform(0, 0.2))
+        command.kill()
+        command.communicate()
+        victims = [cluster.nodes[3], *draw.sample([cluster.nodes[old], machine], draw.randint(0, 2))]
+        for act in "kill", "start":
+            for victim in victims:
+                getattr(victim, act)()
+        counter.join()
+        until("it serves again", lambda: works(cluster.nodes[3].port, "side:works") and works(machine.port))
+        cluster.nodes[old] = cluster.nodes.pop(old)  # not the contact: it may end now
+        cluster.do("member", "replace", old, new)
+        cluster.see_end(old)
+        for name in "default", "side":
+            cluster.expect(sorted(cluster.nodes), 1, name)
+        assert int(ask(machine.port, "GET", counter.key)) - counter.count in (0, 1)
+
+
+def groups_apart(cluster):
+    cluster.found(3)
+    cluster.create("all")
+    cluster.create("solo", "MEMBERS", "2")
+    cluster.do("member", "add", *cluster.join())
+    cluster.expect([1, 2, 3, 4], 1, "all")
+    cluster.refuses("no member left", "member", "remove", 2)
+    cluster.expect([1, 2, 3, 4], 1, "all")
+    for old, new in (2, 4), (4, 2):
+        counter = cluster.count_at(cluster.nodes[old], "solo:")
+        cluster.do("member", "replace", old, new, "--group", "solo")
+        for node in 1, old:
+            until("MOVED", lambda: f":{cluster.nodes[new].port}" in str(ask(cluster.nodes[node].port, "GET", "solo:")))
+        counter.end()
+        until("it lets the group go", lambda: not cluster.group("solo")["leaving"])
+    cluster.check_counts(cluster.nodes[2])
+    cluster.create("late")
+    cluster.expect([1, 2, 3, 4], 1, "late")
+    # A plan stays under way while its new member stands still.
+    cluster.nodes[4].signal(signal.SIGSTOP)
+    assert ask(cluster.nodes[2].port, "MEMBER.PLAN", "solo", "2,4") == "OK"
+    cluster.nodes[4].kill()
+    assert "being changed" in ask(cluster.nodes[2].port, "GROUP.DROP", "solo")
+    cluster.refuses("member cancel", "member", "add", 3, "--group", "solo")
+    cluster.do("member", "cancel")
+    cluster.expect([2], 0, "solo")
+    until("it is dropped", lambda: ask(cluster.nodes[2].port, "GROUP.DROP", "solo") == "OK")
+
+
+def refusals(cluster):
+    cluster.found(3)
+    for words in ["add"], ["add", "x"], ["replace", 1], ["remove", 1, 1], ["list", "--k", 1], ["grow"]:
+        cluster.do("member", *words, status=2)
+    cluster.refuses("no node 9", "member", "remove", 9)
+    cluster.refuses("no group", "member", "list", "--group", "none")
+    cluster.refuses("--k 0", "member", "remove", 3)
+    cluster.refuses("no member", "leader", "transfer", 9)
+    assert "is running" in refused(*cluster.newcomer("--id", "2").arguments)
+    stranger = cluster.machine("server")
+    cluster.start(stranger)
+    stranger.kill()
+    assert "another cluster" in refused(*stranger.arguments, "--join", f"127.0.0.1:{cluster.contact()}")
+    cluster.join()
+    cluster.nodes[4].kill()
+    os.truncate(os.path.join(cluster.nodes[4].data, "joined"), 100)
+    assert "--join" in refused(*cluster.nodes[4].arguments[:-2])
+    cluster.start(cluster.nodes[4])
+    cluster.do("member", "remove", 4)
+    cluster.see_end(4)
+    assert "used again" in refused(*cluster.newcomer("--id", "4").arguments)
+    cluster.nodes[3].kill()
+    until("it is missed", lambda: not cluster.listed()["nodes"][2]["up"])
+    cluster.refuses("quorum", "member", "remove", 2, "--k", 0)
+    cluster.refuses("down", "leader", "transfer", 3)
+    assert cluster.group()["successions"] == 0
+
+
+def a_leader_steps_down(cluster):
+    cluster.found(3)
+    before = cluster.group()["leader"]
+    cluster.count_at(cluster.nodes[before])
+    cluster.do("leader", "transfer")
+    group = cluster.group()
+    assert group["leader"] != before
+    leader = cluster.nodes.pop(group["leader"])
+    leader.signal(signal.SIGTERM)
+    assert leader.process.wait(40) == 0
+    until("it has handed over", lambda: cluster.group()["successions"] > group["successions"])
+    cluster.check_counts(*cluster.nodes.values())
+
+
+def readiness(port):
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=40)
+    try:
+        connection.request("GET", "/readyz")
+        return connection.getresponse().read().decode()
+    finally:
+        connection.close()
+
+
+def probes_and_a_new_process(cluster):
+    cluster.found(1)
+    http_port = cluster.first_port + 9
+    node = cluster.nodes[cluster.join(1, "--http-port", str(http_port))[0]]
+    assert "no member yet" in readiness(http_port)
+    cluster.do("member", "add", 2)
+    until("ready", lambda: readiness(http_port) == "ok\n")
+    cluster.count_at(node)
+    cluster.do("member", "remove", 2)
+    until("not ready", lambda: "leaves its cluster" in readiness(http_port))
+    cluster.nodes[2] = Process(node.log, *node.arguments)
+    cluster.processes.append(cluster.nodes[2].start("--take-over"))
+    assert node.process.wait(40) == 0
+    cluster.check_counts(cluster.nodes[1])
+    cluster.see_end(2)
+
+
+def with_tls_and_a_password(cluster):
+    folder = os.path.join(cluster.root, "tls")
+    run("certificates", "--dir", folder)
+
+    def secured(node, password):
+        return ["--port", "0", "--tls-port", str(cluster.first_port + node - 1), "--tls-cluster", "yes",
+                "--tls-ca-cert-file", f"{folder}/ca.crt", "--tls-cert-file", f"{folder}/node-{node}.crt",
+                "--tls-key-file", f"{folder}/node-{node}.key", "--requirepass", password]
+
+    cluster.nodes[1] = cluster.machine("server", *secured(1, "right")).start()
+    second = cluster.newcomer(*secured(2, "right")).start()
+    until("it is admitted", lambda: second.said("is admitted"))
+    assert "password" in refused(*cluster.newcomer(*secured(3, "wrong")).arguments)
+    client = ["--cacert", f"{folder}/ca.crt", "--cert", f"{folder}/client.crt", "--key", f"{folder}/client.key"]
+    cluster.refuses("REDISCLI_AUTH", "member", "list", *client)
+    with mock.patch.dict(os.environ, REDISCLI_AUTH="right"):
+        assert "members 2, k = 0, leader 2" in cluster.do("member", "replace", 1, 2, *client)
+    cluster.see_end(1)
+
+
+def up_copes(cluster):
+    up = Up(cluster.root, cluster.first_port)
+    cluster.processes.append(up)
+    run("member", "remove", "1", "--k", "0", "-p", str(up.port))
+    until("it is left alone", lambda: up.said("was removed from the cluster; it is not started again"))
+    up.signal(signal.SIGINT)
+    assert up.process.wait(40) == 0
+    up.start()
+    until("ready", lambda: up.said(f"ready: redis-cli -p {up.port + 1}"))
+
+
+TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
+         dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
+         refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
+         with_tls_and_a_password: "raft", up_copes: "raft"}
+
+
+def attempt(test, protocol):
+    cluster, begin = Cluster(tempfile.mkdtemp(prefix="lockstep-members-"), protocol), time.monotonic()
+    try:
+        test(cluster)
+    except BaseException:
+        print(f"FAILED {test.__name__}:{protocol}; logs and data stay in {cluster.root}")
+        raise
+    finally:
+        cluster.end()
+    shutil.rmtree(cluster.root, ignore_errors=True)
+    print(f"ok {test.__name__}:{protocol} ({time.monotonic() - begin:.1f} s)", flush=True)
+
+
+def main():
+    chosen = [(test, protocol) for test, protocols in TESTS.items() for protocol in protocols.split()
+              if len(sys.argv) == 1 or {test.__name__, f"{test.__name__}:{protocol}"} & set(sys.argv)]
+    assert chosen, __doc__
+    for test, protocol in chosen:
+        attempt(test, protocol)
+
+
+if __name__ == "__main__":
+    main()
