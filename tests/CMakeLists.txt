@@ -173,3 +173,10 @@ if(TARGET lockstep)
   script_test(damaged_data_test.py --protocol paxos)
   script_test(damaged_data_test.py --protocol pbft)
 endif()
+
+# Probes, metrics, doctor and top; the dashboard in a real browser, where there is one.
+if(TARGET lockstep AND NOT LOCKSTEP_SANITIZE)
+  script_test(watching_test.py)
+  script_test(dashboard_test.py)
+  set_tests_properties(dashboard_test PROPERTIES SKIP_RETURN_CODE 77)
+endif()

@@ -1,0 +1,70 @@
+// usage: node dashboard_test.mjs CHROMIUM PORT HTTP_PORT, those of node 1 of three; that one serves no HTTP.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { chromium } from "playwright-core";
+
+const [executablePath, port, httpPort] = process.argv.slice(2);
+const run = (program, node, ...words) => String(execFileSync(program, ["-p", Number(port) + node - 1, ...words]));
+const ask = (node, ...words) => run("redis-cli", node, ...words);
+const status = (node) => JSON.parse(ask(node, "LOCKSTEP", "STATUS"));
+
+ask(1, "GROUP.CREATE", "orders", "PROTOCOL", "paxos", "PREFIX", "order:");
+const browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-dev-shm-usage"] });
+const context = await browser.newContext({ httpCredentials: { username: "default", password: "sesame" } });
+const leader = status(1).groups[0].leader;
+const watched = leader === 2 ? 3 : 2;
+const address = `http://127.0.0.1:${Number(httpPort) + watched - 1}/`;
+context.on("weberror", (failure) => assert.fail(failure.error()));
+context.on("request", (request) => assert.ok(request.url().startsWith(address), request.url()));
+const page = await context.newPage();
+const shows = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+
+async function diagramBehind(link) {
+  const [tab] = await Promise.all([context.waitForEvent("page"), link.click()]);
+  await tab.locator("#members .choice").nth(2).waitFor();
+  return tab;
+}
+
+await page.goto(address);
+await shows("#members .leads", "leader");
+await shows("#groups tr", /orders.*paxos.*node \d.*1,2,3/);
+await shows("#members article", /node 3.*durable write[\d.]+ [µm]?s/);
+await shows("#links .pill", /[\d.]+ [µm]?s/);
+const orders = await diagramBehind(page.locator("#groups a").last());
+assert.match(await orders.locator("#subtitle").textContent(), /^paxos/);
+await orders.close();
+
+const markup = "<img src=x> größe";
+const slowFrom = (us) => `CONFIG SET slowlog-log-slower-than ${us}\n`;
+const input = `${slowFrom(0)}SET "${markup}" secret-value\n${slowFrom(-1)}`;
+execFileSync("redis-cli", ["-p", Number(port) + watched - 1], { input });
+await shows("#slow code", markup);
+assert.equal(await page.locator("img").count(), 0);
+
+// The leader dies right after more than a journal takes.
+run("redis-benchmark", watched, "-a", "sesame", "-t", "set", "-n", "300", "-c", "1");
+const { term } = status(watched).groups[0];
+process.kill(status(leader).pid, "SIGKILL");
+await shows("#findings .critical", `node ${leader} is down`);
+await shows("#links .critical", "cut");
+await shows("#groups tr", new RegExp(`defaultraftnode [^${leader}]`));
+await page.screenshot({ path: "dashboard.png", fullPage: true });
+
+const diagram = await diagramBehind(page.locator("#diagram"));
+await diagram.locator("#marks li", { hasText: "takes the lead" }).last().click();
+await diagram.screenshot({ path: "diagram.png" });
+const content = await diagram.content();
+assert.ok(content.includes(`term=${term + 1}`) && content.includes("inferred") && !content.includes("secret-value"));
+await diagram.close();
+
+// With the other one stopped, a write stays in doubt.
+const other = status(6 - leader - watched).pid;
+process.kill(other, "SIGSTOP");
+const answer = ask(watched, "SET", "lonely", "1");
+process.kill(other, "SIGKILL");
+await shows("#findings", "knows no leader");
+if (answer.startsWith("INDETERMINATE")) await shows("#doubts", "answered INDETERMINATE");
+else assert.match(answer, /^CLUSTERDOWN/);
+process.kill(status(watched).pid, "SIGKILL");
+await shows("#trouble", "the figures are old");
+await browser.close();

@@ -1,0 +1,59 @@
+#!/usr/bin/python3
+"""The dashboard of `lockstep up` in a headless chromium (dashboard/dashboard_test.mjs), and ESLint on its script.
+
+Leaves screenshots in the build directory. Exit status 77: it cannot run here, and why.
+"""
+import filecmp
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+
+from gateway_cluster import PROGRAM
+from ports import free_ports
+
+HERE = pathlib.Path(__file__).resolve().parent / "dashboard"
+WORK = pathlib.Path(os.environ["LOCKSTEP_BUILD"], "dashboard-test")
+
+
+def skip(why):
+    print(f"dashboard_test: skipped: {why}")
+    sys.exit(77)
+
+
+def install():
+    """The scripts are copied to their modules, so that these stay out of the source."""
+    lock = WORK / "package-lock.json"
+    installed = lock.exists() and filecmp.cmp(lock, HERE / lock.name, shallow=False)
+    shutil.copytree(HERE, WORK, dirs_exist_ok=True)
+    shutil.copy(HERE / "../../web/dashboard/dashboard.js", WORK)
+    if not installed and subprocess.call(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], cwd=WORK) != 0:
+        lock.unlink()
+        skip("npm cannot install playwright-core and eslint")
+
+
+def main():
+    browser = os.environ.get("LOCKSTEP_CHROMIUM") or shutil.which("chromium")
+    if browser is None or shutil.which("npm") is None:
+        skip("it needs chromium and npm")
+    install()
+    subprocess.run(["node_modules/.bin/eslint", "."], cwd=WORK, check=True)
+    port = free_ports(6)
+    os.environ.update(LOCKSTEP_REQUIREPASS="sesame", REDISCLI_AUTH="sesame", LOCKSTEP_LOG_SIZE="16mb")
+    # The first port for HTTP is taken, so node 1 does without.
+    with tempfile.TemporaryDirectory() as data, socket.create_server(("127.0.0.1", port + 3)):
+        command = [PROGRAM, "up", "--no-restart", "--port", str(port), "--http-port", str(port + 3), "--data", data]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as up:
+            try:
+                said = [up.stdout.readline(), up.stdout.readline()]
+                assert said[1] == f"dashboard: http://127.0.0.1:{port + 4}/\n", said
+                subprocess.run(["node", "dashboard_test.mjs", browser, str(port), str(port + 3)], cwd=WORK, check=True)
+            finally:
+                up.terminate()
+
+
+if __name__ == "__main__":
+    main()

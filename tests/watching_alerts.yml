@@ -1,0 +1,27 @@
+# For `promtool test rules`: each alert fires for the sick node, and none for the one that is well.
+rule_files: [../packaging/monitoring/alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="lockstep",instance="sick"}', values: 0+0x60}
+      - {series: 'up{job="lockstep",instance="well"}', values: 1+0x60}
+      - {series: 'lockstep_findings{instance="sick",severity="critical"}', values: 1+0x60}
+      - {series: 'lockstep_findings{instance="well",severity="critical"}', values: 0+0x59 1}
+      - {series: 'lockstep_findings{instance="sick",severity="warning"}', values: 1+0x60}
+      - {series: 'lockstep_findings{instance="well",severity="warning"}', values: 0+0x55 1+0x5}
+      - {series: 'lockstep_term{instance="sick"}', values: 1+1x60}
+      - {series: 'lockstep_term{instance="well"}', values: 1+0x55 2+0x5}
+      - {series: 'lockstep_uptime_seconds{instance="sick"}', values: 0+60x55 1 61 1 61 1}
+      - {series: 'lockstep_uptime_seconds{instance="well"}', values: 0+60x55 0+60x5}
+      - {series: 'lockstep_wal_fsync_duration_seconds_bucket{instance="sick",le="0.256"}', values: 0+9x60}
+      - {series: 'lockstep_wal_fsync_duration_seconds_bucket{instance="sick",le="+Inf"}', values: 0+9x60}
+      - {series: 'lockstep_wal_fsync_duration_seconds_bucket{instance="well",le="0.004"}', values: 0+9x60}
+      - {series: 'lockstep_wal_fsync_duration_seconds_bucket{instance="well",le="+Inf"}', values: 0+9x60}
+      - {series: 'lockstep_disk_free_bytes{instance="sick"}', values: 100-1x60}
+      - {series: 'lockstep_disk_free_bytes{instance="well"}', values: 10000-1x60}
+      - {series: 'lockstep_requests_indeterminate_total{instance="sick"}', values: 0+1x60}
+      - {series: 'lockstep_requests_indeterminate_total{instance="well"}', values: 0+0x57 9+0x3}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{instance="sick"}', value: 8}]

@@ -1,0 +1,257 @@
+#!/usr/bin/python3
+"""Probes, metrics, `doctor` and `top` on real nodes: each trouble is provoked, and must be named."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import pty
+import re
+import select
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import termios
+
+import redis
+
+from gateway_cluster import PROGRAM, until
+from watching_cluster import HERE, Network, Node, cluster, lockstep
+
+MONITORING = pathlib.Path(HERE, "../packaging/monitoring")
+
+
+def named(asked, kind, number, words, advice):
+    found = until(f"doctor finds {kind} of node {number}: {words}", lambda: asked.finds(kind, number, words))
+    assert advice in found[0]["advice"], found
+
+
+def metric(node, name):
+    return float(re.search(rf"^lockstep_{re.escape(name)} (.*)$", node.get("/metrics")[1], re.M)[1])
+
+
+def send_write(node):
+    """Without waiting for the answer."""
+    with socket.create_connection(("127.0.0.1", node.port)) as connection:
+        connection.sendall(b"SET k v\r\n")
+
+
+def check_metrics(node):
+    writes = metric(node, "wal_fsync_duration_seconds_count")
+    for _ in range(5):
+        node.client.hset("secret-key", "field", "secret-value")
+    assert metric(node, 'commands_total{command="hset"}') == 5
+    assert metric(node, 'has_leader{group="default",protocol="raft"}') == 1
+    until("writes are counted", lambda: metric(node, 'wal_fsync_duration_seconds_bucket{le="+Inf"}') > writes)
+    until("round trips are timed", lambda: metric(node, 'peer_round_trip_seconds_sum{peer="2"}') > 0)
+    text = node.get("/metrics")[1]
+    assert "secret" not in text and r'cluster="a\"b\\c"' in text, text
+    sampled = set(re.findall(r"^lockstep_\w+", text, re.M))
+    for path in (MONITORING / "alerts.yml", MONITORING / "grafana.json"):
+        wanted = set(re.findall(r"lockstep_\w+", path.read_text()))
+        assert wanted and wanted <= sampled, (path, wanted - sampled)
+    empty = set(re.findall(r"^# TYPE (\w+) (?:gauge|counter)", text, re.M)) - sampled
+    assert empty == {"lockstep_peer_wrong_answers_total", "lockstep_tls_certificate_expires_in_seconds"}, empty
+
+
+def check_with_promtool(folder, node):
+    if shutil.which("promtool") is None:
+        print("watching_test: there is no promtool, so rules and format are not checked")
+        return
+    panels = json.loads((MONITORING / "grafana.json").read_text().replace("$__rate_interval", "1m"))["panels"]
+    rules = [{"record": f"panel{panel['id']}{target['refId']}", "expr": target["expr"]}
+             for panel in panels for target in panel["targets"]]
+    queries = pathlib.Path(folder, "panels.yml")
+    queries.write_text(json.dumps({"groups": [{"name": "panels", "rules": rules}]}))
+    subprocess.run(["promtool", "check", "rules", MONITORING / "alerts.yml", queries], check=True)
+    subprocess.run(["promtool", "test", "rules", f"{HERE}/watching_alerts.yml"], check=True)
+    subprocess.run(["promtool", "check", "metrics"], input=node.get("/metrics")[1], text=True, check=True)
+
+
+def check_disk(asked, sick):
+    sick.suffer(write_ms=60)
+    until("the slow disk is found", lambda: send_write(asked) or asked.finds("slow-disk", sick.number))
+    named(asked, "slow-disk", sick.number, sick.data, "iostat")
+    assert metric(sick, 'findings{kind="slow-disk",severity="warning"}') == 1
+    sick.suffer(write_ms=10**6)
+    send_write(asked)
+    named(asked, "stalled-disk", sick.number, sick.data, "dmesg")
+    status, text = sick.get("/readyz")
+    assert status == 503 and "[-]disk failed" in text and sick.get("/livez")[0] == 200, text
+    sick.suffer()
+    sick.wait_ready()
+
+
+def check_clock_and_settings(asked, sick):
+    assert not asked.finds("wrong-clock", sick.number) and not asked.finds("setting", sick.number, "maxmemory")
+    sick.suffer(clock_s=-90)
+    named(asked, "wrong-clock", sick.number, "90 s behind", "chrony")
+    assert not asked.finds("wrong-clock", asked.number)
+    said = lockstep("doctor", "-p", asked.port)
+    assert said.returncode == 1 and "warning wrong-clock: " in said.stdout and "\n    Run chrony" in said.stdout, said
+    sick.suffer()
+    until("the clock is right again", lambda: not asked.finds("wrong-clock", sick.number))
+    sick.client.config_set("maxmemory", 1)
+    named(asked, "setting", sick.number, "writes get OOM", "maxmemory-policy")
+    named(asked, "setting", sick.number, "lets in more", "the same maxmemory")
+    sick.client.config_set("maxmemory", 0)
+
+
+def check_top(first, second):
+    """In a terminal; it outlives the node that it was given."""
+    second.client.config_set("slowlog-log-slower-than", 0)
+    second.client.echo(b"\x1b]0;title\x07\xc2\x9b\xff")
+    second.client.config_set("slowlog-log-slower-than", -1)
+    assert r"ECHO \x1b]0;title\x07\xc2\x9b\xff" in lockstep("top", "-p", first.port).stdout
+    looks = lockstep("top", "-p", first.port, "-o", "json", "-n", 2, "--interval", "100ms").stdout.splitlines()
+    assert [len(json.loads(look)["links"]) for look in looks] == [6, 6], looks
+    ours, its = pty.openpty()
+    before, screen = termios.tcgetattr(its), bytearray()
+
+    def shows(text):
+        while select.select([ours], [], [], 0)[0]:
+            screen.extend(os.read(ours, 65536))
+        return text in screen
+
+    with subprocess.Popen([PROGRAM, "top", "-p", str(first.port), "--interval", "200ms"], stdin=its, stdout=its,
+                          env={**os.environ, "TERM": "xterm"}) as top:
+        try:
+            until("top shows the cluster", lambda: shows(b"leader") and shows(b"ROUND TRIP"))
+            first.process.kill()
+            until("top goes on", lambda: shows(b"node 1 is down"))
+            os.write(ours, b"q")
+            until("top gives the screen back", lambda: shows(b"\x1b[?1049l"))
+            assert top.wait(30) == 0 and termios.tcgetattr(its) == before
+        finally:
+            top.kill()
+
+
+def a_cluster_falls_apart(folder):
+    with cluster(folder, Network(0), "--cluster-name", 'a"b\\c', "--request-timeout", "20s") as (one, two, three):
+        assert "[+]linearizable_read ok\n" in one.get("/readyz?verbose")[1]
+        check_metrics(one)
+        check_with_promtool(folder, one)
+        check_clock_and_settings(one, two)
+        check_disk(one, three)
+        check_top(one, two)
+        two.process.kill()
+        named(three, "no-leader", 3, "group default", "quorum")
+        status, text = three.get("/readyz")
+        assert status == 503 and "[-]linearizable_read failed" in text, text
+        assert three.get("/livez") == (200, "ok\n")
+        assert metric(three, 'has_leader{group="default",protocol="raft"}') == 0
+
+
+def the_network_goes_gray(folder):
+    network = Network(0.15)
+    with cluster(folder, network, "--election-timeout", "1s", "--request-timeout", "1500ms") as (one, two, three):
+        named(one, "setting", 2, "request-timeout", "Raise --request-timeout")
+        network.slow = [{1, 3}]
+        named(two, "bad-link", 1, "nodes 1 and 3: round trips take", "route")
+        assert not two.finds("gray-peer", 3) and not two.finds("gray-peer", 1)
+        network.slow = [{1, 3}, {2, 3}]
+        named(three, "gray-peer", 3, "round trips take", "ping")
+        assert not three.finds("gray-peer", 1) and not three.finds("bad-link", 1)
+        until("it knows so itself", lambda: metric(three, 'findings{kind="gray-peer",severity="warning"}') == 1)
+        three.process.send_signal(signal.SIGSTOP)
+        named(one, "gray-peer", 3, "connected, but silent", "stopped process")
+
+
+def a_directory_fills(folder):
+    node = Node(folder)
+    within = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=32m none "$0" && exec "$@"', node.data]
+    if subprocess.run([*within, "true"], check=False).returncode != 0:
+        print("watching_test: no file system can be mounted here, so none is filled")
+        return
+    with node.running(within=within):
+        node.wait_ready()
+        named(node, "setting", 1, "on tmpfs", "to a disk")
+        assert not node.finds("little-room", 1)
+        ballast = pathlib.Path(f"/proc/{node.process.pid}/root{node.data}/ballast")
+        ballast.write_bytes(bytes(int(metric(node, "disk_free_bytes")) - (3 << 20)))
+        named(node, "little-room", 1, "of 32 MiB left", "Make room")
+        with contextlib.suppress(redis.ResponseError):
+            for number in range(400):
+                node.client.set(number, os.urandom(100_000))
+        named(node, "full-directory", 1, node.data, "Make room")
+        assert "[-]log failed" in node.get("/readyz")[1]
+        ballast.unlink()
+        node.wait_ready()
+
+
+def the_loop_hangs(folder):
+    with Node(folder).running("--disk-slow", "60s", "--record", f"{folder}/recordings") as node:
+        node.wait_ready()
+        named(node, "setting", 1, "grows without limit", "without --record")
+        node.suffer(write_ms=10**6)
+        send_write(node)
+        until("it is not alive", lambda: "[-]loop failed" in node.get("/livez")[1])
+        node.suffer()
+        node.wait_ready()
+        with socket.create_connection(("127.0.0.1", node.http)):
+            node.process.terminate()
+            assert node.process.wait(30) == 0
+    assert lockstep("replay", f"{folder}/recordings").returncode == 0
+
+
+def a_write_is_in_doubt(folder):
+    with Node(folder).running("--disk-inline-size", 0, "--request-timeout", "500ms") as node:
+        node.wait_ready()
+        node.suffer(write_ms=10**6)
+        send_write(node)
+        until("top tells of it", lambda: "answered INDETERMINATE" in lockstep("top", "-p", node.port).stdout)
+        assert "not yet committed" in node.get("/overview")[1] and metric(node, "requests_indeterminate_total") > 0
+
+
+def who_may_see_what(folder):
+    with Node(folder).running() as node:
+        node.wait_ready()
+        for path, status in {"/": 200, "/none": 404, "/diagram?group=none": 404, "/diagram?seconds=601": 400}.items():
+            assert node.get(path)[0] == status, path
+        assert node.get("/", method="POST")[0] == 405 and node.get("/overview", Host="other.example")[0] == 403
+        node.client.execute_command("ACL", "SETUSER", "app", "on", ">word", "+get")
+        node.client.execute_command("ACL", "SETUSER", "watcher", "on", ">word", "+info", "+lockstep|status")
+        node.client.config_set("slowlog-log-slower-than", 0)
+        node.client.config_set("requirepass", "se:sam")
+        for path in ("/", "/overview", "/diagram"):
+            logins = (None, "default:wrong", "app:word", "default:se:sam", ":se:sam")
+            assert [node.get(path, login=login)[0] for login in logins] == [401, 401, 401, 200, 200], path
+        slow = json.loads(node.get("/overview", login=":se:sam")[1])["slow"]
+        assert slow and "se:sam" not in str(slow), slow
+        assert json.loads(node.get("/overview", login="watcher:word")[1])["slow"] == []
+        assert node.get("/readyz")[0] == 200 and metric(node, 'acl_access_denied_total{reason="auth"}') == 3
+        assert "REDISCLI_AUTH" in lockstep("doctor", "-p", node.port).stderr
+        assert "1 of 1 nodes" in lockstep("doctor", "-p", node.port, REDISCLI_AUTH="se:sam").stdout
+        second = lockstep("server", "--init", "--listen", f"127.0.0.1:{node.spare_port}", "--data", f"{folder}/second",
+                          "--http-port", node.http)
+        assert second.returncode == 1 and "choose another --http-port" in second.stderr, second
+
+
+def encrypted_and_taken_over(folder):
+    node = Node(folder)
+    lockstep("certificates", "--dir", folder, "--days", 3, "node-1", "client")
+    options = ["--port", 0, "--tls-port", node.spare_port, "--tls-ca-cert-file", f"{folder}/ca.crt",
+               "--tls-cert-file", f"{folder}/node-1.crt", "--tls-key-file", f"{folder}/node-1.key"]
+    with node.running(*options):
+        node.wait_ready()
+        assert node.get("/overview")[0] == 403 and 0 < metric(node, "tls_certificate_expires_in_seconds") <= 3 * 86400
+        said = lockstep("doctor", "-p", node.spare_port, "--cacert", f"{folder}/ca.crt",
+                        "--cert", f"{folder}/client.crt", "--key", f"{folder}/client.key")
+        assert "the certificate of node 1 expires in 3.0 days" in said.stdout, said
+        with node.running(*options, "--take-over", "--requirepass", "word"):
+            until("the new process has the port", lambda: node.get("/diagram", login=":word")[0] == 200)
+
+
+def run(story):
+    with tempfile.TemporaryDirectory() as folder:
+        story(folder)
+    print(f"ok: {story.__name__}", flush=True)
+
+
+if __name__ == "__main__":
+    stories = [a_cluster_falls_apart, the_network_goes_gray, a_directory_fills, the_loop_hangs, who_may_see_what,
+               encrypted_and_taken_over, a_write_is_in_doubt]
+    with concurrent.futures.ProcessPoolExecutor(3) as pool:  # they mostly wait
+        list(pool.map(run, stories))
