@@ -120,6 +120,7 @@ class Trial:
                    lambda: time.sleep(max(0.0, deadline - 0.05 - time.time())))
 
     def run(self) -> None:
+        self.client.ask("SET bystander 1")  # so that DBSIZE counts it from the beginning
         if self.system.name == "redis":
             self.client.ask("CONFIG SET auto-aof-rewrite-percentage 0")
         for _ in range(self.rounds):
