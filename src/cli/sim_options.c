@@ -125,6 +125,8 @@ enum {
 
 static const struct option sim_table[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(campaign.world.node_count), 1, NODES_MAX, .help = "nodes"},
+    {"founders", 0, OPTION_NUMBER, "N", AT(campaign.world.founders), 0, NODES_MAX,
+     .help = "only so many of the nodes found the group; the others join, and its members and leader are changed again and again (default: all, for good)"},
     {"gateways", 0, OPTION_NUMBER, "N", AT(campaign.world.gateways), 0, NODES_MAX - 1,
      .help = "processes beside the nodes through which all clients ask: they believe an answer when enough members gave "
              "the same (default: clients ask the nodes)"},

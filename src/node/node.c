@@ -115,7 +115,7 @@ static int check_options(const struct node_options *options, char *why, size_t w
     for (uint32_t i = 0; i < options->group_count; i++) {
         int error = spec_check(&options->groups[i], why, why_size);
         if (error < 0) return error;
-        if (options->groups[i].ablations != 0 && !options->allow_ablations) {
+        if ((options->groups[i].ablations | options->succession_ablations) != 0 && !options->allow_ablations) {
             snprintf(why, why_size, "rules can be switched off in the laboratory only");
             return ERROR_INVALID;
         }
@@ -243,5 +243,9 @@ const struct wal_counters *node_wal_counters(const struct node *node) { return w
 uint32_t node_id(const struct node *node) { return node->options->id; }
 uint64_t node_incarnation(const struct node *node) { return node->incarnation; }
 void *node_member(const struct node *node, uint32_t group) { return node_member_of(node, group)->self; }
+const struct group_spec *node_spec(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group)->spec;
+}
 void *node_service(const struct node *node, uint32_t group) { return node_member_of(node, group)->service_self; }
 uint64_t node_next_position(const struct node *node, uint32_t group) { return wal_next_position(node->wal, group); }

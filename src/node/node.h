@@ -145,6 +145,16 @@ struct node_tamper {
 
 /* ---- making one ---- */
 
+/* Rules of succession/succession.h that the laboratory can switch off. */
+enum succession_ablation {
+    SUCCESSION_NOT_FILLED = 1 << 0,    /* STOP waits for nobody */
+    SUCCESSION_BEHIND_STOP = 1 << 1,   /* what is ordered behind it executes */
+    SUCCESSION_SESSIONS_LOST = 1 << 2, /* the successor does not know which requests have executed */
+    SUCCESSION_FILES_DROPPED = 1 << 3, /* an instance's records go when it ends */
+    SUCCESSION_FORMER_LIFE = 1 << 4,   /* who finds no BEGIN on its disk has promised nothing */
+    SUCCESSION_ENDS_ALONE = 1 << 5,    /* an instance ends with the first member that has stopped */
+};
+
 struct node_options {
     uint32_t id;
     const char *cluster_name;   /* with the peers' text it makes the cluster's identity */
@@ -198,6 +208,7 @@ struct node_options {
     struct heap *(*region_make)(size_t size);
     void (*region_free)(struct heap *heap);
     bool allow_ablations;       /* the laboratory */
+    uint32_t succession_ablations;
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */
     struct connector_door connectors;     /* the same on all nodes; NULL: none */
     const struct node_observer *observer; /* NULL: none; hears of the restoring too. Copied. */
@@ -464,6 +475,7 @@ uint64_t node_incarnation(const struct node *node);
 
 /* For the laboratory: the member's and the service's own state. A learner has no member's: NULL. */
 void *node_member(const struct node *node, uint32_t group);
+const struct group_spec *node_spec(const struct node *node, uint32_t group);
 void *node_service(const struct node *node, uint32_t group);
 /* The position that the member's next record gets. */
 uint64_t node_next_position(const struct node *node, uint32_t group);

@@ -310,7 +310,7 @@ static void interpret_suspect(struct member *member, const struct effect_suspect
 /* A core counts from the STOP before its instance, and has nothing to do with what lies before its BEGIN. */
 static void interpret_deliver(struct member *member, struct effect_deliver deliver)
 {
-    if (member->succession.stopped)
+    if (member->succession.stopped && !node_lacks(member->node, SUCCESSION_BEHIND_STOP))
         return;
     deliver.index += member->spec->before;
     if (member->spec->instance > 0 && deliver.time_ns < member->succession.plan.roster.time_ns)

@@ -12,6 +12,7 @@
  *     world_adversary, world_twin, world_member_faults, world_mutate  members that are wrong
  *     world_attack    the door of attacks that know the protocol
  *     world_families  clients that ask commands of all families
+ *     world_operator  members that change
  *     world_desk      runs of a service that answers later, pushes and calls
  *
  * Limits: at most 64 nodes and 64 clients. */

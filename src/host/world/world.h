@@ -164,6 +164,10 @@ struct world_options {
     uint32_t gateways;
     uint32_t vote; /* answers that gateways of a group that masks crashes compare; 0: they believe the first one */
     uint32_t gateway_ablations; /* of the voter, where `ablations` are the members' */
+    /* Not 0: only so many of the nodes found the group, and its members change while it runs (world_operator.c). The
+     * watcher is told of members as they were when their node started, and must not look into them. */
+    uint32_t founders;
+    uint32_t succession_ablations;
     uint32_t client_count;
     enum world_workload workload;
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
@@ -213,7 +217,12 @@ static inline uint32_t world_process_count(const struct world_options *options)
     return options->node_count + options->gateways;
 }
 
-/* Do gateways, vote and rules go together? False: why not, as a sentence without its end. */
+static inline uint32_t world_founders(const struct world_options *options)
+{
+    return options->founders != 0 ? options->founders : options->node_count;
+}
+
+/* Do founders, gateways, vote and rules go together? False: why not, as a sentence without its end. */
 bool world_gateways_fit(const struct world_options *options, char *why, size_t why_size);
 
 /* Bytes of address space that a run with these options needs. */

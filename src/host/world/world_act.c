@@ -133,7 +133,7 @@ static bool sensible(const struct world *world, const struct plan_item *item)
         return true; /* world_client.c looks */
     if (world->healed || item->duration_ns < 0)
         return false;
-    if (item->kind == PLAN_CUT || item->kind == PLAN_BIRTH)
+    if (item->kind == PLAN_CUT || item->kind == PLAN_BIRTH || item->kind == PLAN_MEMBERS)
         return true;
     if (item->node == 0 || item->node > world->node_count)
         return false;
@@ -161,6 +161,10 @@ static bool do_now(struct world *world, const struct plan_item *item)
     case PLAN_DAMAGE_END:
     case PLAN_PUT_BACK:
         return forget(world, item);
+    case PLAN_ADMIT:
+    case PLAN_MEMBERS:
+    case PLAN_LET_GO:
+        return operator_do(world, item);
     case PLAN_BIRTH:
         return birth_begin(world, item);
     case PLAN_SNAPSHOT:
@@ -211,8 +215,7 @@ static void act(struct world *world, const struct plan_item *item)
         return;
     if (item->kind != PLAN_CRASH || !world->processes[item->node - 1].up)
         note(world, item); /* who is doomed is noted at its death */
-    if (item->kind == PLAN_REQUEST || item->kind == PLAN_LEAVE || item->kind == PLAN_BIRTH ||
-        item->kind == PLAN_SNAPSHOT)
+    if (item->kind >= PLAN_ADMIT || item->kind == PLAN_BIRTH || item->kind == PLAN_SNAPSHOT)
         return;
     world->acts.struck++;
     world->acts.due = true;

@@ -37,7 +37,7 @@ uint32_t world_k_of(const struct protocol *protocol, uint32_t node_count)
 static uint32_t masked(const struct world *world)
 {
     const struct world_options *options = &world->options;
-    uint32_t k = world_k_of(options->protocol, world->member_count);
+    uint32_t k = world_k_of(options->protocol, world_founders(options));
     bool votes = options->gateways > 0 && options->vote > 0;
     return votes && (options->vote - 1) / 2 < k ? (options->vote - 1) / 2 : k;
 }
@@ -73,8 +73,8 @@ static bool process_faulty(const struct world *world, const struct process *proc
 {
     struct member_status status;
     bool forgot = (world->acts.forgot & bit(process->place)) != 0 && !process->whole;
-    if (process->life == 0)
-        return false; /* not started yet */
+    if (process->life == 0 || process->removed)
+        return false; /* not started yet, or never again */
     if (!process->up)
         return forgot || (world->acts.powerless & bit(process->place)) == 0;
     if (process->doom_turns > 0 || process->paused_until_ns > world->now_ns || process->turned ||
@@ -248,7 +248,7 @@ void contract_judge(struct world *world)
 void contract_amnesia(struct world *world, const struct process *process)
 {
     uint32_t others = whole_others(world, process);
-    if (2 * others <= world->member_count)
+    if (!whole_without(process))
         outside(world, "node %u lost its disk, and those of %u of %u members are whole", process->id, others,
                 world->member_count);
 }

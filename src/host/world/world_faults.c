@@ -111,7 +111,7 @@ bool faults_may_last(const struct world *world)
     for (uint32_t i = 0; i < world->acts.count; i++)
         permanent += world->acts.list[i].end_ns == PLAN_FOREVER;
     for (uint32_t i = 0; i < world->member_count; i++)
-        permanent += !world->processes[i].up && !world->processes[i].boot_pending;
+        permanent += !world->processes[i].up && !world->processes[i].boot_pending && !world->processes[i].removed;
     return permanent < contract_k(world);
 }
 
@@ -193,6 +193,8 @@ static void strike(struct world *world, enum fault_process fault)
         break;
     case FAULT_PROCESS_COUNT:
     case FAULT_BIRTH:
+    case FAULT_OPERATOR:
+    case FAULT_SUCCESSOR:
         break;
     }
 }
@@ -208,6 +210,17 @@ static void strike_birth(struct world *world)
         strike(world, FAULT_CRASH);
 }
 
+static void strike_successor(struct world *world, uint32_t place)
+{
+    uint64_t drawn = random_below(&world->faults.random, 8);
+    if (drawn == 0 && faults_drawn(world, WORLD_POWER))
+        strike_power(world);
+    else if (drawn < 4 && faults_drawn(world, WORLD_AMNESIA))
+        faults_strike_disk_of(world, place);
+    else if (faults_drawn(world, WORLD_CRASH))
+        (void)faults_strike_node(world, FAULT_CRASH, place, faults_outage(world));
+}
+
 void faults_strike(struct world *world, uint32_t target, void *object)
 {
     if (world->healed)
@@ -215,6 +228,15 @@ void faults_strike(struct world *world, uint32_t target, void *object)
     if (target == FAULT_HUNTED) {
         if (world->faults.hunted == (uint32_t)(uintptr_t)object)
             faults_strike_hunted(world);
+        return;
+    }
+    if (target == FAULT_SUCCESSOR) {
+        strike_successor(world, (uint32_t)(uintptr_t)object);
+        return;
+    }
+    if (target == FAULT_OPERATOR) {
+        operator_draw(world);
+        schedule_strike(world, random_between(&world->faults.random, 1, world->faults.operator_ns), FAULT_OPERATOR);
         return;
     }
     if (target == FAULT_BIRTH) {
@@ -314,4 +336,8 @@ void faults_init(struct world *world)
     birth_draw(world);
     for (uint32_t i = 0; i < FAULT_PROCESS_COUNT; i++)
         strike_again(world, (enum fault_process)i);
+    if (world->options.founders == 0)
+        return;
+    faults->operator_ns = faults_log(world, NS_PER_S, 8 * NS_PER_S);
+    schedule_strike(world, NS_PER_S, FAULT_OPERATOR);
 }

@@ -33,6 +33,8 @@ enum fault_process {
     /* The hunter's: targets of a WORLD_FAULT entry like the others. */
     FAULT_HUNTED = FAULT_PROCESS_COUNT, /* strikes who is hunted */
     FAULT_BIRTH,                        /* a cluster that begins by itself, or has just done so */
+    FAULT_OPERATOR,                     /* no fault: the members are to change */
+    FAULT_SUCCESSOR,                    /* who has just changed instances */
 };
 
 /* What is done to who has just come to order. */
@@ -54,6 +56,7 @@ struct faults {
     uint32_t classes; /* enum world_fault: those drawn for this run */
     int64_t mean_ns[FAULT_PROCESS_COUNT]; /* between two strikes; 0: never */
     struct fault_train trains[FAULT_PROCESS_COUNT];
+    int64_t operator_ns;                  /* between two changes, at most */
     int64_t outage_ns_max;                /* of crashes, pauses and partitions, mostly much shorter */
     uint64_t adversary_draw;              /* of those that collude in this run */
     enum hunt hunt;
@@ -101,6 +104,7 @@ bool faults_strike_power_planned(struct world *world);
 uint32_t faults_any_member(struct world *world);
 void faults_draw_disks(struct world *world);
 void faults_strike_disk(struct world *world);
+void faults_strike_disk_of(struct world *world, uint32_t place);
 void faults_strike_partition(struct world *world);
 void faults_strike_weather(struct world *world);
 void faults_strike_link(struct world *world);

@@ -19,6 +19,7 @@ void faults_draw_disks(struct world *world)
 {
     struct faults *faults = &world->faults;
     faults->disks_replaced = (world_key(world->options.seed, KEY_FAULTS, 1, 0) & 1) != 0;
+    faults->disks_replaced &= world->options.founders == 0; /* a round would wait for those who have left */
     faults->disks_left = all_members(world);
     if (faults->disks_replaced)
         faults->mean_ns[FAULT_AMNESIA] /= REPLACED_OFTENER;
@@ -28,7 +29,7 @@ void faults_draw_disks(struct world *world)
 static bool may_lose(const struct world *world, uint32_t place)
 {
     const struct process *process = &world->processes[place];
-    return process->up && 2 * whole_others(world, process) > world->member_count && faults_may_strike(world, place);
+    return process->up && whole_without(process) && faults_may_strike(world, place);
 }
 
 /* All of a disk, what was written last or since a copy was made, or some of its files, if it says which there must be
@@ -81,6 +82,12 @@ static void fail_power(struct world *world)
                                                 .duration_ns = faults_log(world, 10 * NS_PER_MS, 2 * NS_PER_S),
                                                 .draw = faults_crash_draw(world)});
     world->faults.disks_left = all_members(world);
+}
+
+void faults_strike_disk_of(struct world *world, uint32_t place)
+{
+    if (may_lose(world, place))
+        lose(world, place, faults_outage(world));
 }
 
 void faults_strike_disk(struct world *world)

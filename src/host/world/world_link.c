@@ -71,6 +71,21 @@ void link_boot(struct process *process)
                           NULL);
 }
 
+/* One that knows the other dials, and is not refused. */
+static bool dials(struct process *from, struct process *to)
+{
+    struct node_peer_status peer = {0};
+    struct greeting greeting;
+    uint8_t bytes[NODE_GREETING_SIZE_MAX];
+    char why[8];
+    for (uint32_t place = 0; peer.node != to->id || peer.client; place++)
+        if (!node_peer_status(from->node, place, &peer))
+            return false;
+    return node_greeting_read(to->node, span_of(bytes, node_greeting(from->node, to->id, bytes)), &greeting, why,
+                              sizeof why) > 0 ||
+           greeting.refusal == REFUSAL_FORMER;
+}
+
 void link_connect(struct world *world, uint32_t first, uint32_t second)
 {
     struct process *a = &world->processes[first], *b = &world->processes[second];
@@ -78,7 +93,8 @@ void link_connect(struct world *world, uint32_t first, uint32_t second)
         return; /* whoever comes up later connects */
     if ((a->connected & bit(second)) != 0 && (b->connected & bit(first)) != 0)
         return;
-    if (network_is_cut(&world->network, first, second) || network_is_cut(&world->network, second, first)) {
+    if (network_is_cut(&world->network, first, second) || network_is_cut(&world->network, second, first) ||
+        (world->options.founders > 0 && !dials(a, b) && !dials(b, a))) {
         schedule_push(&world->schedule, world->now_ns + RECONNECT_MS * NS_PER_MS, WORLD_CONNECT,
                       world_pair(first, second), NULL);
         return;
@@ -130,6 +146,13 @@ void link_reset(struct world *world, uint32_t first, uint32_t second)
     link_gone(world, second, first, world->processes[first].life);
     schedule_push(&world->schedule, soon(&world->processes[first], second), WORLD_CONNECT, world_pair(first, second),
                   NULL);
+}
+
+void link_follow(struct process *process)
+{
+    for (uint32_t place = 0; place < process->world->node_count && process->news_first == NULL; place++)
+        if ((process->connected & bit(place)) != 0 && !node_peer_welcome(process->node, place + 1))
+            link_reset(process->world, process->place, place);
 }
 
 /* ---- packets ---- */

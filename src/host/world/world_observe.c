@@ -142,6 +142,8 @@ static void on_stepped(void *context, uint32_t group)
     if (process->turned)
         return;
     whole_stepped(process, group);
+    if (group == WORLD_GROUP && world->options.founders > 0)
+        operator_stepped(process, world->event);
     const char *broken = process->spec.protocol->check(node_member(process->node, group));
     if (broken == NULL && group == WORLD_GROUP && world->options.watch.stepped != NULL && process_is_believed(process))
         broken = tell_watch(process, world->event);
@@ -187,6 +189,12 @@ static void on_applied(void *context, uint32_t group, const struct delivery *del
         world_fail_tagged(world, process, broken);
 }
 
+static void on_succeeded(void *context, uint32_t group, const struct group_spec *spec)
+{
+    (void)group;
+    operator_succeeded(context, spec);
+}
+
 void observe_install(struct process *process)
 {
     struct world *world = process->world;
@@ -196,6 +204,7 @@ void observe_install(struct process *process)
         .effect = on_effect,
         .stepped = on_stepped,
         .applied = on_applied,
+        .succeeded = on_succeeded,
     };
     node_set_observer(process->node, &observer);
     if (world->options.watch.started != NULL && process_is_watched(process))
@@ -216,7 +225,7 @@ static void check_members_equal(struct world *world)
     for (uint32_t i = 0; i < world->member_count && !world->stopped; i++) {
         struct process *process = &world->processes[i];
         struct node_group_status status;
-        if (process->turned || (world->acts.dead >> i & 1) != 0 || acts_full_for_good(world, i))
+        if (process_is_shunned(process))
             continue;
         if (!process->up || !node_group_status(process->node, WORLD_GROUP, &status)) {
             world_fail(world, "PROGRESS", "node %u did not come back after everything healed", process->id);
@@ -225,7 +234,7 @@ static void check_members_equal(struct world *world)
         if (process->past.unnoticed)
             world_fail(world, "WHOLE", "node %u went back to an earlier state of its disk and did not notice",
                        process->id);
-        if (!status.member.voter)
+        if (!status.member.voter && spec_member_place(status.spec, process->id) >= 0)
             world_fail(world, "PROGRESS", "node %u was not filled from the others", process->id);
         if (compared == NULL) {
             compared = process;
@@ -252,4 +261,5 @@ void observe_end(struct world *world)
         if (!world->clients[i].wrote_after_heal && (world->desk == NULL || desk_asks_progress(&world->clients[i])))
             world_fail(world, "PROGRESS", "no write of client %u succeeded after everything healed", i);
     check_members_equal(world);
+    operator_end(world);
 }

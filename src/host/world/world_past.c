@@ -20,7 +20,8 @@ bool past_is_known(const struct process *process)
 {
     const struct world *world = process->world;
     for (uint32_t i = 0; i < world->member_count; i++)
-        if (i != process->place && world->processes[i].past.noted[process->place] <= process->past.start)
+        if (i != process->place && !world->processes[i].removed &&
+            world->processes[i].past.noted[process->place] <= process->past.start)
             return false;
     return process->past.start != 0 && world->member_count > 1;
 }

@@ -14,6 +14,7 @@
 #include "host/world/world_desk.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
+#include "node/node_members.h"
 #include "protocol/replica/voter.h"
 #include "service/kv/kv.h"
 #include "service/none/none.h"
@@ -109,7 +110,8 @@ static void disk_schedule(void *context, struct world_disk_operation *operation,
 /* Faults that the group is made for: as many as its protocol masks with so many members, but never a majority. */
 static uint32_t masked_at_most(const struct world *world)
 {
-    uint32_t most = world_k_of(world->options.protocol, world->member_count), minority = (world->member_count - 1) / 2;
+    uint32_t count = world_founders(&world->options);
+    uint32_t most = world_k_of(world->options.protocol, count), minority = (count - 1) / 2;
     return most < minority ? most : minority;
 }
 
@@ -126,6 +128,18 @@ bool process_is_watched(const struct process *process)
 bool process_is_believed(const struct process *process)
 {
     return process_is_watched(process) && !process->past.unnoticed;
+}
+
+bool process_is_shunned(const struct process *process)
+{
+    const struct world *world = process->world;
+    return world->healed && (process->turned || (world->acts.dead >> process->place & 1) != 0 ||
+                             acts_full_for_good(world, process->place) || !operator_seats(world, process->place));
+}
+
+const struct group_spec *process_spec(const struct process *process)
+{
+    return process->up ? node_spec(process->node, WORLD_GROUP) : &process->spec;
 }
 
 /* Returns how many of its peers are members. */
@@ -173,7 +187,7 @@ static void options_fill(struct process *process)
         .name = "world",
         .self = process->id,
         .members = world->members,
-        .member_count = world->member_count,
+        .member_count = world_founders(&world->options),
         .k = masked_at_most(world),
         .protocol = world->options.protocol,
         .service = world->options.service,
@@ -190,7 +204,7 @@ static void options_fill(struct process *process)
     process->options.cluster = 0x776f726c64;
     process->options.client_address = process->address;
     process->options.peers = process->peers;
-    process->options.peer_count = others;
+    process->options.peer_count = process->spec.member_count - (process->id <= process->spec.member_count);
     process->options.clients = process->peers + others;
     process->options.client_count = process->peer_count - others;
     process->options.groups = process->specs;
@@ -204,6 +218,7 @@ static void options_fill(struct process *process)
     process->options.request_timeout_ns = 2 * NS_PER_S;
     process->options.doubt_ns = (world->options.calm ? 5 : 1) * NS_PER_S;
     process->options.allow_ablations = true;
+    process->options.succession_ablations = world->options.succession_ablations;
     world_proof_door(process, &process->options.proofs);
     if (desk_is_shown(&world->options))
         add_callees(process);
@@ -380,7 +395,7 @@ void process_boot(struct process *process)
         return;
     process->boot_pending = false;
     bool dead = world->healed && (world->acts.dead >> process->place & 1) != 0;
-    if (process->up || dead || (process->twin_of != NULL && !process->twin_lives))
+    if (process->up || dead || process->removed || (process->twin_of != NULL && !process->twin_lives))
         return;
     process->heap = heap_init(process->region, process->region_size);
     invariant(process->heap != NULL, "the node's region is large enough for a heap");
@@ -388,7 +403,10 @@ void process_boot(struct process *process)
     clock_boot(process);
     process->disk.now_ns = world->now_ns;
     process->disk.spent_ns = 0;
-    process->options.init = !process->amnesiac && !process->options.founds;
+    process->options.init = !process->amnesiac && !process->options.founds &&
+                            (process->id <= world_founders(&world->options) || process_is_gateway(process));
+    if (world->options.founders > 0 && (process->amnesiac || process->id > world->options.founders))
+        operator_introduce(process);
     process->options.boot = 1 + process->disk.boots;
     process->options.seed = world_key(world->options.seed, KEY_BOOT, process->place, ~process->boots);
     process->options.now_ns = process_mono_ns(process, world->now_ns);
@@ -455,7 +473,8 @@ static void fail_process(struct process *process)
     trace_mark(world, process, WORLD_MARK_FAULT, "stops itself: %s", node_failure(process->node));
     bool excused = process->disk.manner.unreadable_permille > 0 || process->disk.medium.ill || process->turned;
     excused |= node_begins_anew(process->node) && !process->whole; /* it has lost something, and found out */
-    if (!excused)
+    process->removed = node_is_removed(process->node);
+    if (!excused && !process->removed)
         world_fail(world, "STOP", "node %u stopped itself: %s", process->id, node_failure(process->node));
     process_crash(process, 500 * NS_PER_MS, world_key(world->options.seed, KEY_CRASH, process->place, process->life));
 }
@@ -566,6 +585,10 @@ void process_run(struct process *process)
             process_wake(process, process->busy_until_ns);
         set_timer(process);
     }
+    if (process->up && world->options.founders > 0 && process->twin_of == NULL) {
+        link_follow(process);
+        whole_learnt(process);
+    }
     world->stepping = NULL;
 }
 
@@ -584,7 +607,9 @@ bool process_status(const struct process *process, struct member_status *out)
 {
     if (!process->up)
         return false;
-    process->spec.protocol->status(node_member(process->node, WORLD_GROUP), out);
+    *out = (struct member_status){.role = "learner"};
+    if (node_member(process->node, WORLD_GROUP) != NULL)
+        process->spec.protocol->status(node_member(process->node, WORLD_GROUP), out);
     for (uint32_t group = WORLD_GROUP + 1; group < process->options.group_count; group++) {
         struct member_status other;
         process->spec.protocol->status(node_member(process->node, group), &other);

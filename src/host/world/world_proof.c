@@ -50,14 +50,15 @@ void world_proof_door(struct process *process, struct proof_door *out)
 static enum message_proof kind_of(const struct process *process, const struct header *header)
 {
     const struct message_type *type = client_or_member_type(process->spec.protocol, header);
-    return type != NULL ? proof_kind(&process->spec, type) : PROOF_NONE;
+    return type != NULL ? proof_kind(process_spec(process), type) : PROOF_NONE;
 }
 
 size_t world_proof_size(const struct process *process, struct span message)
 {
     struct header header;
     header_decode(message.data, &header);
-    return proof_size(&process->spec, kind_of(process, &header));
+    size_t size = proof_size(process_spec(process), kind_of(process, &header));
+    return size < header.length ? size : header.length; /* it may be of an instance with fewer members */
 }
 
 void world_proof_renew(struct process *process, uint32_t to, uint8_t *message, size_t size)
@@ -65,11 +66,11 @@ void world_proof_renew(struct process *process, uint32_t to, uint8_t *message, s
     struct header header;
     header_decode(message, &header);
     enum message_proof kind = kind_of(process, &header);
-    size_t proof = proof_size(&process->spec, kind);
+    size_t proof = proof_size(process_spec(process), kind);
     if (proof == 0 || size < HEADER_SIZE + proof)
         return;
     struct proof_door door;
     world_proof_door(process, &door);
-    proof_make(&door, &process->spec, kind, &header, span_of(message + HEADER_SIZE, size - HEADER_SIZE - proof), to,
-               message + size - proof);
+    proof_make(&door, process_spec(process), kind, &header, span_of(message + HEADER_SIZE, size - HEADER_SIZE - proof),
+               to, message + size - proof);
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "host/world/world_state.h"
+#include "node/succession/roster.h"
 
 const char *world_fault_name(enum world_fault_bit bit)
 {
@@ -82,9 +83,16 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
         what = "there are at most 64 nodes and gateways";
     else if (options->gateways > 0 && (protocol->order != ORDER_TOTAL || strcmp(options->service->name, "kv") != 0))
         what = "gateways are for protocols that replicate the keyspace, such as raft, paxos and pbft";
+    else if (options->founders > 0 && (protocol->order != ORDER_TOTAL || strcmp(options->service->name, "kv") != 0))
+        what = "members change under protocols that replicate the keyspace, such as raft, paxos and pbft";
+    else if (options->founders > options->node_count ||
+             (options->founders > 0 && options->node_count > ROSTER_MEMBERS_MAX))
+        what = "founders are some of the nodes, and where members change there are at most 16 nodes";
+    else if (options->founders == 0 && options->succession_ablations != 0)
+        what = "that is a rule of successions, and there are none (--founders 3)";
     else if (options->gateways == 0 && (options->vote > 0 || options->gateway_ablations != 0))
         what = "it is gateways that vote, and there are none (--gateways 2)";
-    else if (options->vote > options->node_count)
+    else if (options->vote > world_founders(options))
         what = "there are fewer members than answers to be compared";
     else if (options->vote > 0 && protocol->masks == MASKS_ARBITRARY)
         what = "how many answers are compared follows from the protocol, which masks arbitrary failures";

@@ -129,6 +129,7 @@ struct process {
     struct node_options options;
     uint32_t peers[WORLD_NODES_MAX]; /* other members, then of a member the gateways */
     uint32_t peer_count;
+    uint32_t introduced[WORLD_NODES_MAX];
     char address[32];
     void *region;
     size_t region_size;
@@ -156,6 +157,9 @@ struct process {
     bool boot_pending; /* a WORLD_BOOT is scheduled */
     uint64_t damaged_life; /* at whose end its last write was damaged */
     struct past past;
+    bool removed;         /* from its cluster: it stays down, which is no fault */
+    uint32_t promised_in; /* the last instance in which a record of its core was durable */
+    uint64_t began_at;
     bool turned;       /* what it claims counts no more: see world_member_faults.h */
     struct member_faults member_faults;
     struct adversary *adversary; /* NULL: it is under none */
@@ -308,6 +312,11 @@ bool process_is_gateway(const struct process *process);
 bool process_is_watched(const struct process *process);
 /* And of what it does? Not while it has forgotten and does not know: what it said before binds it no more. */
 bool process_is_believed(const struct process *process);
+/* When all has healed, people have taken it out of their lists: it is dead, has no room or no seat, or its word does
+ * not count. */
+bool process_is_shunned(const struct process *process);
+/* Of WORLD_GROUP, with the members of the instance that it is in. */
+const struct group_spec *process_spec(const struct process *process);
 void process_boot(struct process *process);
 /* `draw`: what its disk keeps, see world_disk_crash_by. A delay of PLAN_FOREVER: until the world heals. */
 void process_crash(struct process *process, int64_t restart_delay_ns, uint64_t draw);
@@ -331,6 +340,8 @@ void link_connect(struct world *world, uint32_t first, uint32_t second);
 /* The first hears that it has lost that life of the second. */
 void link_gone(struct world *world, uint32_t first, uint32_t second, uint64_t life);
 void link_reset(struct world *world, uint32_t first, uint32_t second);
+/* After a run: connections are closed that its node no longer has. */
+void link_follow(struct process *process);
 void link_packet(struct world *world, struct packet *packet);
 /* Sends messages to a peer (its place), of which the first `count_max` leave; or one that comes when it comes. */
 void link_put(struct process *process, uint32_t to, struct span bytes, uint32_t count_max, int64_t at_ns);
@@ -408,6 +419,23 @@ void whole_stepped(struct process *process, uint32_t group);
 void whole_lost(struct process *process);
 /* Members whose disks hold all that they need, but for this one. */
 uint32_t whole_others(const struct world *world, const struct process *process);
+
+/* Could the group do without this one's disk? */
+bool whole_without(const struct process *process);
+/* After each run of a process: a learner that is filled lacks nothing. */
+void whole_learnt(struct process *process);
+
+/* ---- world_operator.c: members that change ---- */
+/* Before a start, as by --join: its options name the present members. */
+void operator_introduce(struct process *process);
+void operator_draw(struct world *world);
+bool operator_do(struct world *world, const struct plan_item *item);
+void operator_succeeded(struct process *process, const struct group_spec *spec);
+void operator_stepped(struct process *process, const struct event *event);
+/* Has that node a seat; is it a member, or to be one? All are, where nothing changes. */
+bool operator_seats(const struct world *world, uint32_t place);
+bool operator_needs(const struct world *world, uint32_t place);
+void operator_end(struct world *world);
 
 /* ---- world_time.c: what time it is for the group ---- */
 /* Before a clock is set, and after. */

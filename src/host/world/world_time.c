@@ -37,7 +37,7 @@ static int64_t reached_ns(const struct world *world)
         uint32_t later = 0;
         for (uint32_t j = 0; j < world->member_count; j++)
             later += believed_ns(world, j) >= clock_ns;
-        if (2 * later > world->member_count && clock_ns > reached)
+        if (2 * later > world_founders(&world->options) && clock_ns > reached)
             reached = clock_ns;
     }
     return reached;

@@ -87,20 +87,20 @@ void trace_event(struct world *world, const struct process *process, const struc
 {
     const struct world_tracer *tracer = &world->options.tracer;
     if (tracer->event != NULL)
-        tracer->event(tracer->context, world->now_ns, process->place, &process->spec, event);
+        tracer->event(tracer->context, world->now_ns, process->place, process_spec(process), event);
 }
 
 void trace_effect(struct world *world, const struct process *process, const struct effect *effect)
 {
     const struct world_tracer *tracer = &world->options.tracer;
     if (tracer->effect != NULL)
-        tracer->effect(tracer->context, world->now_ns, process->place, &process->spec, effect);
+        tracer->effect(tracer->context, world->now_ns, process->place, process_spec(process), effect);
 }
 
 void trace_stepped(struct world *world, const struct process *process)
 {
     const struct world_tracer *tracer = &world->options.tracer;
     if (tracer->stepped != NULL)
-        tracer->stepped(tracer->context, world->now_ns, process->place, &process->spec,
+        tracer->stepped(tracer->context, world->now_ns, process->place, process_spec(process),
                         node_member(process->node, WORLD_GROUP));
 }

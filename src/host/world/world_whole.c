@@ -37,6 +37,12 @@ void whole_stepped(struct process *process, uint32_t group)
         whole_lost(process);
         return;
     }
+    /* A STOP may have named a start of its former life. */
+    if (process->whole && !status.voter && process_spec(process)->instance > process->promised_in &&
+        (world->acts.forgot >> process->place & 1) != 0) {
+        contract_amnesia(world, process);
+        whole_lost(process);
+    }
     if (process->whole && !status.voter)
         world_fail(world, "WHOLE", "node %u has forgotten nothing and does not count after its restart", process->id);
     uint64_t *since = &process->counts_since[group];
@@ -46,6 +52,26 @@ void whole_stepped(struct process *process, uint32_t group)
         *since = node_next_position(process->node, group);
     process->whole_in[group] |= *since > 0 && event->kind == EVENT_STORED && event->stored.position + 1 >= *since;
     process->whole = process->whole_in[0] && process->whole_in[process->options.group_count - 1];
+}
+
+void whole_learnt(struct process *process)
+{
+    struct node_group_status status;
+    if (!process->whole && !process->past.unnoticed && !hurt(process) &&
+        node_member(process->node, WORLD_GROUP) == NULL && node_group_status(process->node, WORLD_GROUP, &status) &&
+        status.member.orderer != 0)
+        process->whole = !operator_needs(process->world, process->place);
+}
+
+/* Where members change, any of the nodes may be among the fewest that there can be. */
+bool whole_without(const struct process *process)
+{
+    const struct world *world = process->world;
+    uint32_t others = whole_others(world, process), lacking = world->member_count - others;
+    for (const struct process *other = world->processes; other < world->processes + world->member_count; other++)
+        lacking -= other != process && !other->whole && !other->turned && !hurt(other) &&
+                   !operator_seats(world, other->place);
+    return 2 * lacking < world_founders(&world->options);
 }
 
 uint32_t whole_others(const struct world *world, const struct process *process)

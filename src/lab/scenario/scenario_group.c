@@ -125,6 +125,8 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         take_workload(state, options);
     else if (strcmp(name, "gateways") == 0)
         options->gateways = take_count(state, name, 0, WORLD_NODES_MAX - 1);
+    else if (strcmp(name, "founders") == 0)
+        options->founders = take_count(state, name, 1, WORLD_NODES_MAX);
     else if (strcmp(name, "vote") == 0)
         options->vote = take_count(state, name, 1, WORLD_NODES_MAX);
     else if (strcmp(name, "seed") == 0)

@@ -63,7 +63,8 @@ static void write_breaks(FILE *out, const struct world_options *options)
     for (uint32_t place = 0; mutant_at(options->protocol, place, &mutant); place++) {
         struct world_options alone = {0};
         mutant_apply(&mutant, &alone);
-        if (((options->ablations & alone.ablations) | (options->gateway_ablations & alone.gateway_ablations)) == 0)
+        if (((options->ablations & alone.ablations) | (options->gateway_ablations & alone.gateway_ablations) |
+             (options->succession_ablations & alone.succession_ablations)) == 0)
             continue;
         fprintf(out, "%s\"%s\"", any ? ", " : ",\n    breaks = { ", mutant.rule);
         any = true;
@@ -91,6 +92,8 @@ static void write_group(FILE *out, const struct world_options *options)
             options->service->name, options->node_count, options->client_count);
     if (options->gateways > 0)
         write_u64(out, "gateways", options->gateways);
+    if (options->founders > 0)
+        write_u64(out, "founders", options->founders);
     if (options->vote > 0)
         write_u64(out, "vote", options->vote);
     if (options->workload == WORKLOAD_ALL)

@@ -37,6 +37,9 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
              world->ablations, world->gateway_ablations, options->seed_first, options->seed_last,
              options->print_hashes ? ", hashes" : "", options->violations_max > 0 ? "at most " : "without limit ",
              options->violations_max);
+    if (world->founders > 0)
+        snprintf(out + strlen(out), size - strlen(out), ", %" PRIu32 " founders, off %" PRIx32, world->founders,
+                 world->succession_ablations);
 }
 
 /* ---- reading ---- */

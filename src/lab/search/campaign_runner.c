@@ -85,11 +85,11 @@ static bool make_judges(struct campaign_runner *runner, const struct world_optio
     runner->exhibit = exhibit_find(options->protocol->name);
     if (runner->exhibit != NULL && strcmp(runner->exhibit->service, options->service->name) != 0)
         runner->exhibit = NULL;
-    bool judges = runner->exhibit != NULL && runner->exhibit->judge.create != NULL;
+    bool judges = options->founders == 0 && runner->exhibit != NULL && runner->exhibit->judge.create != NULL;
     if (judges)
         runner->judge = runner->exhibit->judge.create(runner->heap, options->node_count);
     const struct explore_property *property = runner->exhibit != NULL ? runner->exhibit->property : NULL;
-    bool states = property != NULL && property->kinds != NULL;
+    bool states = options->founders == 0 && property != NULL && property->kinds != NULL;
     if (states)
         runner->facts = facts_run_create(runner->heap, property, options->node_count);
     if (!judges)
@@ -189,7 +189,7 @@ void campaign_runner_run(struct campaign_runner *runner, const struct world_opti
                          struct campaign_result *result)
 {
     struct world_options judged = *options;
-    judged.attacks = exhibit_find(options->protocol->name)->attacks;
+    judged.attacks = options->founders > 0 ? NULL : exhibit_find(options->protocol->name)->attacks;
     *result = (struct campaign_result){.seed = options->seed};
     if (runner->facts != NULL)
         judged.watch = facts_run_begin(runner->facts);

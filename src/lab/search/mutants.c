@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "lab/exhibit/exhibit.h"
+#include "node/node.h"
 #include "protocol/replica/voter.h"
 #include "service/desk/desk.h"
 #include "service/registry.h"
@@ -33,6 +34,12 @@ static const struct mutant node_rules[] = {
     {"speech", "call-not-numbered", ABLATION_CALL_NOT_NUMBERED},
     {"speech", "call-not-repeated", ABLATION_CALL_NOT_REPEATED},
     {"speech", "one-word-believed", ABLATION_ONE_WORD_BELIEVED},
+    {"succession", "not-filled-first", SUCCESSION_NOT_FILLED},
+    {"succession", "executed-behind-stop", SUCCESSION_BEHIND_STOP},
+    {"succession", "numbering-not-carried", SUCCESSION_SESSIONS_LOST},
+    {"succession", "files-dropped-early", SUCCESSION_FILES_DROPPED},
+    {"succession", "former-life-begins", SUCCESSION_FORMER_LIFE},
+    {"succession", "ends-alone", SUCCESSION_ENDS_ALONE},
 };
 enum { NODE_RULE_COUNT = sizeof node_rules / sizeof node_rules[0] };
 
@@ -46,12 +53,18 @@ static bool of_speech(const struct mutant *mutant)
     return strcmp(mutant->owner, "speech") == 0;
 }
 
+static bool of_succession(const struct mutant *mutant)
+{
+    return strcmp(mutant->owner, "succession") == 0;
+}
+
 /* In the world clusters begin by themselves where clients ask for keys, as at gateways. */
 static bool has_rule(const struct protocol *protocol, const struct mutant *rule)
 {
     if (rule->ablation == ABLATION_ONE_WORD_BELIEVED && protocol->masks != MASKS_ARBITRARY)
         return false;
-    return (rule->ablation != ABLATION_BEGIN_BY_MAJORITY && !of_speech(rule)) || has_gateways(protocol);
+    return (rule->ablation != ABLATION_BEGIN_BY_MAJORITY && !of_speech(rule) && !of_succession(rule)) ||
+           has_gateways(protocol);
 }
 
 /* Rules of gateways, of protocols that have them. */
@@ -95,6 +108,8 @@ void mutant_apply(const struct mutant *mutant, struct world_options *world)
 {
     if (of_voter(mutant))
         world->gateway_ablations |= mutant->ablation;
+    else if (of_succession(mutant))
+        world->succession_ablations |= mutant->ablation;
     else
         world->ablations |= mutant->ablation;
     if (of_speech(mutant))
@@ -209,6 +224,10 @@ static void set_campaign(const struct protocol *protocol, const struct mutant *m
         out->world.faults = WORLD_CRASH;
     }
     out->world.node_count = options->node_count > 0 ? options->node_count : nodes_of(protocol);
+    if (of_succession(mutant)) {
+        out->world.founders = protocol->members_for_k == MEMBERS_3K_PLUS_1 ? NODES_3K_PLUS_1 : 3;
+        out->world.node_count = out->world.founders + 2;
+    }
 }
 
 int mutants_measure(const struct protocol *protocol, const struct mutant *mutant,

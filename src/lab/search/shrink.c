@@ -130,7 +130,7 @@ static struct shrink_size size_of(const struct shrinker *shrinker)
 
 static void shrink_nodes(struct shrinker *shrinker)
 {
-    for (uint32_t place = shrinker->best.node_count; place-- > 0;)
+    for (uint32_t place = shrinker->best.node_count; place-- > shrinker->world.founders;)
         shrink_without_node(shrinker, place);
 }
 

@@ -88,7 +88,8 @@ enum start_kind member_start_kind(const struct member *member)
 {
     const struct roster *roster = &member->succession.plan.roster;
     int place = roster_place(roster, member->spec->self);
-    if (!member->succession.unpromised || member->start.kind == START_AMNESIAC)
+    if (!member->succession.unpromised || member->start.kind == START_AMNESIAC ||
+        node_lacks(member->node, SUCCESSION_FORMER_LIFE))
         return member->start.kind;
     return place >= 0 && member->node->identity.since <= roster->seats[place].start ? START_FIRST : START_AMNESIAC;
 }
@@ -156,6 +157,8 @@ static void end(struct member *member, const struct roster *known)
     member_renew_core(member, false);
     member_seat_by_state(member);
     member_store_role(member, RECORD_LEARN);
+    if (node_lacks(member->node, SUCCESSION_FILES_DROPPED))
+        wal_release(member->node->wal, member->spec->group, member->succession.begin_position);
     if (member->spec->instance == known->instance)
         member_view_changed(member, known->instance, known->first);
 }

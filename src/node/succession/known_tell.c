@@ -121,6 +121,8 @@ bool node_take_certificate(struct node *node, uint32_t group, struct span *rest)
         return false;
     bool proven = is_proven(node, group);
     uint32_t quorum = quorum_among(roster_list(&known, SEAT_MEMBER, NULL), proven);
+    if (node_lacks(node, SUCCESSION_ENDS_ALONE))
+        quorum = 1;
     if (certificate.roster.instance != known.instance + 1 || certificate.count < quorum ||
         (proven && good_votes(node, group, &known, &certificate) < quorum))
         return true;

@@ -34,6 +34,8 @@ static uint32_t first_of_successor(const struct member *member)
     uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_PLANNED, planned), ready = 0, lowest = 0;
     int64_t waited_ns = member->node->now_ns - member->succession.planned_ns;
     bool patient = waited_ns < 5 * member->spec->tuning.election_timeout_ns + node_late_ns(member->node);
+    if (count > 0 && node_lacks(member->node, SUCCESSION_NOT_FILLED))
+        return planned[0];
     for (uint32_t i = count; i-- > 0;) {
         if (is_ready(member, planned[i])) {
             ready++;
@@ -81,6 +83,14 @@ static bool may_leave(const struct member *member, uint32_t id)
     return gone && !member_learns(member) && member_is_speaker(member);
 }
 
+bool member_life_is_untold(const struct member *member)
+{
+    for (uint32_t i = 0; i < member->sessions.count; i++)
+        if (member->sessions.sessions[i].node == member->spec->self)
+            return member->sessions.sessions[i].incarnation < member->node->identity.since;
+    return member->node->identity.since > 0;
+}
+
 static struct word word_due(const struct member *member)
 {
     const struct plan *plan = &member->succession.plan;
@@ -94,7 +104,8 @@ static struct word word_due(const struct member *member)
     for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++)
         if ((seat->flags & SEAT_LEAVES) != 0 && may_leave(member, seat->node))
             return (struct word){.op = OP_LEAVE, .who = seat->node, .number = roster->instance};
-    return (struct word){0};
+    /* The next STOP is to name a start of its present life, even if it is away then. */
+    return (struct word){.op = member_life_is_untold(member) ? OP_READY : 0};
 }
 
 void member_plan_turn(struct member *member)

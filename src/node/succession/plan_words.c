@@ -99,7 +99,7 @@ static void execute_stop(struct member *member, const struct word *word)
     const struct plan *plan = &member->succession.plan;
     uint32_t count = roster_list(&plan->roster, SEAT_PLANNED, NULL), ready = 0;
     for (uint32_t i = 0; i < count; i++)
-        ready += plan->ready[i] != 0;
+        ready += plan->ready[i] != 0 || node_lacks(member->node, SUCCESSION_NOT_FILLED);
     if (word->number == plan->index && planned_place(plan, word->who) >= 0 &&
         ready >= quorum_among(count, spec_proven(member->spec)) && member_believes(member, word))
         member->succession.stopping = word->who;
@@ -148,6 +148,8 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
     next.former_count = roster_list(&next, SEAT_MEMBER, NULL);
     for (uint32_t i = 0; i < next.seat_count; i++)
         succeed_seat(&member->sessions, &next.seats[i]);
+    if (node_lacks(member->node, SUCCESSION_SESSIONS_LOST))
+        member->sessions.count = 0;
     next.instance++;
     next.version = next.index = member->state_index;
     next.time_ns = time_ns;

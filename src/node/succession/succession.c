@@ -106,7 +106,7 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
 static bool is_at_rest(const struct member *member, const struct roster *known)
 {
     return !member_learns(member) && !member->succession.stopped && known->instance == member->spec->instance &&
-           roster_list(known, SEAT_PLANNED | SEAT_LEAVES, NULL) == 0;
+           roster_list(known, SEAT_PLANNED | SEAT_LEAVES, NULL) == 0 && !member_life_is_untold(member);
 }
 
 void member_succession_turn(struct member *member)

@@ -69,6 +69,10 @@ MESSAGE_STRUCT(fill_offer, FILL_OFFER_FIELDS)
 MESSAGE_STRUCT(say_stopped, SAY_STOPPED_FIELDS)
 MESSAGE_STRUCT(say_roster, SAY_ROSTER_FIELDS)
 
+static inline bool node_lacks(const struct node *node, enum succession_ablation rule)
+{
+    return (node->options->succession_ablations & rule) != 0;
+}
 static inline bool member_learns(const struct member *member)
 {
     return member->self == NULL;
@@ -119,6 +123,8 @@ uint64_t plan_ready(const struct plan *plan, uint32_t node);
 
 /* plan_turn.c */
 void member_plan_turn(struct member *member);
+/* It has begun a new one since its last command. */
+bool member_life_is_untold(const struct member *member);
 /* Is it connected, and heard of lately? */
 bool node_reaches(const struct node *node, uint32_t id);
 
