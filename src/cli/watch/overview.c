@@ -63,12 +63,12 @@ static const json_t *member_of(const json_t *node, uint32_t group)
     return figure_holds(node, "gateway") ? NULL : figure_find(figure_at(node, "groups"), "group", group);
 }
 
-/* Who knows a leader, then who has the latest term, then who has seen most committed. */
+/* Who knows a leader, then who has seen most committed. Terms come last: they begin anew with new members. */
 static bool knows_better(const json_t *member, const json_t *other)
 {
     if (figure_holds(member, "leader") != figure_holds(other, "leader"))
         return figure_holds(member, "leader");
-    const char *by = figure(member, "term") != figure(other, "term") ? "term" : "commit";
+    const char *by = figure(member, "commit") != figure(other, "commit") ? "commit" : "term";
     return figure(member, by) > figure(other, by);
 }
 
