@@ -12,12 +12,13 @@
 
 enum { GREETING_TYPE = 1, REFUSAL_TYPE = 2 };
 
-/* Clients and their members say nothing to each other that would need the group's level. */
+/* Clients and their members say nothing to each other that would need the group's level. But it is the client that
+ * enforces the rights of users. */
 static uint32_t level_between(const struct node *node, uint32_t other)
 {
     const struct peer *peer = node_peer_of(node, other);
     bool client = node->options->groups[0].served_by != NULL || (peer != NULL && peer->client);
-    return client ? LEVEL_OLDEST : node_level(node);
+    return client ? node_level_of_clients(node) : node_level(node);
 }
 
 static size_t seal(const struct node *node, uint32_t to, uint16_t type, uint32_t word, struct span body,

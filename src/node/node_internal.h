@@ -643,6 +643,8 @@ size_t member_heap_size(const struct node_options *options, const struct group_s
 uint32_t member_level(const struct member *member);
 uint32_t member_level_written(const struct member *member);
 uint32_t node_level(const struct node *node);
+/* That a client must speak: one that knows no users would let everybody do everything. */
+uint32_t node_level_of_clients(const struct node *node);
 void member_level_turn(struct member *member);
 int64_t member_level_next_ns(const struct member *member);
 void member_upkeep_turn(struct member *member);

@@ -367,6 +367,8 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
 {
     struct peer *peer = node_peer_of(node, id);
     if (peer == NULL || !peer->connected) return ERROR_INVALID;
+    if (peer->client && peer->card.level < LEVEL_NEWEST && peer->card.level < node_level_of_clients(node))
+        return ERROR_VERSION; /* its next greeting is refused with the reason */
     size_t at = 0;
     while (size - at >= HEADER_SIZE) {
         const uint8_t *message = bytes + at;

@@ -1,4 +1,4 @@
-/* What fronts watch for a change of the users (node.h). */
+/* What a node needs to know of the users, which fronts enforce. */
 #include "node/node_internal.h"
 
 bool node_users_version(const struct node *node, uint64_t *out)
@@ -8,4 +8,10 @@ bool node_users_version(const struct node *node, uint64_t *out)
         return false;
     *out = member->service->users_version != NULL ? member->service->users_version(member->service_self) : 0;
     return true;
+}
+
+uint32_t node_level_of_clients(const struct node *node)
+{
+    uint64_t version;
+    return node_users_version(node, &version) && version > 0 ? LEVEL_OPERATED : LEVEL_OLDEST;
 }
