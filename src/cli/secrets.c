@@ -1,9 +1,19 @@
-/* Core dumps without memory (secrets.h). Debuggers and profilers of the process's owner still work. */
+/* Secrets (secrets.h). Debuggers and profilers of the process's owner still work. */
 #include "cli/secrets.h"
 
+#include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+
+void secrets_hide_login(const char *url)
+{
+    const char *scheme_end = strstr(url, "://"), *end = strrchr(url, '@');
+    const char *begin = scheme_end != NULL ? scheme_end + 3 : url;
+    if (end != NULL && end > begin)
+        memset((char *)(uintptr_t)begin, '*', (size_t)(end - begin));
+}
 
 void secrets_forbid_dumps(void)
 {

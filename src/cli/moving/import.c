@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/secrets.h"
 
 struct wish {
     struct remote remote;
@@ -97,6 +98,8 @@ static void import_source(struct wish *wish)
     const char *wrong = source_parse_url(&source, wish->from);
     if (wrong != NULL)
         subcommand_refuse(&cli_import, "--from %s", wrong);
+    secrets_hide_login(wish->from);
+    secrets_forbid_dumps();
     import_await_switch();
     begin(&import, wish);
     rdb_file_open(&file, "the source's snapshot", source_open(&source));
