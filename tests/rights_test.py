@@ -4,13 +4,14 @@ import hashlib
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import tempfile
 
 import redis
 
 from gateway_cluster import Process, Servers, refused, until
-from groups_test import ask, talk
+from groups_test import PROGRAM, ask, talk
 from ports import free_ports
 from rights_client import Session
 
@@ -112,6 +113,9 @@ def never_open(cluster):
         assert all(answer[:7] in ("-NOAUTH", "-CLUSTE") for answer in first_answer(port))
     for port in cluster.port, cluster.port + 2:
         assert '"groups"' in ask(port, "LOCKSTEP", "STATUS") and "acl_confirmed:0" in ask(port, "INFO")
+        seen = subprocess.run([PROGRAM, "status", "-p", str(port), "--user", "admin"], capture_output=True, text=True,
+                              env={**os.environ, "REDISCLI_AUTH": "hush-admin"}, check=False)
+        assert "waiting" in seen.stdout, seen
         early.append(Session(port, "default guess").expect("CONFIG SET maxclients 1", "-CLUSTERDOWN"))
     for node in range(3, cluster.count + 1):
         cluster.start(node)

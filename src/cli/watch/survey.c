@@ -53,6 +53,8 @@ int survey_connect(const struct surveyor *surveyor, const char *address, struct 
     struct resp_value answer;
     int status = survey_command(*out, 3, words, &answer, why);
     resp_value_free(&answer);
+    if (status != OK && begins(why, "CLUSTERDOWN")) /* it knows no users yet, and tells of itself without */
+        status = OK;
     if (status != OK)
         resp_client_close(*out);
     return status;
