@@ -92,9 +92,18 @@ static struct span take_until(struct span *rest, uint8_t end)
     return part;
 }
 
+/* Or one of those that change users. */
+static const struct command_spec *command_named(struct span name)
+{
+    for (uint16_t op = OP_USERS; op <= OP_USERS_SEED; op++)
+        if (command_word_is(name, command_of_service(op)->name))
+            return command_of_service(op);
+    return command_find(name);
+}
+
 static void line_step(struct fuzz *fuzz, struct span line)
 {
-    const struct command_spec *spec = command_find(take_until(&line, ' '));
+    const struct command_spec *spec = command_named(take_until(&line, ' '));
     struct span ahead = line;
     if (spec != NULL && spec->kind == COMMAND_FRONT)
         spec = command_find_sub(spec, take_until(&ahead, ' '));

@@ -35,6 +35,8 @@ static uint8_t *run(const struct front_options *options, const uint8_t *data, si
                     size_t *out_size)
 {
     struct fake_world world = fake_world_create(options);
+    char why[256];
+    (void)front_users_begin(world.front, false, why, sizeof why);
     struct connection *connection = front_accept(world.front, "127.0.0.1:50000", "127.0.0.1:7001", NULL);
     for (size_t at = 0; at < size; at += piece) {
         size_t count = size - at < piece ? size - at : piece;
@@ -57,6 +59,39 @@ static uint8_t *run(const struct front_options *options, const uint8_t *data, si
     return out;
 }
 
+static struct span file; /* what the aclfile holds */
+
+static const char *file_read(const char *path, struct buffer *out)
+{
+    (void)path;
+    return buffer_append(out, file.data, file.size) ? NULL : "no memory";
+}
+
+static const char *file_write(const char *path, struct span bytes)
+{
+    (void)path, (void)bytes;
+    return NULL;
+}
+
+static bool draw_none(uint8_t *out, size_t size)
+{
+    (void)out, (void)size;
+    return false;
+}
+
+/* Up to the first zero the bytes are an aclfile; what follows is said under its rules. */
+static void run_with_users(const uint8_t *data, size_t size)
+{
+    static const struct front_users_host host = {.read = file_read, .write = file_write, .draw = draw_none};
+    const uint8_t *end = memchr(data, 0, size);
+    struct front_options options = options_of(0);
+    options.acl_file = "users.acl";
+    options.host.users = &host;
+    file = span_of(data, end != NULL ? (size_t)(end - data) : size);
+    size_t begin = file.size + (end != NULL), out_size;
+    free(run(&options, data + begin, size - begin, size, &out_size));
+}
+
 /* These commands tell how much was received, kept or sent meanwhile, which depends on the cuts. */
 static bool tells_of_buffers(const uint8_t *data, size_t size)
 {
@@ -77,6 +112,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 2)
         return 0;
+    if (size > 5 && memcmp(data, "user ", 5) == 0)
+        run_with_users(data, size);
     struct front_options options = options_of(data[0]);
     size_t piece = (size_t)(data[0] >> 2) + 1, whole_size, cut_size;
     uint8_t *whole = run(&options, data + 1, size - 1, size, &whole_size);

@@ -95,7 +95,7 @@ def compare(theirs, ours, seed, rounds):
     for number in range(rounds):
         change = ["DELUSER", "u"] if number % 8 == 0 else ["SETUSER", "u", *draw_rules(rng, categories)]
         answers = [str(call(each, "ACL", *change)) for each in (theirs, ours)]
-        if len(change) > 3 or change[-1] in ("<a", "~a b", "&a b"):  # either of two faults is named, and no password
+        if len(change) > 3 or change[-1] in ("<a", "~a b", "&a b", "%X~a"):  # either of two faults may be named
             answers = [answer.split("'")[0] for answer in answers]
         assert answers[0] == answers[1], (seed, change, answers)
         users = [described(call(each, "ACL", "GETUSER", "u"), exact) for each in (theirs, ours)]
