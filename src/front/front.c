@@ -277,6 +277,8 @@ void front_receive(struct front *front, struct connection *connection, const uin
     scratch_shrink(&front->value);
     scratch_shrink(&front->text);
     scratch_shrink(&front->other);
+    if (front->rights.memory.limit != 0)
+        limits_check_memory(front);
 }
 
 void connection_input_over(struct connection *connection)
@@ -400,6 +402,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
         handover_leave_turn(front);
     listening_turn(front);
     sweep(front);
+    limits_check_memory(front);
     if (front->parse.capacity > PIECES_KEPT_MAX)
         resp_scratch_free(&front->parse);
     return front->handed_in;

@@ -176,6 +176,7 @@ struct front_counters {
     uint64_t connections, commands, protocol_errors, bytes_in, bytes_out, refused_connections, closed_slow;
     uint64_t denied[DENIED_LOGIN + 1];     /* by enum denial_kind */
     uint64_t over_limit[USER_LIMIT_COUNT]; /* beside refused_connections and closed_slow */
+    uint64_t evicted;                      /* for maxmemory-clients */
     uint64_t http_requests;                /* of browsers and the like, whose connections were closed */
     char http_from[64];                    /* who sent the last one */
     uint32_t clients;

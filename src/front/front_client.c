@@ -366,7 +366,7 @@ void front_client_help(struct front_call *call, struct buffer *reply)
         "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB) | ID id [id ...]]",
         "    Describes connections, one a line.",
         "NO-EVICT (ON|OFF)",
-        "    Taken for compatibility: connections are never evicted.",
+        "    Whether maxmemory-clients spares this connection.",
         "NO-TOUCH (ON|OFF)",
         "    Whether what this connection reads counts as unused.",
         "PAUSE <milliseconds> [WRITE|ALL]",

@@ -23,6 +23,7 @@ enum parameter {
     PARAMETER_MAXMEMORY,
     PARAMETER_SCOPE,
     PARAMETER_CHANNELS,
+    PARAMETER_CLIENTS_MEMORY,
     PARAMETER_RATE_MAX,
     PARAMETER_ADDRESS_MAX,
     PARAMETER_ACL_LOG_LEN,
@@ -48,6 +49,7 @@ static const struct own_parameter {
     {"database-scope", PARAMETER_SCOPE},
     {"requirepass", PARAMETER_PASSWORD},
     {"acl-pubsub-default", PARAMETER_CHANNELS},
+    {"maxmemory-clients", PARAMETER_CLIENTS_MEMORY},
     {"client-rate-max", PARAMETER_RATE_MAX},
     {"maxclients-per-address", PARAMETER_ADDRESS_MAX},
     {"acllog-max-len", PARAMETER_ACL_LOG_LEN},
@@ -74,6 +76,10 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         return;
     case PARAMETER_PASSWORD:
         front_print(out, "%.*s", (int)front->password_size, (const char *)front->password);
+        return;
+    case PARAMETER_CLIENTS_MEMORY:
+        front_print(out, "%llu%s", (unsigned long long)front->rights.memory.limit,
+                    front->rights.memory.in_percent ? "%" : "");
         return;
     case PARAMETER_CHANNELS:
         front_print(out, "%s", front->rights.all_channels ? "allchannels" : "resetchannels");
@@ -262,6 +268,11 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         if (ok && commit)
             front->options.output_bytes_max = number;
         return ok;
+    case PARAMETER_CLIENTS_MEMORY: {
+        const char *wrong = limits_memory_set(front, value, commit);
+        snprintf(why, WHY_SIZE_MAX, "%s", wrong != NULL ? wrong : "");
+        return wrong == NULL;
+    }
     case PARAMETER_OUTPUT_LIMITS: {
         const char *wrong = listen_limits_set(front, value, commit);
         snprintf(why, WHY_SIZE_MAX, "%s", wrong != NULL ? wrong : "");

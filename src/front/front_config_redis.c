@@ -36,7 +36,6 @@ static const struct front_setting idle[] = {
     {"list-compress-depth", "0"},
     {"loglevel", "notice"},
     {"lua-time-limit", "5000"},
-    {"maxmemory-clients", "0"},
     {"maxmemory-eviction-tenacity", "10"},
     {"min-replicas-max-lag", "10"},
     {"no-appendfsync-on-rewrite", "no"},
@@ -82,9 +81,6 @@ static const char *idle_check(const struct front_setting *usual, struct span val
         return "argument is empty or too long";
     if (is_truth(span_string(usual->value)))
         return is_truth(value) ? NULL : "argument must be 'yes' or 'no'";
-    if (strcmp(usual->name, "maxmemory-clients") == 0 && value.data[value.size - 1] == '%' &&
-        front_number(span_of(value.data, value.size - 1), &number))
-        return number <= 100 ? NULL : "percentage argument must be less or equal to 100";
     if (front_number(span_string(usual->value), &number) && !config_bytes_read(value, &number))
         return "argument couldn't be parsed into an integer";
     return NULL;

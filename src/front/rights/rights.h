@@ -4,6 +4,7 @@
  *     rights_learn.c    how the copy follows the cluster; commands that wait for that
  *     rights_guard.c    may this command be given?
  *     rights_limit.c    connections, rates and sizes
+ *     rights_memory.c   the memory of all connections
  *     rights_change.c   ACL SETUSER, DELUSER, LOAD
  *     rights_rules.c    rules as people write them
  *     rights_file.c     lines of users, read and written
@@ -37,6 +38,13 @@ struct users_asking {
     int64_t next_ns, wake_ns;
 };
 
+struct clients_memory {
+    uint64_t limit;      /* 0: none */
+    bool in_percent;     /* of maxmemory; else in bytes */
+    uint64_t look_bytes; /* they are added up when so much of the heap is used, or at that time */
+    int64_t look_ns;
+};
+
 struct rights {
     struct buffer table; /* which the users point into */
     uint64_t version;
@@ -53,6 +61,7 @@ struct rights {
     bool all_channels;   /* acl-pubsub-default */
 
     uint64_t client_rate_max, address_clients_max; /* 0: no limit */
+    struct clients_memory memory;
 
     struct denial_entry *log; /* the youngest first */
     uint64_t log_count_max, log_next_id;
@@ -119,6 +128,13 @@ void limits_check_address(struct connection *connection);
 void limits_check_input(struct connection *connection);
 const char *limits_output_name(const struct connection *connection);
 void limits_print_stats(const struct front *front, struct buffer *out);
+
+/* ---- rights_memory.c ---- */
+
+/* NULL, or what is wrong with the text. */
+const char *limits_memory_set(struct front *front, struct span text, bool commit);
+/* Between commands. */
+void limits_check_memory(struct front *front);
 
 /* ---- rights_change.c ---- */
 
