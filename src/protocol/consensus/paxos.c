@@ -384,6 +384,7 @@ const struct protocol paxos_protocol = {
     .check = paxos_check,
     .status = status,
     .progress = progress,
+    .undelivered = paxos_undelivered,
     .print = paxos_print,
     .canonical = paxos_canonical,
 };

@@ -145,6 +145,7 @@ struct paxos_cell *paxos_take_entry(struct paxos *self, const struct event *even
 
 /* paxos_restore.c */
 void paxos_restore(struct paxos *self, const struct event *event);
+bool paxos_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next);
 void paxos_start(struct paxos *self, const struct event *event, struct effects *out);
 
 /* paxos_prepare.c */

@@ -249,3 +249,15 @@ void paxos_start(struct paxos *self, const struct event *event, struct effects *
     if (self->recovering || refill_doubt(&self->refill, event, out))
         paxos_recover_ask(self, out);
 }
+
+bool paxos_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
+{
+    const struct paxos *self = member;
+    int64_t time_ns = *cursor == 0 ? self->applied_time_ns : next->time_ns;
+    const struct paxos_cell *cell = paxos_window_at(&self->window, self->applied + ++*cursor);
+    if (cell == NULL)
+        return false;
+    next->record = cell->position;
+    next->time_ns = cell->time_ns > time_ns ? cell->time_ns : time_ns;
+    return true;
+}

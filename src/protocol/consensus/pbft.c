@@ -466,6 +466,7 @@ const struct protocol pbft_protocol = {
     .check = pbft_check,
     .status = status,
     .progress = no_progress,
+    .undelivered = pbft_undelivered,
     .print = pbft_print,
     .canonical = pbft_canonical,
 };

@@ -437,6 +437,7 @@ bool pbft_recovery_counts(const struct pbft *self);
 
 /* pbft_restore.c */
 void pbft_restore(struct pbft *self, const struct event *event);
+bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next);
 void pbft_start(struct pbft *self, const struct event *event, struct effects *out);
 
 /* pbft_check.c, pbft_print.c, pbft_canonical.c */

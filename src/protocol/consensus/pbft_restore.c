@@ -149,3 +149,18 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
     else
         pbft_status_due(self, out);
 }
+
+bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
+{
+    const struct pbft *self = member;
+    int64_t time_ns = *cursor == 0 ? self->time_ns : next->time_ns;
+    const struct pbft_slot *slot = pbft_slot_known(self, self->executed + ++*cursor);
+    if (slot == NULL || (slot->prepared.view == 0 && slot->accepted.view == 0))
+        return false;
+    const struct pbft_value *value = slot->prepared.view >= slot->accepted.view ? &slot->prepared.value
+                                                                                : &slot->accepted.value;
+    const struct pbft_known *known = pbft_value_null(value) ? NULL : pbft_known_find(self, value->digest);
+    next->record = known != NULL ? known->position : 0;
+    next->time_ns = value->time > time_ns ? value->time : time_ns;
+    return known != NULL || pbft_value_null(value);
+}

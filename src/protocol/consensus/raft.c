@@ -417,6 +417,7 @@ const struct protocol raft_protocol = {
     .check = raft_check,
     .status = status,
     .progress = progress,
+    .undelivered = raft_undelivered,
     .print = raft_print,
     .canonical = raft_canonical,
 };

@@ -125,6 +125,7 @@ bool raft_entry_sound(const struct raft_entry *entry);
 
 /* raft_restore.c */
 void raft_restore(struct raft *self, const struct event *event);
+bool raft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next);
 void raft_start(struct raft *self, const struct event *event, struct effects *out);
 
 /* raft_election.c */

@@ -285,3 +285,15 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
     if (self->recovering || refill_doubt(&self->refill, event, out))
         raft_recover_ask(self, out);
 }
+
+bool raft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
+{
+    const struct raft *self = member;
+    while (self->log.head + *cursor < self->log.tail) {
+        const struct raft_slot *slot = raft_log_at(&self->log, self->log.head + (*cursor)++);
+        *next = (struct effect_deliver){.record = slot->position, .time_ns = slot->time_ns};
+        if (raft_slot_last(slot) > self->applied)
+            return true;
+    }
+    return false;
+}
