@@ -85,6 +85,7 @@ enum {
     OP_READY,
     OP_STOP,
     OP_LEAVE,
+    OP_MARKER,
     OP_SERVICE_FIRST = 16
 };
 

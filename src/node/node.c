@@ -139,6 +139,7 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
     if (options->observer != NULL) node->observer = *options->observer;
     buffer_init(&node->message, heap);
     directory_init(&node->directory);
+    node->markers_next_ns = INT64_MAX;
     node->known_note_ns = INT64_MAX;
     make_peers(node);
     make_members(node);
@@ -180,6 +181,7 @@ void node_destroy(struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++) member_close_files(node->members[i]);
     for (uint32_t i = 0; i < node->leaving_count; i++) member_close_files(node->leaving[i]);
+    node_lending_end(node);
     inventory_close(&node->inventory_file);
     wal_close(node->wal);
 }
@@ -193,7 +195,7 @@ bool node_group_status(const struct node *node, uint32_t group, struct node_grou
     const struct lane *updates = &member->lanes[0], *reads = &member->lanes[1];
     *out = (struct node_group_status){
         .spec = member->spec,
-        .state_index = member->state_index,
+        .state_index = member_executed_index(member),
         .state_time_ns = member->state_time_ns,
         .bytes_used = member->service->bytes_used(member->service_self),
         .items = member->service->item_count(member->service_self),

@@ -326,8 +326,7 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     }
     if (state->loaded < head->size) return 0;
     struct span table = {state->front.data + head->part_size, head->table_size};
-    if (!plan_read(&member->succession.plan, &table) || !ledger_read(&member->speech.ledger, &table) ||
-        !session_table_read(&member->sessions, table))
+    if (!member_tables_read(member, table))
         return ERROR_CORRUPT;
     if (!member->service->restore_end(member->service_self)) return ERROR_CORRUPT;
     member->state_index = head->index;

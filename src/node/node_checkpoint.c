@@ -162,6 +162,25 @@ void member_make_room(struct member *member)
         (void)checkpoint_remove_others(node->disk, member->spec->group, member->checkpoint_index);
 }
 
+/* ---- the tables ---- */
+
+bool member_tables_write(const struct member *member, struct buffer *out)
+{
+    static const uint8_t no_sessions[4];
+    if (!plan_write(&member->succession.plan, out) || !marking_write(&member->marking, out) ||
+        !ledger_write(&member->speech.ledger, out))
+        return false;
+    if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT)
+        return buffer_append(out, no_sessions, sizeof no_sessions);
+    return session_table_write(&member->sessions, out);
+}
+
+bool member_tables_read(struct member *member, struct span bytes)
+{
+    return plan_read(&member->succession.plan, &bytes) && marking_read(&member->marking, &bytes) &&
+           ledger_read(&member->speech.ledger, &bytes) && session_table_read(&member->sessions, bytes);
+}
+
 /* ---- writing ---- */
 
 static void close_service(struct member *member)
@@ -221,14 +240,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .part_size = effect->part.size}};
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
-    good = good && plan_write(&member->succession.plan, &state->piece) &&
-           ledger_write(&member->speech.ledger, &state->piece);
-    if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT) {
-        uint8_t *none = buffer_grow(&state->piece, 4);
-        if (none != NULL) store_u32(none, 0);
-    } else {
-        good = good && session_table_write(&member->sessions, &state->piece);
-    }
+    good = good && member_tables_write(member, &state->piece);
     state->head.table_size = state->piece.size - state->head.part_size;
     member->saving.began_ns = node->now_ns;
     member->saving.asked = member->cutting.asked = false;

@@ -237,7 +237,7 @@ static void foresee(const struct member *member, uint64_t place, struct span res
         member->service->foresee(member->service_self, rest);
 }
 
-static void deliver_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
+void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
 {
     struct bundle bundle;
     if (!bundle_open(bytes, &bundle)) {
@@ -266,7 +266,7 @@ static void deliver_bundle(struct member *member, const struct effect_deliver *d
     if (last > member->state_index) member->state_index = last;
     if (deliver->time_ns > member->state_time_ns) member->state_time_ns = deliver->time_ns;
     member_time_heard(member, deliver->time_ns);
-    if (member->trail.kept)
+    if (member->trail.kept && !member->marking.releasing)
         member_trail_add(member, deliver);
     if (member->succession.stopping != 0)
         member_plan_fulfil(member, deliver->time_ns);
@@ -276,7 +276,7 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
                  struct buffer *reply)
 {
     struct delivery delivery = {.read = true,
-                                .index = member->state_index,
+                                .index = member_executed_index(member),
                                 .time_ns = time_ns,
                                 .random = random_u64(&member->random),
                                 .origin = origin,
@@ -349,7 +349,11 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
     if (error < 0)
         node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
     if (member->node->failed) return;
-    deliver_bundle(member, deliver, bytes);
+    if (member->marking.last.phase != MARKER_OPEN ||
+        !member_marker_holds(member, deliver->index, deliver->time_ns, bytes))
+        member_execute_bundle(member, deliver, bytes);
+    else if (member->trail.kept)
+        member_trail_add(member, deliver);
 }
 
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply)

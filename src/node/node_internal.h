@@ -18,6 +18,7 @@
  *     node_clock.c       what time it is for a group
  *     node_level.c       what members may say to each other while a cluster is upgraded
  *     node_speech.h      services that answer later, push and call: a map of its own
+ *     backup/            one point over all groups, archives, and bringing a state back
  *     node_checkpoint.c  writing checkpoints
  *     node_adopt.c       fetching one from another member, and serving them
  *     succession/        other members for a group: succession.h is its map
@@ -29,6 +30,7 @@
 #include "base/random.h"
 #include "contract/client.h"
 #include "contract/header.h"
+#include "node/backup/marker.h"
 #include "node/ledger.h"
 #include "node/node.h"
 #include "node/node_ports.h"
@@ -91,6 +93,7 @@ struct lane {
     uint64_t first_incomplete;
     struct pending *ring; /* window entries, at number & mask */
     uint64_t mask;
+    uint64_t reserved;        /* of the window, for markers: updates that are held must not keep out what ends that */
     struct outgoing *bundles; /* window entries, at place & mask */
     uint64_t bundles_head, bundles_tail;
     uint64_t bundles_looked; /* those before it are with the member */
@@ -316,6 +319,7 @@ struct member {
     struct checkpoint_head serving_head;
 
     struct speech speech;
+    struct marking marking;
     uint64_t asked_number; /* of the own request that is being executed; else 0 */
     struct trail trail;
     struct succession succession;
@@ -467,6 +471,13 @@ struct node {
     bool stored_changed;   /* a log write completed since the last turn */
     int64_t write_began_ns;
     bool writing;
+    int64_t markers_next_ns;
+    enum marker_ablation marker_ablation;
+    struct lending {
+        struct checkpoint_reader *reader; /* of the checkpoint that a backup reads; NULL: none */
+        struct checkpoint_head head;
+        int64_t until_ns;
+    } lending;
     struct node_counters counters;
     bool failed;
     char failure[REASON_SIZE];
@@ -492,9 +503,15 @@ void member_send_client(struct member *member, uint32_t to, uint64_t incarnation
                         const void *body);
 
 /* node_deliver.c */
+/* Of the last command that the service has seen: more may be held behind a marker. */
+static inline uint64_t member_executed_index(const struct member *member)
+{
+    return member->marking.held.size > 0 ? member->marking.last.index : member->state_index;
+}
 void member_deliver(struct member *member, const struct effect_deliver *deliver);
 /* That a stored record ends in, valid until the log is read again; 0, or the error of wal_read. */
 int member_bundle_at(struct member *member, uint64_t position, struct span *out);
+void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes);
 /* One command to the service; its answer is in member->reply. */
 void member_execute(struct member *member, const struct delivery *delivery);
 void member_start_service(struct member *member);
@@ -601,7 +618,13 @@ void node_reject(struct node *node, enum reject reason);
 struct header node_header(const struct node *node, enum header_kind kind, uint32_t group, uint8_t slot, uint16_t type);
 void node_inputs_drop(struct node *node);
 
+/* backup/node_backup.c */
+void node_lending_end(struct node *node);
+
 /* node_checkpoint.c */
+/* All that node/ itself replicates, as it stands in a checkpoint. False: no memory, or malformed. */
+bool member_tables_write(const struct member *member, struct buffer *out);
+bool member_tables_read(struct member *member, struct span bytes);
 void member_checkpoint_begin(struct member *member, const struct effect_checkpoint *effect);
 void member_checkpoint_drive(struct member *member);
 void member_checkpoint_complete(struct member *member, uint64_t token, int status);

@@ -41,6 +41,7 @@ static void make_buffers(struct member *member)
     member_speech_init(member);
     buffer_init(&member->reply, heap);
     buffer_init(&member->held, heap);
+    buffer_init(&member->marking.held, heap);
     buffer_init(&member->results, heap);
     buffer_init(&member->calls, heap);
     buffer_init(&member->to_self, heap);
@@ -156,6 +157,7 @@ static void free_buffers(struct member *member)
     ledger_clear(&member->speech.ties);
     buffer_free(&member->reply);
     buffer_free(&member->held);
+    buffer_free(&member->marking.held);
     buffer_free(&member->results);
     buffer_free(&member->calls);
     buffer_free(&member->to_self);

@@ -33,7 +33,7 @@ bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
     if (member == NULL || member->protocol->order != ORDER_TOTAL)
         return member == NULL;
     member->noticed_index = index;
-    return member->state_index <= index;
+    return member_executed_index(member) <= index;
 }
 
 void member_notices_missed(struct member *member)

@@ -80,7 +80,7 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
     if (member == NULL) return true; /* dropped meanwhile: who asks again learns it */
     const struct lane *lane = &member->lanes[read];
     uint64_t warnings = !read && member->speech.warning_due ? WARNING_WORDS_MAX : 0;
-    return lane->next_number - lane->first_incomplete + warnings <= lane->mask;
+    return lane->next_number - lane->first_incomplete + warnings + lane->reserved <= lane->mask;
 }
 
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)

@@ -279,6 +279,10 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
         member_execute(member, delivery);
         return;
     }
+    if (delivery->command.op == OP_MARKER && delivery->level >= LEVEL_OPERATED) {
+        member_marker_execute(member, delivery);
+        return;
+    }
     struct word word = {0};
     bool of_member = member_seats(member, delivery->origin);
     member->speech.delivery = delivery;

@@ -430,6 +430,9 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         member_adopt_drive(member);
         member_answer_clients(member);
     }
+    node->markers_next_ns = node_markers_turn(node);
+    if (node->lending.reader != NULL && node->lending.until_ns <= node->now_ns)
+        node_lending_end(node);
     node_lives_turn(node);
     if (node->known_next_ns <= node->now_ns)
         node_known_turn(node);
@@ -484,6 +487,7 @@ int64_t node_next_timer_ns(const struct node *node)
     int64_t next = earlier(earlier(node_kept_next_ns(node), wal_next_ns(node->wal)),
                            earlier(node_groups_next_ns(node), node_arrive_next_ns(node)));
     next = earlier(next, node->clock_ask_ns);
+    next = earlier(next, node->markers_next_ns);
     next = earlier(next, not_past(node, node->known_next_ns));
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];

@@ -209,6 +209,8 @@ static void options_fill(struct process *process)
     process->options.client_count = process->peer_count - others;
     process->options.groups = process->specs;
     process->options.group_count = 1;
+    process->options.groups_max = world->options.groups_max;
+    process->options.group_spare_bytes = NODE_WORKING_BYTES;
     process->options.disk = &process->disk.door;
     process->options.wal_segment_bytes = 64 << 10;
     process->options.log_bytes = 1 << 20;

@@ -26,6 +26,8 @@ void whole_stepped(struct process *process, uint32_t group)
     const struct event *event = world->event;
     bool starts = event->kind == EVENT_START;
     struct member_status status;
+    if (group >= process->options.group_count)
+        return;
     if (process_is_gateway(process) || !process->begun || (process->whole && !starts))
         return;
     process->spec.protocol->status(node_member(process->node, group), &status);

@@ -79,13 +79,19 @@ void node_know(struct node *node, uint32_t group, const struct roster *roster)
 
 /* ---- looking in ---- */
 
+/* A restored cluster begins with a roster of numbers alone, which nobody ordered (backup/revival.h). */
+static bool is_bare(const struct roster *roster)
+{
+    return roster == NULL || (roster->former_count == 0 && roster->version == roster->index);
+}
+
 static void describe(const struct node *node, struct seat *seat)
 {
     const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
-    int place = cluster != NULL ? roster_place(cluster, seat->node) : -1;
+    int place = is_bare(cluster) ? -1 : roster_place(cluster, seat->node);
     if (place >= 0)
         memcpy(seat->key, cluster->seats[place].key, sizeof seat->key);
-    else if (cluster == NULL && node->options->describe != NULL)
+    else if (is_bare(cluster) && node->options->describe != NULL)
         node->options->describe(node->options->describe_context, seat);
 }
 
@@ -96,13 +102,13 @@ bool node_roster(const struct node *node, uint32_t group, struct roster *out)
     const struct directory_group *listed = directory_find_number(&node->directory, group);
     if (member == NULL && listed == NULL)
         return false;
-    if (known != NULL) {
+    if (known != NULL)
         *out = *known;
-        return true;
-    }
-    if (member != NULL ? !roster_found(out, member->spec->members, member->spec->member_count, member->spec->k)
-                       : !roster_found(out, listed->members, listed->member_count, listed->k))
+    else if (member != NULL ? !roster_found(out, member->spec->members, member->spec->member_count, member->spec->k)
+                            : !roster_found(out, listed->members, listed->member_count, listed->k))
         return false;
+    if (!is_bare(known))
+        return true;
     for (struct seat *seat = out->seats; seat < out->seats + out->seat_count; seat++) {
         describe(node, seat);
         if (member != node->members[0])

@@ -1,0 +1,236 @@
+/* Markers (marker.h), as all members of a group execute them alike. */
+#include "base/panic.h"
+#include "base/time.h"
+#include "node/succession/succession.h"
+
+enum {
+    WORD_SIZE = 12,
+    HELD_BYTES_MAX = 16 << 20,
+    APART_MS_MIN = 100, /* between two rounds, whoever asks for them */
+    STORED_SIZE = 52 + 8 * MARKER_MEMBERS_MAX,
+};
+#define STORED_MARK UINT32_C(0xffff4b4d)
+
+/* ---- words ---- */
+
+static uint64_t pack(const struct marker_word *word)
+{
+    return word->round << 16 | word->hold_ms << 2 | word->kind;
+}
+
+static bool read_word(const struct member *member, uint32_t origin, const struct command *command,
+                      struct marker_word *out)
+{
+    struct span rest = command->arguments, bytes;
+    if (command->op != OP_MARKER || (uint32_t)spec_member_place(member->spec, origin) >= MARKER_MEMBERS_MAX ||
+        !argument_next(&rest, &bytes) || bytes.size != WORD_SIZE)
+        return false;
+    uint64_t packed = load_u64(bytes.data);
+    *out = (struct marker_word){(enum marker_kind)(packed & 3), packed >> 16, (uint32_t)(packed & 0xffff) >> 2,
+                                load_u32(bytes.data + 8)};
+    return out->hold_ms <= MARKER_HOLD_MS_MAX;
+}
+
+static bool hand_in(struct node *node, uint32_t group, const struct marker_word *word)
+{
+    uint8_t bytes[WORD_SIZE];
+    store_u64(bytes, pack(word));
+    store_u32(bytes + 8, word->group);
+    struct buffer *out = node_request_begin(node, group, false);
+    size_t at = command_begin(out, OP_MARKER, 0, 1);
+    if (at == SIZE_MAX || !command_argument(out, span_of(bytes, sizeof bytes))) {
+        node_request_abandon(node, group, false);
+        return false;
+    }
+    command_end(out, at);
+    node_request_commit(node, group, false, NODE_COOKIE_OWN);
+    return true;
+}
+
+/* Without warnings (node_doubt.c), which would count as writes, and so call for the next round. */
+bool member_marker_say(struct member *member, const struct marker_word *word)
+{
+    uint32_t group = member->spec->group;
+    uint64_t reserved = member->lanes[0].reserved;
+    bool warning_due = member->speech.warning_due;
+    member->lanes[0].reserved = 0;
+    member->speech.warning_due = false;
+    bool said = node_request_room(member->node, group, false) && hand_in(member->node, group, word);
+    member->lanes[0].reserved = reserved;
+    member->speech.warning_due = warning_due;
+    return said;
+}
+
+static bool believes(struct member *member, uint32_t origin, const struct marker_word *word)
+{
+    struct marking *marking = &member->marking;
+    if (!spec_proven(member->spec))
+        return true;
+    if (marking->instance != member->spec->instance)
+        memset(marking->said, 0, sizeof marking->said);
+    marking->instance = member->spec->instance;
+    marking->said[spec_member_place(member->spec, origin)] = pack(word);
+    uint32_t witnesses = 0;
+    for (uint32_t place = 0; place < MARKER_MEMBERS_MAX; place++)
+        witnesses += marking->said[place] == pack(word);
+    return witnesses > member->spec->k;
+}
+
+/* ---- opening a round ---- */
+
+static bool may_begin(struct member *member, const struct delivery *delivery, const struct marker_word *word)
+{
+    const struct marker *last = &member->marking.last;
+    if (last->phase == MARKER_OPEN || member->marking.releasing || word->round <= last->round)
+        return false;
+    if (member->spec->group != 0)
+        return believes(member, delivery->origin, word);
+    return word->round == last->round + 1 && delivery->time_ns - last->time_ns >= APART_MS_MIN * NS_PER_MS;
+}
+
+void member_marker_execute(struct member *member, const struct delivery *delivery)
+{
+    struct marking *marking = &member->marking;
+    struct marker_word word;
+    marking->words++;
+    buffer_clear(&member->reply);
+    invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
+    if (!read_word(member, delivery->origin, &delivery->command, &word) || word.kind != MARKER_BEGIN ||
+        !may_begin(member, delivery, &word))
+        return;
+    marking->last = (struct marker){MARKER_OPEN, word.hold_ms, word.round, .time_ns = delivery->time_ns};
+    marking->writes_marked = delivery->index - marking->words;
+    marking->begin_ns = member->node->now_ns + MARKER_INTERVAL_MS * NS_PER_MS;
+    marking->nudge_ns = member->node->now_ns + marker_patience_ns(&marking->last);
+    marking->news = member->spec->group == 0;
+    memset(marking->ready, 0, sizeof marking->ready);
+}
+
+/* ---- while it is open ---- */
+
+static void close_round(struct member *member, enum marker_phase phase)
+{
+    struct marking *marking = &member->marking;
+    struct buffer held = marking->held;
+    struct stream_delivery delivery;
+    marking->last.end = member->state_index + 1;
+    member->state_index = member_executed_index(member);
+    marking->last.phase = phase;
+    buffer_init(&marking->held, held.heap);
+    marking->news = true;
+    marking->releasing = true;
+    for (struct span rest = buffer_span(&held); stream_next(&rest, &delivery);)
+        member_execute_bundle(member, &(struct effect_deliver){.index = delivery.index, .time_ns = delivery.time_ns},
+                              delivery.bundle);
+    marking->releasing = false;
+    buffer_free(&held);
+}
+
+void member_marker_give_up(struct member *member)
+{
+    if (member->marking.last.phase == MARKER_OPEN)
+        close_round(member, MARKER_GIVEN_UP);
+}
+
+static void note_ready(struct member *member, uint32_t origin, uint32_t number)
+{
+    const struct directory *directory = kv_groups_directory(member->service, member->service_self);
+    const struct directory_group *group = directory != NULL ? directory_find_number(directory, number) : NULL;
+    if (group != NULL)
+        member->marking.ready[group - directory->groups] |= UINT64_C(1) << spec_member_place(member->spec, origin);
+}
+
+/* A change of members must take effect where it is delivered. */
+static bool cannot_wait(uint16_t op)
+{
+    return op >= OP_PLAN && op <= OP_LEAVE;
+}
+
+/* These words stay true however often they come, so they need no session. */
+static enum marker_phase look_into(struct member *member, const struct bundle *bundle)
+{
+    struct command command;
+    struct marker_word word;
+    for (struct span rest = bundle->commands; command_next(&rest, &command);) {
+        if (cannot_wait(command.op) && member_seats(member, bundle->node))
+            return MARKER_GIVEN_UP;
+        if (!read_word(member, bundle->node, &command, &word) || word.round != member->marking.last.round)
+            continue;
+        if (word.kind == MARKER_READY)
+            note_ready(member, bundle->node, word.group);
+        if (word.kind == MARKER_END && believes(member, bundle->node, &word))
+            return MARKER_ENDED;
+    }
+    return MARKER_OPEN;
+}
+
+static void hold(struct buffer *held, uint64_t index, int64_t time_ns, struct span bundle)
+{
+    uint8_t head[STREAM_HEAD_SIZE];
+    store_u64(head, index);
+    store_u64(head + 8, (uint64_t)time_ns);
+    store_u32(head + 16, (uint32_t)bundle.size);
+    invariant(buffer_append(held, head, sizeof head) && buffer_append(held, bundle.data, bundle.size),
+              "what waits behind a marker has room in the node's heap");
+}
+
+bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns, struct span bytes)
+{
+    struct marking *marking = &member->marking;
+    struct marker *marker = &marking->last;
+    struct bundle bundle;
+    if (marker->index == 0)
+        marker->index = index - 1;
+    enum marker_phase phase = bundle_open(bytes, &bundle) ? look_into(member, &bundle) : MARKER_GIVEN_UP;
+    if (time_ns - marker->time_ns >= marker_patience_ns(marker) ||
+        (phase == MARKER_OPEN && marking->held.size + bytes.size > HELD_BYTES_MAX))
+        phase = MARKER_GIVEN_UP;
+    if (phase != MARKER_OPEN)
+        close_round(member, phase);
+    if (phase != MARKER_OPEN || marker->hold_ms == 0 || member->node->marker_ablation == MARKER_NOTHING_HELD)
+        return false;
+    hold(&marking->held, index, time_ns, bytes);
+    member->state_index = index + (bundle.count > 0 ? bundle.count - 1 : 0);
+    return true;
+}
+
+/* ---- checkpoints ---- */
+
+bool marking_write(const struct marking *marking, struct buffer *out)
+{
+    static const uint64_t silence[MARKER_MEMBERS_MAX];
+    if (marking->last.round == 0 && memcmp(marking->said, silence, sizeof silence) == 0)
+        return true;
+    uint8_t head[STORED_SIZE];
+    store_u32(head, STORED_MARK);
+    store_u32(head + 4, marking->last.phase);
+    store_u32(head + 8, marking->last.hold_ms);
+    store_u64(head + 12, marking->last.round);
+    store_u64(head + 20, marking->last.index);
+    store_u64(head + 28, (uint64_t)marking->last.time_ns);
+    store_u32(head + 36, marking->instance);
+    store_u32(head + 40, (uint32_t)marking->held.size);
+    store_u64(head + 44, marking->last.end);
+    for (size_t place = 0; place < MARKER_MEMBERS_MAX; place++)
+        store_u64(head + 52 + 8 * place, marking->said[place]);
+    return buffer_append(out, head, sizeof head) && buffer_append(out, marking->held.data, marking->held.size);
+}
+
+bool marking_read(struct marking *marking, struct span *rest)
+{
+    const uint8_t *head = rest->data;
+    buffer_free(&marking->held);
+    *marking = (struct marking){.held = marking->held};
+    if (rest->size < STORED_SIZE || load_u32(head) != STORED_MARK)
+        return true;
+    uint32_t phase = load_u32(head + 4), size = load_u32(head + 40);
+    if (phase > MARKER_GIVEN_UP || size > (phase == MARKER_OPEN ? rest->size - STORED_SIZE : 0))
+        return false;
+    marking->last = (struct marker){(enum marker_phase)phase, load_u32(head + 8),  load_u64(head + 12),
+                                    load_u64(head + 20),      load_u64(head + 44), (int64_t)load_u64(head + 28)};
+    marking->instance = load_u32(head + 36);
+    for (size_t place = 0; place < MARKER_MEMBERS_MAX; place++)
+        marking->said[place] = load_u64(head + 52 + 8 * place);
+    *rest = span_of(head + STORED_SIZE + size, rest->size - STORED_SIZE - size);
+    return marking->last.time_ns >= 0 && buffer_append(&marking->held, head + STORED_SIZE, size);
+}

@@ -1,0 +1,96 @@
+/* Serving a backup (node_backup.h), a bounded piece at a time. */
+#include <stdio.h>
+
+#include "node/node_members.h"
+#include "node/node_speech.h"
+
+static struct member *whole_copy(const struct node *node, uint32_t group)
+{
+    struct member *member = node_member_of(node, group);
+    return member != NULL && member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE ? member : NULL;
+}
+
+int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out)
+{
+    struct member *member = whole_copy(node, group);
+    struct roster roster;
+    if (member == NULL)
+        return ERROR_NOT_FOUND;
+    if (!speech_suits(member->protocol) || !node_roster(node, group, &roster))
+        return ERROR_INVALID;
+    const struct group_spec *spec = member->spec;
+    *out = (struct backup_offer){.origin = {.cluster = node->identity.cluster,
+                                            .tag = node->options->cluster,
+                                            .hash_key = {spec->hash_key[0], spec->hash_key[1]},
+                                            .service_bytes_max = member->admits ? 0 : spec->tuning.service_bytes_max,
+                                            .birth_level = node->identity.birth_level,
+                                            .group = group,
+                                            .k = roster.founder_k,
+                                            .founder_count = roster.founder_count,
+                                            .protocol = spec->protocol,
+                                            .service = spec->service},
+                                 .liars = spec_proven(spec) ? spec->k : 0,
+                                 .checkpoint_index = member->checkpoint_index,
+                                 .index = member->state_index,
+                                 .now_ns = member_time_ns(member),
+                                 .marker = member->marking.last};
+    memcpy(out->origin.founders, roster.founders, sizeof roster.founders);
+    snprintf(out->origin.name, sizeof out->origin.name, "%s", spec->name);
+    return OK;
+}
+
+void node_lending_end(struct node *node)
+{
+    if (node->lending.reader != NULL)
+        checkpoint_reader_free(node->lending.reader);
+    node->lending.reader = NULL;
+}
+
+static int lend(struct node *node, uint32_t group, uint64_t index)
+{
+    struct lending next = node->lending;
+    if (next.reader == NULL || next.head.group != group || next.head.index != index) {
+        int error = checkpoint_open(&next.reader, node->heap, node->disk, group, index, &next.head);
+        if (error != OK)
+            return error;
+        node_lending_end(node);
+    }
+    next.until_ns = node->now_ns + STREAM_HOLD_S * NS_PER_S;
+    node->lending = next;
+    return OK;
+}
+
+int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out)
+{
+    const struct checkpoint_head *head = &node->lending.head;
+    int error = whole_copy(node, group) != NULL ? lend(node, group, index) : ERROR_NOT_FOUND;
+    if (error != OK)
+        return error;
+    if (offset >= head->size - head->part_size)
+        return ERROR_INVALID;
+    struct span bytes;
+    error = checkpoint_read(node->lending.reader, head->part_size + offset, BACKUP_PIECE_BYTES, &bytes);
+    if (error != OK)
+        return error;
+    uint8_t sizes[STATE_PIECE_HEAD_SIZE];
+    store_u64(sizes, head->size - head->part_size);
+    store_u64(sizes + 8, head->table_size);
+    store_u64(sizes + 16, head->digest);
+    return buffer_append(out, sizes, sizeof sizes) && buffer_append(out, bytes.data, bytes.size) ? OK : ERROR_NO_MEMORY;
+}
+
+int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out)
+{
+    const struct member *member = whole_copy(node, group);
+    if (member == NULL || member->state_index < last || member->state_index < after)
+        return ERROR_BUSY;
+    size_t kept = out->size;
+    int error = node_stream_read(node, group, after, last > after ? BACKUP_PIECE_BYTES : 0, out);
+    if (error != OK || out->size == kept)
+        return error;
+    struct span rest = span_of(out->data + kept, out->size - kept);
+    for (struct stream_delivery delivery; stream_next(&rest, &delivery) && delivery.index <= last;)
+        kept += delivery.whole.size;
+    out->size = kept;
+    return OK;
+}

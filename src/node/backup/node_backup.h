@@ -1,0 +1,81 @@
+/* What a backup needs of a running node, beside the deliveries of node_stream.h. */
+#ifndef LOCKSTEP_NODE_BACKUP_NODE_BACKUP_H
+#define LOCKSTEP_NODE_BACKUP_NODE_BACKUP_H
+
+#include "node/node_stream.h"
+
+/* ---- markers (marker.h) ---- */
+
+enum { MARKER_HOLD_MS = 100, MARKER_HOLD_MS_MAX = 1000, MARKER_INTERVAL_MS = 1000 };
+
+enum marker_phase { MARKER_ENDED, MARKER_OPEN, MARKER_GIVEN_UP };
+
+/* A group's part in its last round. */
+struct marker {
+    enum marker_phase phase;
+    uint32_t hold_ms; /* 0: a trial */
+    uint64_t round;   /* from 1 */
+    uint64_t index;   /* once it is closed: the cut lies behind this one, */
+    uint64_t end;     /* and the delivery that closed it begins with this */
+    int64_t time_ns;
+};
+
+static inline bool marker_is_whole(const struct marker *marker)
+{
+    return marker->phase == MARKER_ENDED && marker->hold_ms > 0;
+}
+
+/* Only such groups have markers, and are in backups. */
+bool group_has_stream(const struct directory_group *group);
+/* Has the first group any such beside it? */
+bool directory_needs_markers(const struct directory *directory);
+
+/* Proposes that round, if it is the next. False: the level does not allow for markers. */
+bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms);
+
+enum marker_ablation { MARKER_ALL_RULES, MARKER_NOTHING_HELD, MARKER_NOBODY_AWAITED };
+/* For the laboratory; nothing happens unless the options allow ablations. */
+void node_marker_ablate(struct node *node, enum marker_ablation rule);
+
+/* ---- a group's origin: what the meaning of its deliveries depends on, the same at all members and all times ---- */
+
+struct group_origin {
+    uint64_t cluster, tag, hash_key[2];
+    uint64_t service_bytes_max;
+    uint32_t birth_level, group, k, founder_count, founders[DIRECTORY_MEMBERS_MAX];
+    char name[DIRECTORY_TEXT_SIZE_MAX + 1];
+    const struct protocol *protocol;
+    const struct service *service;
+};
+
+enum { ORIGIN_SIZE = 56 + 4 * DIRECTORY_MEMBERS_MAX + 3 * (DIRECTORY_TEXT_SIZE_MAX + 1) };
+struct span origin_encode(const struct group_origin *origin, uint8_t out[ORIGIN_SIZE]);
+/* False: malformed, or this build lacks its level, protocol or service. */
+bool origin_decode(struct span bytes, struct group_origin *out);
+
+/* ---- serving ---- */
+
+struct backup_offer {
+    struct group_origin origin;
+    uint32_t liars;            /* that the present members mask */
+    uint64_t checkpoint_index; /* 0: the stream begins with the empty state */
+    uint64_t index;            /* of the last delivery */
+    int64_t now_ns;            /* the group's time */
+    struct marker marker;
+};
+/* 0; ERROR_NOT_FOUND: no whole copy is here; ERROR_INVALID: it has no stream. */
+int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out);
+
+/* A *state* is a checkpoint's content without its protocol's part: the tables of node/, then the service's pieces.
+ *
+ *     piece = u64 size of the state, u64 size of the tables, u64 digest of the checkpoint, bytes */
+enum { STATE_PIECE_HEAD_SIZE = 24, BACKUP_PIECE_BYTES = 256 << 10 };
+/* Appends one. A checkpoint that is being read stays readable for STREAM_HOLD_S, though it be replaced. 0 or an error.
+ */
+int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out);
+
+/* Appends the first deliveries behind `after`, up to `last`: the same ones at every member. Errors of node_stream_read;
+ * ERROR_BUSY: this copy has not come so far. */
+int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out);
+
+#endif

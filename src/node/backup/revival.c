@@ -1,0 +1,295 @@
+/* A group's state outside of any cluster (revival.h). */
+#include "node/backup/revival.h"
+
+#include <stdio.h>
+
+#include "node/node_start.h"
+#include "node/succession/succession.h"
+
+enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
+static const size_t WORKING_BYTES = (size_t)8 << 30;
+static const uint64_t DATA_SPACE = UINT64_C(3) << 40;
+
+struct revival {
+    struct member *member;
+    struct archive_base base;
+    struct heap *heap; /* that all of it lies in; NULL: that of a salvaged node */
+    struct group_spec spec;
+    struct node_options options;
+    struct buffer tables;
+    uint64_t loaded;
+};
+
+struct group_spec origin_spec(const struct group_origin *origin, uint32_t self)
+{
+    struct group_spec spec = {.group = origin->group,
+                              .name = origin->name,
+                              .self = self,
+                              .members = origin->founders,
+                              .member_count = origin->founder_count,
+                              .k = origin->k,
+                              .protocol = origin->protocol,
+                              .service = origin->service,
+                              .hash_key = {origin->hash_key[0], origin->hash_key[1]}};
+    spec_defaults(&spec.tuning);
+    spec.tuning.service_bytes_max = origin->service_bytes_max;
+    spec.tuning.service_heap_bytes = DATA_SPACE;
+    return spec;
+}
+
+/* ---- from a backup ---- */
+
+static bool make_learner(struct revival *revival)
+{
+    struct node *node = heap_alloc_zero(revival->heap, sizeof *node);
+    revival->member = heap_alloc(revival->heap, sizeof *revival->member);
+    if (node == NULL || revival->member == NULL)
+        return false;
+    node->options = &revival->options;
+    node->heap = revival->heap;
+    node->identity.level = LEVEL_NEWEST; /* so none has to be noted */
+    node->identity.birth_level = revival->base.origin.birth_level;
+    node->members[node->member_count++] = revival->member;
+    directory_init(&node->directory);
+    if (!member_make(node, revival->member, &revival->spec, 0))
+        return false;
+    revival->member->sessions.level = node->identity.birth_level;
+    revival->member->trail.kept = false;
+    return true;
+}
+
+struct revival *revival_create(const struct archive_base *base, const struct revival_memory *memory)
+{
+    struct heap *heap = memory->region_make(WORKING_BYTES);
+    struct revival *revival = heap != NULL ? heap_alloc(heap, sizeof *revival) : NULL;
+    if (revival != NULL) {
+        *revival = (struct revival){.base = *base, .heap = heap, .tables.heap = heap};
+        revival->spec = origin_spec(&revival->base.origin, NOBODY);
+        revival->options = (struct node_options){.id = NOBODY,
+                                                 .groups = &revival->spec,
+                                                 .group_count = 1,
+                                                 .window = WINDOW,
+                                                 .region_make = memory->region_make,
+                                                 .region_free = memory->region_free};
+    }
+    if (revival != NULL && make_learner(revival))
+        return revival;
+    memory->region_free(heap);
+    return NULL;
+}
+
+void revival_free(struct revival *revival)
+{
+    if (revival == NULL || revival->heap == NULL)
+        return;
+    member_free(revival->member);
+    revival->options.region_free(revival->heap);
+}
+
+static const char *failure(const struct member *member, bool good)
+{
+    if (heap_refused(member->service_heap) > 0)
+        return "there is not enough memory for its data";
+    return good ? node_failure(member->node) : "this build cannot load its checkpoint; use the one that wrote it";
+}
+
+const char *revival_load(struct revival *revival, struct span bytes)
+{
+    struct member *member = revival->member;
+    uint64_t missing = revival->base.table_size - revival->tables.size;
+    size_t tables = missing < bytes.size ? (size_t)missing : bytes.size;
+    if (revival->loaded == 0)
+        member->service->restore_begin(member->service_self);
+    revival->loaded += bytes.size;
+    bool good = buffer_append(&revival->tables, span_take(&bytes, tables), tables) &&
+                (bytes.size == 0 || member->service->restore_next(member->service_self, bytes));
+    if (!good || revival->loaded < revival->base.size)
+        return failure(member, good);
+    good = member_tables_read(member, buffer_span(&revival->tables)) &&
+           member->service->restore_end(member->service_self);
+    member->state_index = revival->base.index;
+    if (good)
+        member_seat_by_state(member);
+    return failure(member, good);
+}
+
+const char *revival_apply(struct revival *revival, const struct stream_delivery *delivery)
+{
+    struct member *member = revival->member;
+    member_learn(member, delivery, 0);
+    if (member->service->tidy != NULL)
+        member->service->tidy(member->service_self);
+    return failure(member, true);
+}
+
+/* ---- from a data directory ---- */
+
+static void execute_log(struct member *member)
+{
+    struct effect_deliver next = {0};
+    uint64_t cursor = 0;
+    if (member_learns(member) || member->protocol->undelivered == NULL)
+        return;
+    while (!member->succession.stopped && !member->node->failed &&
+           member->protocol->undelivered(member->self, &cursor, &next)) {
+        next.index = member->state_index + 1;
+        member_deliver(member, &next);
+    }
+}
+
+struct revival *revival_salvage(struct node *node, uint32_t group)
+{
+    struct backup_offer offer;
+    struct revival *revival = heap_alloc_zero(node->heap, sizeof *revival);
+    if (revival == NULL || node_backup_offer(node, group, &offer) != OK)
+        return NULL;
+    revival->member = node_member_of(node, group);
+    revival->base.origin = offer.origin;
+    execute_log(revival->member);
+    member_marker_give_up(revival->member);
+    return revival;
+}
+
+/* ---- looking in ---- */
+
+struct revival_status revival_status(const struct revival *revival)
+{
+    const struct member *member = revival->member;
+    return (struct revival_status){&revival->base.origin, kv_groups_directory(member->service, member->service_self),
+                                   member->marking.last, member->state_index, member->state_time_ns};
+}
+
+uint64_t revival_items(const struct revival *revival)
+{
+    return revival->member->service->item_count(revival->member->service_self);
+}
+
+void revival_roster(const struct revival *revival, struct roster *out)
+{
+    const struct group_spec *spec = revival->member->spec;
+    (void)roster_found(out, spec->members, spec->member_count, spec->k);
+}
+
+/* ---- the new cluster ---- */
+
+static void forget_rows(struct ledger *ledger, enum row_kind kind)
+{
+    uint32_t count;
+    struct row *rows = ledger_kind(ledger, kind, &count);
+    ledger_remove(ledger, rows, count);
+}
+
+/* Calls between groups stay: they are numbered, and go on where the point has left them. */
+static void forget_nodes(struct member *member)
+{
+    struct ledger *ledger = &member->speech.ledger;
+    const struct delivery delivery = {.index = member->state_index, .time_ns = member->state_time_ns};
+    uint32_t count;
+    member->speech.delivery = &delivery;
+    for (const struct row *asker; asker = ledger_kind(ledger, ROW_ASKER, &count), count > 0;)
+        member_askers_leave(member, asker->who, true);
+    struct row *view = ledger_kind(ledger, ROW_MEMBER, &count);
+    for (uint32_t i = 0; i < count; i++)
+        view[i].index = 0;
+    if (count > 0)
+        member_view_tell(member);
+    member->speech.delivery = NULL;
+    forget_rows(ledger, ROW_MEMBER);
+    forget_rows(ledger, ROW_DOUBT);
+    forget_rows(ledger, ROW_HEARSAY);
+    session_table_clear(&member->sessions);
+}
+
+/* It is the state at a STOP that nobody ordered, so its members begin as those of any successor do. */
+void revival_refound(struct revival *revival, const struct roster *roster, const struct directory *directory)
+{
+    struct member *member = revival->member;
+    struct plan *plan = &member->succession.plan;
+    member->state_index++;
+    forget_nodes(member);
+    (void)marking_read(&member->marking, &(struct span){0});
+    member->sessions.level = LEVEL_NEWEST;
+    *plan = (struct plan){.roster = *roster};
+    plan->roster.instance = 1;
+    plan->roster.version = plan->roster.index = member->state_index;
+    plan->roster.time_ns = member->state_time_ns;
+    if (member->spec->group == 0)
+        kv_groups_put_directory(member->service, member->service_self, directory);
+}
+
+static int add_all(struct checkpoint_writer *writer, struct buffer *bytes)
+{
+    int error = OK;
+    for (size_t at = 0; error == OK && at < bytes->size; at += PIECE_BYTES)
+        error = checkpoint_add(
+            writer, span_of(bytes->data + at, bytes->size - at < PIECE_BYTES ? bytes->size - at : PIECE_BYTES));
+    buffer_clear(bytes);
+    return error;
+}
+
+int revival_write(struct revival *revival, struct disk *disk, uint32_t node)
+{
+    struct member *member = revival->member;
+    struct buffer bytes = {.heap = member->node->heap};
+    struct checkpoint_writer *writer;
+    if (!member_tables_write(member, &bytes))
+        return ERROR_NO_MEMORY;
+    const struct checkpoint_head head = {.group = member->spec->group,
+                                         .node = node,
+                                         .cluster = revival->base.origin.tag,
+                                         .index = member->state_index,
+                                         .keep_from = 1,
+                                         .table_size = bytes.size,
+                                         .sealed = true};
+    int result = checkpoint_begin(&writer, bytes.heap, disk, &head);
+    if (result != OK)
+        return result;
+    member->service->checkpoint_begin(member->service_self);
+    for (bool more = true; more && result == OK; result = add_all(writer, &bytes))
+        more = member->service->checkpoint_next(member->service_self, &bytes, PIECE_BYTES);
+    member->service->checkpoint_end(member->service_self);
+    if (result == OK)
+        result = checkpoint_finish(writer, &head);
+    while (result == 0)
+        result = checkpoint_step(writer);
+    checkpoint_writer_free(writer);
+    buffer_free(&bytes);
+    return result < 0 ? result : OK;
+}
+
+/* A directory with an identity and no log would have lost it. */
+static int write_log(const struct node_options *options, struct heap *heap)
+{
+    struct wal_options wal_options = node_wal_options(options);
+    struct wal *wal;
+    enum wal_condition condition;
+    char why[REASON_SIZE];
+    wal_options.incarnation = 1;
+    int error = wal_open(&wal, heap, options->disk, &wal_options, &condition, NULL, NULL, why, sizeof why);
+    if (error == OK)
+        wal_close(wal);
+    return error;
+}
+
+int refounding_write(const struct refounding *refounding, struct heap *heap, struct disk *disk, uint32_t id)
+{
+    const struct node_options options = {.id = id,
+                                         .cluster = refounding->tag,
+                                         .disk = disk,
+                                         .groups_max = DIRECTORY_GROUPS_MAX,
+                                         .wal_segment_bytes = SEGMENT_BYTES,
+                                         .wal_writes_inflight_max = 1};
+    struct node node = {.options = &options, .heap = heap, .disk = disk, .directory = refounding->directory};
+    struct identity identity = {.cluster = refounding->cluster,
+                                .tag = refounding->tag,
+                                .node = id,
+                                .initialised = true,
+                                .standing = STANDING_MEMBER,
+                                .level = LEVEL_NEWEST,
+                                .birth_level = refounding->birth_level};
+    snprintf(identity.protocol, sizeof identity.protocol, "%s", refounding->protocol->name);
+    int error = write_log(&options, heap);
+    if (error == OK)
+        error = node_groups_note(&node, 0);
+    return error == OK ? identity_write(disk, heap, &identity) : error;
+}

@@ -1,0 +1,61 @@
+/* A *revival*: one group's state, brought back outside of any cluster by the code that members run, and made the
+ * beginning of a new one. It is a learner at a node without peers, disk or time. */
+#ifndef LOCKSTEP_NODE_BACKUP_REVIVAL_H
+#define LOCKSTEP_NODE_BACKUP_REVIVAL_H
+
+#include "node/backup/archive.h"
+#include "node/succession/roster.h"
+
+struct revival;
+
+/* Memory, as in node_options. */
+struct revival_memory {
+    struct heap *(*region_make)(size_t size);
+    void (*region_free)(struct heap *heap);
+};
+
+/* NULL: no memory. */
+struct revival *revival_create(const struct archive_base *base, const struct revival_memory *memory);
+void revival_free(struct revival *revival);
+/* The next bytes of the base's state, then the next delivery. NULL, or why not. */
+const char *revival_load(struct revival *revival, struct span bytes);
+const char *revival_apply(struct revival *revival, const struct stream_delivery *delivery);
+
+/* The other way to one: from a node that was created on a copy of a data directory, and has had no turn. Executes what
+ * its log has of the group, committed or not, up to the first hole. It lives as long as the node, which is of no other
+ * use afterwards. NULL: no such group with a stream is there. */
+struct revival *revival_salvage(struct node *node, uint32_t group);
+/* The specification that a server has for that origin, as far as the meaning of commands depends on it. */
+struct group_spec origin_spec(const struct group_origin *origin, uint32_t self);
+
+struct revival_status {
+    const struct group_origin *origin;
+    const struct directory *directory; /* of the first group */
+    struct marker marker;
+    uint64_t index;
+    int64_t time_ns; /* of the last delivery; 0: there was none */
+};
+struct revival_status revival_status(const struct revival *revival);
+uint64_t revival_items(const struct revival *revival);
+void revival_roster(const struct revival *revival, struct roster *out);
+
+/* ---- the new cluster ---- */
+
+/* Forgets the former nodes, with their sessions, waiters and listeners, and takes the members of that roster of version
+ * 0. The first group gets the directory. */
+void revival_refound(struct revival *revival, const struct roster *roster, const struct directory *directory);
+
+/* What all of its data directories have in common. */
+struct refounding {
+    uint64_t cluster; /* its new number */
+    const struct protocol *protocol;
+    uint64_t tag;         /* the former one, from which the keys of hashes come */
+    uint32_t birth_level; /* the former one, on which the meaning of some commands depends */
+    struct directory directory;
+};
+/* On an empty disk whose submit() does everything at once: all that a node needs but its groups' states, and then each
+ * of these. 0 or a negative error. */
+int refounding_write(const struct refounding *refounding, struct heap *heap, struct disk *disk, uint32_t node);
+int revival_write(struct revival *revival, struct disk *disk, uint32_t node);
+
+#endif
