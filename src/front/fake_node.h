@@ -6,12 +6,14 @@
 
 #include <stdlib.h>
 
+#include "base/error.h"
 #include "base/heap_system.h"
 #include "base/number.h"
 #include "base/panic.h"
 #include "contract/reply.h"
 #include "front/front.h"
 #include "node/node_members.h"
+#include "node/backup/node_backup.h"
 #include "service/commands.h"
 
 enum { FAKE_KEYS_MAX = 64, FAKE_REQUESTS_MAX = 4096 };
@@ -620,6 +622,31 @@ const char *reject_text(enum reject reason)
 {
     (void)reason;
     return "reason";
+}
+
+/* ---- it has nothing for backups ---- */
+
+int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out)
+{
+    (void)node, (void)group, (void)out;
+    return ERROR_NOT_FOUND;
+}
+
+int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out)
+{
+    (void)node, (void)group, (void)index, (void)offset, (void)out;
+    return ERROR_NOT_FOUND;
+}
+
+int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out)
+{
+    return node_backup_state(node, group, after, last, out);
+}
+
+bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
+{
+    (void)node, (void)round, (void)hold_ms;
+    return false;
 }
 
 /* ---- a world of one front, for tests ---- */

@@ -464,6 +464,9 @@ enum front_outcome front_postpone(struct connection *connection, int64_t until_n
 int64_t front_paused_until_ns(const struct front_call *call);
 void front_pause_turn(struct front *front);
 
+/* front_backup.c */
+front_plain front_backup;
+
 /* front_save.c */
 front_control front_save;
 front_plain front_bgsave;
