@@ -18,5 +18,6 @@ extern const struct subcommand cli_server, cli_gateway, cli_keys, cli_up, cli_st
 extern const struct subcommand cli_level;
 extern const struct subcommand cli_doctor, cli_top;
 extern const struct subcommand cli_member, cli_leader;
+extern const struct subcommand cli_backup, cli_restore, cli_recover;
 
 #endif

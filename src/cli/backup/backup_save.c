@@ -1,0 +1,294 @@
+/* lockstep backup save: each group's checkpoint unless the archive has one, then its deliveries up to a point.
+ *
+ * A pass that fails is begun again, with whichever nodes are there, from where the archive stands. */
+#include "cli/backup/backup_save.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <uv.h>
+
+#include "base/crc32c.h"
+#include "cli/backup/backup_time.h"
+#include "cli/backup/donors.h"
+
+enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1 };
+
+struct saving {
+    const struct backup_wish *wish;
+    const char *path;
+    struct donors donors;
+    struct offers offers;
+    struct backup_writer writer;
+    uint64_t size_before;
+    uint64_t compared;   /* donors.connections, when the archive's end was last compared with the cluster */
+    uint64_t kept_ns;    /* when the donors were told what to keep */
+    uint64_t round_min;  /* the first that begins after this save and its checkpoints; 0: not known */
+    uint64_t version;    /* of the directory then */
+    uint64_t mark_ns;    /* a later round is asked for no earlier */
+    uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
+};
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    interrupted = 1;
+    signal(number, SIG_DFL);
+}
+
+static struct archive_group *archived(struct saving *saving, const struct offer *offer)
+{
+    return archive_group_of(&saving->writer.place, offer->origin.group);
+}
+
+static void keep_streams(struct saving *saving)
+{
+    if (uv_hrtime() - saving->kept_ns < KEEP_S * NS_PER_S)
+        return;
+    for (const struct offer *offer = saving->offers.list; offer < saving->offers.list + saving->offers.count; offer++)
+        if (archived(saving, offer) != NULL)
+            donors_keep(&saving->donors, offer, archived(saving, offer)->index);
+    saving->kept_ns = uv_hrtime();
+}
+
+/* Always false: the pass is over. */
+static bool begin_anew(struct saving *saving, const struct offer *offer, const char *reason)
+{
+    snprintf(saving->donors.why, sizeof saving->donors.why, "group %s %s", offer->origin.name, reason);
+    if (saving->writer.place.saved_ns > 0)
+        moving_say("%s: saving all data anew. Times between %s and the cluster's last checkpoint cannot be restored",
+                   saving->donors.why, time_text(saving->writer.place.saved_ns).text);
+    backup_abandon(&saving->writer);
+    saving->writer.place.group_count = 0;
+    return false;
+}
+
+/* ---- states ---- */
+
+static void write_base(struct saving *saving, const struct archive_base *base)
+{
+    uint8_t bytes[ARCHIVE_GROUP_SIZE];
+    if (saving->writer.place.group_count == 0)
+        backup_write(&saving->writer, ARCHIVE_CHAPTER, 0, (struct span){0});
+    backup_write(&saving->writer, ARCHIVE_GROUP, base->origin.group, archive_base_encode(base, bytes));
+    saving->kept_ns = 0;
+    keep_streams(saving);
+}
+
+/* Pieces may come from different nodes, whose checkpoints of one index need not be the same bytes. */
+static bool copy_piece(struct saving *saving, const struct offer *offer, uint64_t offset,
+                       uint8_t head[STATE_PIECE_HEAD_SIZE])
+{
+    struct resp_value piece;
+    if (donors_fetch(&saving->donors, offer, "BACKUP.STATE", offer->checkpoint, offset, &piece) != OK)
+        return false;
+    bool fits = piece.size > STATE_PIECE_HEAD_SIZE &&
+                (offset == 0 || memcmp(head, piece.text, STATE_PIECE_HEAD_SIZE) == 0);
+    if (fits && offset == 0) {
+        memcpy(head, piece.text, STATE_PIECE_HEAD_SIZE);
+        write_base(saving,
+                   &(struct archive_base){offer->origin, offer->checkpoint, load_u64(head), load_u64(head + 8)});
+    }
+    if (fits) {
+        uint8_t *body = (uint8_t *)piece.text + STATE_PIECE_HEAD_SIZE - 8;
+        store_u64(body, offset);
+        backup_write(&saving->writer, ARCHIVE_STATE, offer->origin.group,
+                     span_of(body, piece.size - STATE_PIECE_HEAD_SIZE + 8));
+    }
+    resp_value_free(&piece);
+    return fits;
+}
+
+static bool copy_state(struct saving *saving, const struct offer *offer)
+{
+    uint8_t head[STATE_PIECE_HEAD_SIZE];
+    saving->round_min = 0;
+    if (saving->writer.place.group_count == ARCHIVE_GROUPS_MAX)
+        return begin_anew(saving, offer, "is one more than the 64 that can follow one full save");
+    if (offer->checkpoint == 0)
+        write_base(saving, &(struct archive_base){.origin = offer->origin});
+    else if (!copy_piece(saving, offer, 0, head))
+        return false;
+    for (const struct archive_group *group = archived(saving, offer); group->state_have < group->state_size;) {
+        if (!copy_piece(saving, offer, group->state_have, head)) {
+            backup_abandon(&saving->writer);
+            return false;
+        }
+        keep_streams(saving);
+        saving->failing_ns = 0;
+        if (moving_progress_due())
+            moving_say("group %s: %" PRIu64 " of %" PRIu64 " MiB of its checkpoint", offer->origin.name,
+                       group->state_have >> 20, group->state_size >> 20);
+    }
+    return true;
+}
+
+/* ---- deliveries ---- */
+
+/* A cluster of one keeps its identity when it accepts a loss, or its directory is put back. */
+static bool has_gone_back(struct saving *saving, const struct offer *offer)
+{
+    const struct archive_group *group = archived(saving, offer);
+    struct resp_value last;
+    if (offer->index < group->index)
+        return offer->origin.group == 0;
+    if (group->last_first == 0 ||
+        donors_fetch(&saving->donors, offer, "BACKUP.LOG", group->last_first - 1, group->index, &last) != OK)
+        return false;
+    bool differs = crc32c(0, last.text, last.size) != group->last_crc;
+    resp_value_free(&last);
+    return differs;
+}
+
+static bool copy_deliveries(struct saving *saving, const struct offer *offer, uint64_t last)
+{
+    uint64_t began_ns = uv_hrtime();
+    for (const struct archive_group *group = archived(saving, offer); group->index < last;) {
+        struct resp_value next;
+        int error = donors_fetch(&saving->donors, offer, "BACKUP.LOG", group->index, last, &next);
+        if (error == ERROR_NOT_FOUND)
+            return begin_anew(saving, offer, "has a log that no longer reaches back to the backup");
+        if (error != OK)
+            return false;
+        backup_write(&saving->writer, ARCHIVE_DELIVERIES, group->group, answer_text(&next));
+        resp_value_free(&next);
+        keep_streams(saving);
+        if (uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
+            moving_say("group %s: %" PRIu64 " commands to go", offer->origin.name,
+                       last > group->index ? last - group->index : 0);
+    }
+    return true;
+}
+
+/* ---- passes ---- */
+
+/* Else one is asked for; after a round that was given up only once a second, since each delays the clients. */
+static bool has_point(struct saving *saving)
+{
+    const struct offers *offers = &saving->offers;
+    const struct offer *first = offers->list, *late = NULL;
+    if (saving->round_min == 0 || saving->version != offers->directory.version)
+        saving->round_min = first->round + 1;
+    saving->version = offers->directory.version;
+    for (const struct offer *offer = first; offer < first + offers->count; offer++)
+        if (offer->round != first->round || (late == NULL && offer->whole_end == 0))
+            late = offer;
+    if (late == NULL && first->round >= saving->round_min)
+        return true;
+    uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
+    if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
+        donors_mark(&saving->donors, first, hold_ms);
+        saving->mark_ns = uv_hrtime() + MARKER_INTERVAL_MS * NS_PER_MS * 3 / 4; /* out of step with the nodes' own */
+    }
+    snprintf(saving->donors.why, sizeof saving->donors.why,
+             "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; on "
+             "slow disks or networks raise --hold",
+             (late != NULL ? late : first)->origin.name, hold_ms);
+    return false;
+}
+
+static void open_archive(struct saving *saving)
+{
+    const struct directory *directory = &saving->offers.directory;
+    backup_append(&saving->writer, saving->path);
+    saving->size_before = saving->writer.saved.size;
+    for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count; group++)
+        if (!group_has_stream(group))
+            moving_say("the data of group %s is left out: %s keeps no common log", group->name, group->protocol);
+}
+
+/* True when all groups are in the archive, and the offers are younger than their states. */
+static bool prepare(struct saving *saving)
+{
+    struct offers *offers = &saving->offers;
+    bool complete = true;
+    if (saving->writer.name == NULL)
+        open_archive(saving);
+    if (saving->writer.saved.size > 0 && saving->writer.saved.cluster != offers->list[0].origin.cluster)
+        moving_fail("%s is a backup of another cluster (a restored one is another, too); save to a new file",
+                    saving->writer.name);
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        bool known = archived(saving, offer) != NULL;
+        if (known && saving->compared != saving->donors.connections && has_gone_back(saving, offer))
+            return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
+        if (!known && !copy_state(saving, offer))
+            return false;
+        complete = complete && known;
+    }
+    saving->compared = saving->donors.connections;
+    keep_streams(saving);
+    return complete;
+}
+
+/* `exact`: up to a point that is younger than the call; else the nodes' own markers do. */
+static bool pass(struct saving *saving, bool exact)
+{
+    struct offers *offers = &saving->offers;
+    if (!donors_look(&saving->donors, offers) || !prepare(saving))
+        return false;
+    bool marked = offers->count > 1 && (exact || saving->writer.place.saved_ns == 0);
+    if (marked && !has_point(saving))
+        return false;
+    int64_t now_ns = saving->writer.place.saved_ns;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        if (!copy_deliveries(saving, offer, marked ? offer->whole_end : offer->index))
+            return false;
+        now_ns = offer->now_ns > now_ns ? offer->now_ns : now_ns;
+    }
+    backup_commit(&saving->writer, now_ns);
+    return true;
+}
+
+static void save(struct saving *saving, bool exact)
+{
+    saving->round_min = saving->failing_ns = 0;
+    bool told = false;
+    while (!pass(saving, exact)) {
+        if (saving->failing_ns == 0)
+            saving->failing_ns = uv_hrtime();
+        int64_t failing_ns = (int64_t)(uv_hrtime() - saving->failing_ns);
+        if (!saving->donors.hopeful || failing_ns > saving->wish->remote.patience_ns)
+            moving_fail("%s", saving->donors.why);
+        if (!told && failing_ns > 2 * NS_PER_S) {
+            fprintf(stderr, "lockstep backup: still trying: %s\n", saving->donors.why);
+            told = true;
+        }
+        uv_sleep(told ? 4 * AGAIN_MS : AGAIN_MS);
+    }
+    if (told)
+        fputs("lockstep backup: it goes on\n", stderr);
+    moving_leaves("what was saved before can be restored");
+}
+
+static void tell_saved(const struct saving *saving)
+{
+    const struct archive_place *saved = &saving->writer.saved;
+    moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new", time_text(saved->saved_ns).text,
+               saving->writer.name, saved->size, saved->size - saving->size_before);
+}
+
+void backup_save(const struct backup_wish *wish, const char *path)
+{
+    static struct saving saving;
+    char local[32];
+    saving.wish = wish;
+    saving.path = path;
+    snprintf(local, sizeof local, "127.0.0.1:%u", wish->remote.port);
+    donors_name(&saving.donors, wish->remote.addresses != NULL ? wish->remote.addresses : local);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
+    save(&saving, true);
+    if (wish->follow) {
+        signal(SIGINT, on_signal);
+        signal(SIGTERM, on_signal);
+        tell_saved(&saving);
+        moving_say("following, until Ctrl-C");
+    }
+    for (bool last = !wish->follow; !last;) {
+        for (int slept_ms = 0; slept_ms < FOLLOW_MS && !interrupted; slept_ms += AGAIN_MS)
+            uv_sleep(AGAIN_MS);
+        last = interrupted;
+        save(&saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
+    }
+    tell_saved(&saving);
+}

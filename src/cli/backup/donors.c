@@ -1,0 +1,332 @@
+/* The nodes that a backup is taken from (donors.h). */
+#include "cli/backup/donors.h"
+
+#include <stdio.h>
+#include <uv.h>
+
+#include "cli/moving/remote.h"
+#include "protocol/registry.h"
+
+enum { TIMEOUT_MS = 3000, REST_S = 5, NUMBERS_MAX = 3 };
+enum offer_field { AT_ORIGIN, AT_NODE, AT_LIARS, AT_CHECKPOINT, AT_INDEX, AT_TIME, AT_ROUND, AT_WHOLE_END, AT_COUNT };
+
+/* Answers to one question, by donor. */
+struct tally {
+    uint64_t from;
+    struct resp_value answers[DONORS_MAX];
+};
+
+/* The first place from `from` on whose bit is set, or DONORS_MAX. */
+static uint32_t next_of(uint64_t bits, uint32_t from)
+{
+    while (from < DONORS_MAX && (bits >> from & 1) == 0)
+        from++;
+    return from;
+}
+
+#define EACH(i, bits)                                                                                                  \
+    uint32_t i = next_of(bits, 0);                                                                                     \
+    i < DONORS_MAX;                                                                                                    \
+    i = next_of(bits, i + 1)
+
+static uint64_t bit(uint32_t place)
+{
+    return UINT64_C(1) << place;
+}
+
+static uint32_t count_of(uint64_t bits)
+{
+    return (uint32_t)__builtin_popcountll(bits);
+}
+
+/* ---- one donor ---- */
+
+static void add(struct donors *donors, const char *address, size_t size)
+{
+    if (size == 0 || donors->count == DONORS_MAX)
+        return;
+    struct donor *new = &donors->list[donors->count];
+    snprintf(new->address, sizeof new->address, "%.*s", (int)size, address);
+    for (const struct donor *known = donors->list; known < new; known++)
+        if (strcmp(known->address, new->address) == 0)
+            return;
+    donors->count++;
+}
+
+void donors_name(struct donors *donors, const char *addresses)
+{
+    for (const char *at = addresses; *at != '\0'; at += strspn(at, ", ")) {
+        add(donors, at, strcspn(at, ", "));
+        at += strcspn(at, ", ");
+    }
+    donors->named = donors->count;
+    donors->witnesses = 1;
+    snprintf(donors->why, sizeof donors->why, "--address names no node");
+}
+
+static bool exchange(struct donors *donors, struct donor *donor, int count, const char *const *words,
+                     struct resp_value *out)
+{
+    if (donor->client == NULL) {
+        struct resp_client *client;
+        if (resp_client_open(&client, donor->address, TIMEOUT_MS, donors->why, sizeof donors->why) != OK)
+            return false;
+        donor->client = client;
+        donors->connections++;
+    }
+    int error = resp_client_command(donor->client, count, words, out);
+    if (error == OK)
+        return true;
+    snprintf(donors->why, sizeof donors->why, "%s does not answer: %s", donor->address, error_text(error));
+    donors->hopeful |= error == ERROR_TIMEOUT;
+    resp_client_close(donor->client);
+    donor->client = NULL;
+    return false;
+}
+
+static bool begins(const struct resp_value *answer, const char *word)
+{
+    return strncmp(answer->text, word, strlen(word)) == 0;
+}
+
+static int judge_error(struct donors *donors, const struct donor *donor, struct resp_value *answer)
+{
+    bool passes = begins(answer, "TRYAGAIN") || begins(answer, "CLUSTERDOWN") || begins(answer, "INDETERMINATE");
+    int error = begins(answer, "GONE") ? ERROR_NOT_FOUND : passes ? ERROR_BUSY : ERROR_INVALID;
+    snprintf(donors->why, sizeof donors->why, "%.100s answers %.330s%s", donor->address,
+             moving_quoted(answer_text(answer)),
+             begins(answer, "NOAUTH")        ? "; put the password into REDISCLI_AUTH"
+             : begins(answer, "ERR unknown") ? "; it is not lockstep, or needs an upgrade"
+                                             : "");
+    donors->hopeful |= passes;
+    resp_value_free(answer);
+    return error;
+}
+
+/* 0, and the answer is in the tally; ERROR_IO; ERROR_NOT_FOUND; ERROR_BUSY; ERROR_INVALID: refused for good. */
+static int ask(struct donors *donors, uint32_t place, struct tally *tally, const char *command, int count,
+               const uint64_t *numbers)
+{
+    struct donor *donor = &donors->list[place];
+    struct resp_value *answer = &tally->answers[place];
+    char texts[NUMBERS_MAX][24];
+    const char *const words[] = {command, texts[0], texts[1], texts[2]};
+    uint64_t began_ns = uv_hrtime();
+    if (donor->rest_until_ns > began_ns)
+        return ERROR_IO;
+    for (int i = 0; i < count; i++)
+        snprintf(texts[i], sizeof texts[i], "%" PRIu64, numbers[i]);
+    int error = exchange(donors, donor, 1 + count, words, answer) ? OK : ERROR_IO;
+    if (error == OK && resp_value_is_error(answer))
+        error = judge_error(donors, donor, answer);
+    if (error == OK)
+        tally->from |= bit(place);
+    else if (uv_hrtime() - began_ns > NS_PER_S)
+        donor->rest_until_ns = uv_hrtime() + REST_S * NS_PER_S;
+    return error;
+}
+
+/* ---- believing ---- */
+
+static void keep_only(struct tally *tally, uint64_t kept)
+{
+    for (EACH(i, tally->from & ~kept))
+        resp_value_free(&tally->answers[i]);
+    tally->from &= kept;
+}
+
+static struct span bytes_of(const struct resp_value *answer)
+{
+    return answer_text(answer->count > 0 ? &answer->items[AT_ORIGIN] : answer);
+}
+
+static uint64_t number_of(const struct tally *tally, uint32_t place, enum offer_field field)
+{
+    return (uint64_t)tally->answers[place].items[field].integer;
+}
+
+/* The most that have sent the same bytes. */
+static uint64_t agreeing(const struct tally *tally)
+{
+    uint64_t most = 0;
+    for (EACH(i, tally->from & ~most)) {
+        uint64_t alike = bit(i);
+        for (EACH(j, tally->from & ~alike))
+            alike |= span_equal(bytes_of(&tally->answers[i]), bytes_of(&tally->answers[j])) ? bit(j) : 0;
+        most = count_of(alike) > count_of(most) ? alike : most;
+    }
+    return most;
+}
+
+/* The highest number that so many have reached. */
+static uint64_t reached(const struct tally *tally, enum offer_field field, uint32_t witnesses)
+{
+    uint64_t highest = 0;
+    for (EACH(i, tally->from)) {
+        uint32_t count = 0;
+        for (EACH(j, tally->from))
+            count += number_of(tally, j, field) >= number_of(tally, i, field);
+        if (count >= witnesses && number_of(tally, i, field) > highest)
+            highest = number_of(tally, i, field);
+    }
+    return highest;
+}
+
+static uint64_t whole_end(const struct tally *tally, const struct offer *offer)
+{
+    for (EACH(i, tally->from)) {
+        uint64_t end = number_of(tally, i, AT_WHOLE_END);
+        uint32_t count = 0;
+        for (EACH(j, tally->from))
+            count += number_of(tally, j, AT_ROUND) == offer->round && number_of(tally, j, AT_WHOLE_END) == end;
+        if (end > 0 && count >= offer->witnesses)
+            return end;
+    }
+    return 0;
+}
+
+/* ---- looking ---- */
+
+/* A node that is known under two addresses counts once. */
+static void gather_offers(struct donors *donors, uint64_t asked, uint64_t group, struct tally *tally)
+{
+    for (EACH(i, asked)) {
+        if (ask(donors, i, tally, "BACKUP.OFFER", 1, &group) != OK)
+            continue;
+        bool counts = tally->answers[i].count >= AT_COUNT;
+        for (EACH(j, tally->from & ~bit(i)))
+            counts = counts && number_of(tally, j, AT_NODE) != number_of(tally, i, AT_NODE);
+        keep_only(tally, counts ? UINT64_MAX : ~bit(i));
+        donors->hopeful |= counts;
+    }
+}
+
+static bool believe_offer(struct donors *donors, struct tally *tally, const char *name, uint32_t needed,
+                          struct offer *offer)
+{
+    keep_only(tally, agreeing(tally));
+    offer->hosts = tally->from;
+    offer->checkpoint = reached(tally, AT_CHECKPOINT, offer->witnesses);
+    offer->index = reached(tally, AT_INDEX, offer->witnesses);
+    offer->now_ns = (int64_t)reached(tally, AT_TIME, offer->witnesses);
+    offer->round = reached(tally, AT_ROUND, offer->witnesses);
+    offer->whole_end = whole_end(tally, offer);
+    bool enough = count_of(tally->from) >= needed;
+    if (enough && !origin_decode(bytes_of(&tally->answers[next_of(tally->from, 0)]), &offer->origin))
+        moving_fail("this build does not know the level, protocol or service of group %s; use the cluster's", name);
+    if (!enough && donors->hopeful)
+        snprintf(donors->why, sizeof donors->why, "%u nodes offer group %s alike, and %u must; name all with --address",
+                 count_of(tally->from), name, needed);
+    keep_only(tally, 0);
+    return enough;
+}
+
+/* A liar can neither lower the number, nor raise it alone above what the nodes that were named can mask. */
+static void count_witnesses(struct donors *donors, const struct tally *tally)
+{
+    uint64_t liars = reached(tally, AT_LIARS, (count_of(tally->from) + 1) / 2);
+    if ((donors->witnesses > 1 || reached(tally, AT_LIARS, 1) > 0) && liars < (donors->named - 1) / 3)
+        liars = (donors->named - 1) / 3;
+    donors->witnesses = 1 + (uint32_t)(liars < DONORS_MAX ? liars : DONORS_MAX);
+}
+
+/* Where nodes may lie, the user's list is not added to: a liar would name itself again and again. */
+static void find_others(struct donors *donors, uint32_t place)
+{
+    static struct node_view view;
+    struct resp_value status;
+    if ((donors->witnesses > 1 && donors->named > 1) ||
+        !exchange(donors, &donors->list[place], 2, (const char *const[]){"LOCKSTEP", "STATUS"}, &status))
+        return;
+    memset(&view, 0, sizeof view);
+    if (status.text != NULL && node_view_read(&view, status.text, status.size))
+        for (uint32_t i = 0; i < view.peer_count; i++)
+            add(donors, view.peers[i].address, strlen(view.peers[i].address));
+    resp_value_free(&status);
+}
+
+/* The directory is read linearizably, so who answers has all that was acknowledged; of 2k+1 of them, k+1 say so. */
+static bool look_at_first(struct donors *donors, struct offers *out)
+{
+    struct tally directories = {0}, offers = {0};
+    for (uint32_t i = 0; i < donors->count; i++) {
+        if (ask(donors, i, &directories, "GROUP.DIRECTORY", 0, NULL) == OK)
+            gather_offers(donors, bit(i), 0, &offers);
+        if (i + 1 == donors->count && offers.from != 0) {
+            count_witnesses(donors, &offers);
+            find_others(donors, next_of(offers.from, 0));
+        }
+    }
+    out->list[0].witnesses = donors->witnesses;
+    keep_only(&directories, offers.from);
+    uint64_t alike = agreeing(&directories);
+    bool believed = offers.from != 0 &&
+                    believe_offer(donors, &offers, "default", 2 * donors->witnesses - 1, out->list) &&
+                    count_of(alike) >= donors->witnesses &&
+                    directory_decode(bytes_of(&directories.answers[next_of(alike, 0)]), &out->directory);
+    keep_only(&directories, 0);
+    return believed;
+}
+
+bool donors_look(struct donors *donors, struct offers *out)
+{
+    out->count = 1;
+    if (!look_at_first(donors, out))
+        return false;
+    for (uint32_t i = 0; i < out->directory.count; i++) {
+        const struct directory_group *group = &out->directory.groups[i];
+        struct tally tally = {0};
+        if (!group_has_stream(group))
+            continue;
+        struct offer *offer = &out->list[out->count++];
+        uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? 2 * group->k + 1 : 1;
+        offer->witnesses = donors->witnesses < most ? donors->witnesses : most;
+        gather_offers(donors, out->list[0].hosts, group->number, &tally);
+        if (!believe_offer(donors, &tally, group->name, offer->witnesses, offer))
+            return false;
+    }
+    return true;
+}
+
+/* ---- fetching ---- */
+
+int donors_fetch(struct donors *donors, const struct offer *offer, const char *command, uint64_t first, uint64_t second,
+                 struct resp_value *out)
+{
+    struct tally tally = {0};
+    uint32_t gone = 0, behind = 0;
+    for (EACH(i, offer->hosts)) {
+        int error = ask(donors, i, &tally, command, 3, (uint64_t[]){offer->origin.group, first, second});
+        gone += error == ERROR_NOT_FOUND;
+        behind += error == ERROR_BUSY;
+        if (error == OK && count_of(agreeing(&tally)) >= offer->witnesses) {
+            *out = tally.answers[i];
+            keep_only(&tally, bit(i));
+            return OK;
+        }
+    }
+    if (count_of(tally.from) >= offer->witnesses)
+        snprintf(donors->why, sizeof donors->why, "no %u nodes send the same of group %s", offer->witnesses,
+                 offer->origin.name);
+    keep_only(&tally, 0);
+    return gone >= offer->witnesses && gone > behind ? ERROR_NOT_FOUND : ERROR_BUSY;
+}
+
+void donors_keep(struct donors *donors, const struct offer *offer, uint64_t after)
+{
+    struct tally tally = {0};
+    for (EACH(i, offer->hosts))
+        (void)ask(donors, i, &tally, "BACKUP.LOG", 3, (uint64_t[]){offer->origin.group, after, after});
+    keep_only(&tally, 0);
+}
+
+void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms)
+{
+    struct tally tally = {0};
+    uint32_t refused = 0;
+    for (EACH(i, first->hosts))
+        refused += ask(donors, i, &tally, "BACKUP.MARK", 2, (uint64_t[]){first->round + 1, hold_ms}) == ERROR_INVALID;
+    if (refused == count_of(first->hosts))
+        moving_fail("%s", donors->why);
+    keep_only(&tally, 0);
+}

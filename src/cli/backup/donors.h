@@ -1,0 +1,55 @@
+/* The nodes that a backup is taken from (front/front_backup.c), and what of their answers is believed: any one's where
+ * crashes are masked, and what k+1 say alike where lies are. */
+#ifndef LOCKSTEP_CLI_BACKUP_DONORS_H
+#define LOCKSTEP_CLI_BACKUP_DONORS_H
+
+#include "cli/backup/backup_file.h"
+#include "cli/node_view.h"
+#include "cli/resp_client.h"
+
+enum { DONORS_MAX = 64 };
+
+struct donor {
+    char address[NODE_VIEW_ADDRESS_SIZE_MAX];
+    struct resp_client *client; /* NULL between two connections */
+    uint64_t rest_until_ns;     /* one that was slow to fail is left alone for a while */
+};
+
+struct donors {
+    struct donor list[DONORS_MAX];
+    uint32_t count, named; /* the first ones by the user; the others by those */
+    uint32_t witnesses;    /* that the first group needs */
+    uint64_t connections;  /* made so far */
+    bool hopeful;          /* some node has offered a backup, or may soon */
+    char why[512];         /* of the last failure */
+};
+
+/* What is believed of a group. */
+struct offer {
+    struct group_origin origin;
+    uint64_t hosts; /* a bit for each donor that has it */
+    uint32_t witnesses;
+    uint64_t checkpoint, index, round;
+    uint64_t whole_end; /* of that round; 0: it is not whole */
+    int64_t now_ns;
+};
+
+struct offers {
+    struct directory directory;
+    struct offer list[1 + DIRECTORY_GROUPS_MAX]; /* of the groups with a stream, the first one first */
+    uint32_t count;
+};
+
+/* From "HOST:PORT,...". */
+void donors_name(struct donors *donors, const char *addresses);
+/* The first group's offer covers all that was acknowledged before the call. False: see `why`. */
+bool donors_look(struct donors *donors, struct offers *out);
+
+/* Asks for BACKUP.STATE or BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. */
+int donors_fetch(struct donors *donors, const struct offer *offer, const char *command, uint64_t first, uint64_t second,
+                 struct resp_value *out);
+/* All hosts are to keep what follows that index, since any may be needed next. */
+void donors_keep(struct donors *donors, const struct offer *offer, uint64_t after);
+void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms);
+
+#endif

@@ -1,0 +1,213 @@
+/* The data directories of a new cluster (new_cluster.h). */
+#include "cli/backup/new_cluster.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fts.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "host/real/host_internal.h"
+#include "protocol/registry.h"
+#include "service/registry.h"
+
+enum { WHY_SIZE = 512 };
+
+struct new_cluster {
+    struct refounding refounding;
+    uint32_t count, former_count;
+    struct disk *disks[ROSTER_MEMBERS_MAX];
+};
+
+static char unfinished[PATH_MAX];
+
+/* ---- directories ---- */
+
+void join_path(char out[PATH_MAX], const char *directory, const char *name)
+{
+    if (snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX)
+        moving_fail("the path %s is too long", moving_quoted(span_string(directory)));
+}
+
+static void remove_unfinished(void)
+{
+    FTS *walk = fts_open((char *[]){unfinished, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
+    for (const FTSENT *entry; walk != NULL && (entry = fts_read(walk)) != NULL;)
+        if (entry->fts_info != FTS_D)
+            (void)remove(entry->fts_path);
+    if (walk != NULL)
+        fts_close(walk);
+}
+
+static void require_empty(const char *path)
+{
+    DIR *directory = mkdir(path, 0700) == 0 || errno == EEXIST ? opendir(path) : NULL;
+    if (directory == NULL)
+        moving_fail("cannot use the directory %s: %s", path, strerror(errno));
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            strcmp(entry->d_name, "lost+found") != 0)
+            moving_fail("%s holds %s, and nothing is overwritten; give a new or empty directory as --data", path,
+                        moving_quoted(span_string(entry->d_name)));
+    closedir(directory);
+}
+
+void new_cluster_begin(const struct new_cluster_wish *wish)
+{
+    const struct protocol *protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : NULL;
+    if (wish->protocol != NULL && (protocol == NULL || protocol->undelivered == NULL))
+        moving_fail("--protocol %s: expected raft, paxos or pbft", wish->protocol);
+    require_empty(wish->data);
+    join_path(unfinished, wish->data, "unfinished");
+    if (mkdir(unfinished, 0700) != 0)
+        moving_fail("cannot make %s: %s", unfinished, strerror(errno));
+    atexit(remove_unfinished);
+    signal(SIGXFSZ, SIG_IGN);
+}
+
+void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number)
+{
+    char name[32];
+    snprintf(name, sizeof name, "%s-%" PRIu32, kind, number);
+    join_path(out, unfinished, name);
+}
+
+static int submit_at_once(struct disk *disk, const struct disk_request *request)
+{
+    int error = disk->now(disk, request);
+    return error < 0 ? error : DISK_DONE;
+}
+
+struct disk *new_cluster_disk(const char *path)
+{
+    struct real_disk *disk;
+    char why[WHY_SIZE];
+    if (real_disk_open(&disk, uv_default_loop(), &(struct real_disk_options){.path = path}, why, sizeof why) != OK)
+        moving_fail("%s", why);
+    real_disk_door(disk)->submit = submit_at_once;
+    return real_disk_door(disk);
+}
+
+static void require_written(int error, uint32_t node)
+{
+    if (error != OK)
+        moving_fail("cannot write %s/node-%" PRIu32 ": %s", unfinished, node, error_text(error));
+}
+
+/* ---- groups ---- */
+
+static bool masks_lies(const struct protocol *protocol)
+{
+    return protocol != NULL && protocol->masks > MASKS_TIMING;
+}
+
+/* A group of some of the nodes keeps them, if the new cluster has their numbers; any other gets all. */
+static void seat_group(const struct new_cluster *cluster, struct directory_group *group)
+{
+    const struct protocol *first = cluster->refounding.protocol;
+    if (group_has_stream(group) && masks_lies(protocol_find(group->protocol)) && !masks_lies(first)) {
+        memset(group->protocol, 0, sizeof group->protocol);
+        snprintf(group->protocol, sizeof group->protocol, "%s", first->name);
+    }
+    if (group->member_count < cluster->former_count && group->members[group->member_count - 1] <= cluster->count)
+        return;
+    for (group->member_count = 0; group->member_count < cluster->count; group->member_count++)
+        group->members[group->member_count] = group->member_count + 1;
+    struct group_spec spec = {.name = group->name,
+                              .self = 1,
+                              .members = group->members,
+                              .member_count = group->member_count,
+                              .k = group_has_stream(group) ? cluster->count - 1 : group->k,
+                              .protocol = protocol_find(group->protocol),
+                              .service = service_find(group->service)};
+    char why[WHY_SIZE] = "this build lacks its protocol or service";
+    spec_defaults(&spec.tuning);
+    while (spec.protocol == NULL || spec.service == NULL || spec_check(&spec, why, sizeof why) != OK)
+        if (spec.k-- == 0)
+            moving_fail("group %s cannot run on %" PRIu32 " nodes: %s", group->name, cluster->count, why);
+    group->k = spec.k;
+}
+
+static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
+{
+    struct roster roster;
+    if (revival == NULL) {
+        seat_group(cluster, group);
+        moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
+                   group->member_count);
+        return;
+    }
+    revival_roster(revival, &roster);
+    group->member_count = roster_list(&roster, SEAT_MEMBER, group->members);
+    group->k = roster.k;
+    seat_group(cluster, group);
+    (void)roster_found(&roster, group->members, group->member_count, group->k);
+    revival_refound(revival, &roster, &cluster->refounding.directory);
+    for (const uint32_t *node = group->members; node < group->members + group->member_count; node++) {
+        if (moving_progress_due())
+            moving_say("group %s: writing node %" PRIu32, group->name, *node);
+        require_written(revival_write(revival, cluster->disks[*node - 1], *node), *node);
+    }
+    moving_say("group %s: %" PRIu64 " keys, under %s on %" PRIu32 " of the nodes", group->name, revival_items(revival),
+               group->protocol, group->member_count);
+    revival_free(revival);
+}
+
+/* ---- all of it ---- */
+
+static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *wish, const struct revival *first)
+{
+    struct revival_status status = revival_status(first);
+    struct roster former;
+    char why[WHY_SIZE], path[PATH_MAX];
+    revival_roster(first, &former);
+    cluster->former_count = former.seat_count;
+    cluster->count = wish->nodes != 0 ? wish->nodes : former.seat_count;
+    cluster->refounding = (struct refounding){.cluster = host_draw_seed() | 1,
+                                              .protocol = wish->protocol != NULL ? protocol_find(wish->protocol)
+                                                                                 : status.origin->protocol,
+                                              .tag = status.origin->tag,
+                                              .birth_level = status.origin->birth_level,
+                                              .directory = *status.directory};
+    if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->count, false, why, sizeof why) != OK)
+        moving_fail("%s; give more --nodes, or another --protocol", why);
+    for (uint32_t node = 1; node <= cluster->count; node++) {
+        new_cluster_path(path, "node", node);
+        cluster->disks[node - 1] = new_cluster_disk(path);
+        if (directory_expel(&cluster->refounding.directory, node))
+            moving_say("gateway %" PRIu32 " is no longer enrolled, since a node has its number", node);
+    }
+}
+
+static void finish(const struct new_cluster *cluster, const char *data)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    for (uint32_t node = 1; node <= cluster->count; node++)
+        require_written(refounding_write(&cluster->refounding, moving_heap(), cluster->disks[node - 1], node), node);
+    for (uint32_t node = 1; node <= cluster->count; node++) {
+        new_cluster_path(from, "node", node);
+        join_path(to, data, strrchr(from, '/') + 1);
+        if (rename(from, to) != 0)
+            moving_fail("cannot make %s: %s", to, strerror(errno));
+    }
+    backup_sync_name(unfinished);
+    backup_sync_name(data);
+    moving_say("%s/node-N is the data directory for `lockstep server --id N`. To start all here:\n"
+               "  lockstep up --data %s --nodes %" PRIu32 " --protocol %s",
+               data, data, cluster->count, cluster->refounding.protocol->name);
+}
+
+void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context)
+{
+    struct new_cluster cluster;
+    struct directory *directory = &cluster.refounding.directory;
+    struct directory_group own = {.name = "default", .service = "kv"};
+    lay_out(&cluster, wish, first);
+    for (struct directory_group *group = directory->groups; group < directory->groups + directory->count; group++)
+        write_group(&cluster, group, group_has_stream(group) ? source(context, group) : NULL);
+    snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
+    write_group(&cluster, &own, first); /* last, for its state holds the others' members */
+    finish(&cluster, wish->data);
+}

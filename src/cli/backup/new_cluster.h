@@ -1,0 +1,39 @@
+/* The data directories of a new cluster, written from the states of a former one's groups. */
+#ifndef LOCKSTEP_CLI_BACKUP_NEW_CLUSTER_H
+#define LOCKSTEP_CLI_BACKUP_NEW_CLUSTER_H
+
+#include <limits.h>
+
+#include "cli/backup/points.h"
+#include "cli/option.h"
+
+struct new_cluster_wish {
+    const char *data;
+    uint32_t nodes;       /* 0: as many as the former had */
+    const char *protocol; /* NULL: the former's */
+};
+
+/* For a table of options whose structure has the field `cluster`. */
+/* clang-format off */
+#define NEW_CLUSTER_OPTIONS(type)                                                                                      \
+    {"data", 0, OPTION_TEXT, "DIR", OPTION_AT(type, cluster.data), 1,                                                  \
+     .help = "new or empty; it gets the data directories node-1, node-2, ..."},                                        \
+    {"nodes", 0, OPTION_NUMBER, "N", OPTION_AT(type, cluster.nodes), 1, ROSTER_MEMBERS_MAX,                            \
+     .help = "of the new cluster; else as many as the former had"},                                                    \
+    {"protocol", 0, OPTION_TEXT, "PROTOCOL", OPTION_AT(type, cluster.protocol), 1,                                     \
+     .help = "raft, paxos or pbft; else that of the former"}
+/* clang-format on */
+
+/* Refuses what it can before any work is done. All is made in DATA/unfinished, which goes when the process ends. */
+void new_cluster_begin(const struct new_cluster_wish *wish);
+/* The path of a directory in there, and its disk, which does everything at once. */
+void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number);
+struct disk *new_cluster_disk(const char *path);
+
+/* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. */
+typedef struct revival *group_source(void *context, const struct directory_group *group);
+void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context);
+
+void join_path(char out[PATH_MAX], const char *directory, const char *name);
+
+#endif

@@ -1,0 +1,210 @@
+/* The points of a backup (points.h). */
+#include "cli/backup/points.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <uv.h>
+
+#include "base/array.h"
+#include "base/heap_system.h"
+#include "base/time.h"
+#include "host/real/host_internal.h"
+
+static const int64_t STALE_NS_MAX = MARKER_INTERVAL_MS * NS_PER_MS; /* behind a round that is no point */
+
+const struct revival_memory backup_memory = {host_make_heap, heap_destroy_system};
+
+/* ---- one group's way through a chapter ---- */
+
+struct reading {
+    const struct chapter *chapter;
+    struct span records, deliveries; /* that are left */
+    uint32_t group;
+    struct revival *revival; /* NULL: the chapter has not come to the group */
+    int64_t saved_ns;        /* the first one */
+    uint64_t told_ns;
+};
+
+static struct reading reading_of(const struct chapter *chapter, uint32_t group)
+{
+    return (struct reading){.chapter = chapter, .records = chapter->bytes, .group = group, .told_ns = uv_hrtime()};
+}
+
+static void require(const struct reading *reading, const char *failure)
+{
+    if (failure != NULL)
+        moving_fail("group %s cannot be restored: %s", revival_status(reading->revival).origin->name, failure);
+}
+
+static void take_record(struct reading *reading, const struct archive_record *record)
+{
+    struct archive_base base;
+    if (record->kind == ARCHIVE_GROUP && archive_base_decode(record->body, &base))
+        moving_require_memory((reading->revival = revival_create(&base, &backup_memory)) != NULL);
+    else if (record->kind == ARCHIVE_STATE)
+        require(reading, revival_load(reading->revival, span_of(record->body.data + 8, record->body.size - 8)));
+    else if (record->kind == ARCHIVE_DELIVERIES)
+        reading->deliveries = record->body;
+    else if (record->kind == ARCHIVE_SAVED && reading->saved_ns == 0)
+        reading->saved_ns = (int64_t)load_u64(record->body.data);
+    if (reading->revival == NULL || uv_hrtime() - reading->told_ns < NS_PER_S)
+        return;
+    size_t size = reading->chapter->bytes.size;
+    fprintf(stderr, "group %s: at %zu of %zu MiB\n", revival_status(reading->revival).origin->name,
+            (size - reading->records.size) >> 20, size >> 20);
+    reading->told_ns = uv_hrtime();
+}
+
+static bool next_delivery(struct reading *reading, struct stream_delivery *out)
+{
+    struct archive_record record;
+    while (reading->deliveries.size == 0 && archive_next(&reading->records, &record))
+        if (record.group == reading->group)
+            take_record(reading, &record);
+    return stream_next(&reading->deliveries, out);
+}
+
+/* ---- candidates ---- */
+
+/* A round of markers; or a stretch in which the first group is alone, with its last point. */
+struct candidate {
+    uint64_t round; /* of a stretch: the one before */
+    bool alone;
+    uint32_t missing; /* groups in which it is not known to be whole */
+    int64_t from_ns;
+    struct point point;
+};
+
+struct candidates {
+    struct candidate *list;
+    uint32_t count, capacity;
+};
+
+static struct candidate *add_candidate(struct candidates *all, uint64_t round, int64_t time_ns)
+{
+    struct candidate *new = array_push(moving_heap(), &all->list, &all->count, &all->capacity);
+    moving_require_memory(new != NULL);
+    *new = (struct candidate){.round = round, .from_ns = time_ns, .point = {time_ns, .count = 1}};
+    return new;
+}
+
+static void note_first(struct candidates *all, const struct revival_status *status, int64_t time_ns)
+{
+    const struct directory *directory = status->directory;
+    struct candidate *last = all->count > 0 ? &all->list[all->count - 1] : NULL;
+    bool open = status->marker.phase == MARKER_OPEN, alone = !open && !directory_needs_markers(directory);
+    if (alone) {
+        if (last == NULL || !last->alone)
+            last = add_candidate(all, status->marker.round, time_ns);
+        last->alone = true;
+        last->point.time_ns = time_ns;
+        last->point.groups[0].index = status->index;
+    } else if (open && (last == NULL || last->round != status->marker.round)) {
+        last = add_candidate(all, status->marker.round, status->marker.time_ns);
+        for (uint32_t i = 0; i < directory->count; i++)
+            if (group_has_stream(&directory->groups[i]))
+                last->point.groups[last->point.count++].group = directory->groups[i].number;
+        last->missing = last->point.count;
+    }
+}
+
+/* Rounds ascend in every group, so `*at` only moves on. */
+static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, const struct marker *marker)
+{
+    while (*at < all->count && all->list[*at].round < marker->round)
+        ++*at;
+    if (*at == all->count || all->list[*at].round != marker->round || all->list[*at].alone)
+        return;
+    struct candidate *candidate = &all->list[(*at)++];
+    for (uint32_t i = 0; i < candidate->point.count; i++) {
+        if (candidate->point.groups[i].group != group)
+            continue;
+        candidate->point.groups[i].index = marker->index;
+        candidate->missing--;
+        if (marker->time_ns > candidate->point.time_ns)
+            candidate->point.time_ns = marker->time_ns;
+    }
+}
+
+/* A checkpoint bears no time; it was the state when the next delivery came, or when it was saved. */
+static struct revival *survey_group(const struct chapter *chapter, uint32_t group, int64_t until_ns,
+                                    struct candidates *all)
+{
+    struct reading reading = reading_of(chapter, group);
+    struct stream_delivery delivery = {0};
+    bool more = next_delivery(&reading, &delivery);
+    struct revival_status status = revival_status(reading.revival);
+    uint64_t base = status.index;
+    uint32_t at = 0;
+    int64_t time_ns = more && (reading.saved_ns == 0 || delivery.time_ns < reading.saved_ns) ? delivery.time_ns
+                                                                                             : reading.saved_ns;
+    for (;; more = next_delivery(&reading, &delivery)) {
+        if (group == 0 && time_ns <= until_ns && time_ns > 0)
+            note_first(all, &status, time_ns);
+        if (!more || (delivery.time_ns > until_ns && status.marker.phase != MARKER_OPEN))
+            return reading.revival;
+        require(&reading, revival_apply(reading.revival, &delivery));
+        status = revival_status(reading.revival);
+        time_ns = delivery.time_ns;
+        if (marker_is_whole(&status.marker) && status.marker.index >= base)
+            note_whole(all, &at, group, &status.marker);
+    }
+}
+
+/* ---- points ---- */
+
+static void add_period(struct survey *survey, int64_t from_ns, int64_t to_ns)
+{
+    if (survey->period_count > 0 && survey->periods[survey->period_count - 1].to_ns >= from_ns)
+        survey->periods[survey->period_count - 1].to_ns = to_ns;
+    else
+        moving_require_memory(array_append(moving_heap(), &survey->periods, &survey->period_count,
+                                           &survey->period_capacity, (struct period){from_ns, to_ns}));
+}
+
+/* A write is followed by a round within a second. So a point stands until the next round, whenever that is. */
+static void choose(const struct candidates *all, int64_t saved_ns, int64_t until_ns, struct survey *out)
+{
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct candidate *candidate = &all->list[i];
+        if (candidate->missing > 0 || candidate->point.time_ns > until_ns)
+            continue;
+        int64_t to_ns = i + 1 < all->count ? candidate[1].from_ns + STALE_NS_MAX : saved_ns;
+        to_ns = to_ns < saved_ns ? to_ns : saved_ns;
+        out->last = candidate->point;
+        add_period(out, candidate->alone ? candidate->from_ns : out->last.time_ns,
+                   to_ns > out->last.time_ns ? to_ns : out->last.time_ns);
+    }
+}
+
+void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out)
+{
+    struct candidates all = {0};
+    struct archive_record record;
+    struct revival *revival = NULL;
+    *out = (struct survey){0};
+    for (struct span rest = chapter->bytes; archive_next(&rest, &record);) {
+        if (record.kind != ARCHIVE_GROUP)
+            continue;
+        revival_free(revival);
+        revival = survey_group(chapter, record.group, until_ns, &all);
+    }
+    choose(&all, chapter->saved_ns, until_ns, out);
+    heap_free(moving_heap(), all.list);
+    struct revival_status status = revival_status(revival);
+    if (out->last.count > 0 && status.origin->group == 0 && status.index == out->last.groups[0].index)
+        out->first = revival;
+    else
+        revival_free(revival);
+}
+
+struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place)
+{
+    const struct point_group *wanted = &survey->last.groups[place];
+    struct reading reading = reading_of(chapter, wanted->group);
+    if (place == 0 && survey->first != NULL)
+        return survey->first;
+    for (struct stream_delivery delivery; next_delivery(&reading, &delivery) && delivery.index <= wanted->index;)
+        require(&reading, revival_apply(reading.revival, &delivery));
+    return reading.revival;
+}

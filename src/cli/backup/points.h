@@ -1,0 +1,41 @@
+/* The points of a backup: the states of all groups that it can restore. They are found by executing it.
+ *
+ * While the first group is alone, each of its deliveries ends in one; else each round of markers that is whole in all
+ * groups (node/backup/marker.h). The point for a time is the last that holds nothing later. */
+#ifndef LOCKSTEP_CLI_BACKUP_POINTS_H
+#define LOCKSTEP_CLI_BACKUP_POINTS_H
+
+#include "cli/backup/backup_file.h"
+#include "node/backup/revival.h"
+
+extern const struct revival_memory backup_memory;
+
+struct point_group {
+    uint32_t group;
+    uint64_t index;
+};
+
+struct point {
+    int64_t time_ns;
+    uint32_t count; /* 0: there is no point */
+    struct point_group groups[1 + DIRECTORY_GROUPS_MAX];
+};
+
+/* Times for which there is a point that lacks at most the two seconds before. */
+struct period {
+    int64_t from_ns, to_ns;
+};
+
+struct survey {
+    struct point last;
+    struct period *periods; /* ascending */
+    uint32_t period_count, period_capacity;
+    struct revival *first; /* at `last`, if it happens to stand there; else NULL */
+};
+
+/* Executes a chapter up to that time, a group at a time. */
+void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out);
+/* The state of the place-th group of the survey's last point, which the caller frees. */
+struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place);
+
+#endif
