@@ -172,7 +172,7 @@ def with_aclfile(node, port, file):
     admin.expect("ACL SAVE", "OK").expect("ACL SETUSER more", "OK").expect("ACL LOAD", "OK").expect("ACL LIST", users)
     app.expect("GET a", None)
     assert file.read_text().splitlines() == users
-    for wrong, cause in [("user a\nuser a", ":2: Duplicate user"), ("user a on hush", ":1: rule 2: Syntax"),
+    for wrong, cause in [("user a\nuser a", "Duplicate user 'a'"), ("user a on hush", ":1: rule 2: Syntax"),
                          ("hush", ":1: a line is"), ("user a +gte", "+gte: Unknown"), ("user a (+get", "Unmatched")]:
         file.write_text(wrong)
         admin.expect("ACL LOAD", "-" + cause).expect("ACL LIST", users)

@@ -1,4 +1,7 @@
 /* Lines "user NAME rule…": of the aclfile, of the configuration, of ACL LIST (rights.h). */
+#include <stdlib.h>
+
+#include "base/array.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 
@@ -65,38 +68,51 @@ static bool fail(struct text *why, const char *sentence)
     return false;
 }
 
-/* Where the name stands in a list, or belongs. */
-static bool list_find(struct span list, struct span wanted, size_t *at)
-{
-    *at = 0;
-    for (struct span rest = list, name, text; users_next(&rest, &name, &text); *at = list.size - rest.size)
-        if (span_compare(name, wanted) >= 0)
-            return span_equal(name, wanted);
-    return false;
-}
-
+/* In any order, until list_finish. */
 static bool list_add(struct buffer *list, struct span name, struct span text, struct text *why)
 {
-    size_t at, size = users_listed_size(name, text), end = list->size + size;
-    if (list_find(buffer_span(list), name, &at)) {
-        text_add(why, "Duplicate user '");
-        user_quote(why, name);
-        return fail(why, "': all its rules belong on one line");
+    if (list->size + users_listed_size(name, text) > USERS_BYTES_MAX)
+        return fail(why, USERS_TOO_LARGE);
+    return users_append(list, name, text) || fail(why, "no memory is left");
+}
+
+static int by_name(const void *one, const void *other)
+{
+    return span_compare(((const struct item *)one)->key, ((const struct item *)other)->key);
+}
+
+static bool add_sorted(struct buffer *list, struct item *users, size_t count, struct text *why)
+{
+    qsort(users, count, sizeof *users, by_name);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && span_equal(users[i - 1].key, users[i].key)) {
+            text_add(why, "Duplicate user '");
+            user_quote(why, users[i].key);
+            return fail(why, "': all its rules belong on one line");
+        }
+        if (!list_add(list, users[i].key, users[i].value, why))
+            return false;
     }
-    if (end > USERS_BYTES_MAX || !buffer_reserve(list, size + 1))
-        return fail(why, end > USERS_BYTES_MAX ? USERS_TOO_LARGE : "no memory is left");
-    memmove(list->data + at + size, list->data + at, list->size - at);
-    list->size = at;
-    (void)users_append(list, name, text);
-    list->size = end;
     return true;
 }
 
+/* Sorts it, and adds "default" if that is missing. */
 static bool list_finish(struct buffer *list, struct text *why)
 {
-    size_t at;
-    return list_find(buffer_span(list), span_string(USER_DEFAULT), &at) ||
-           list_add(list, span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT), why);
+    struct buffer unsorted = *list;
+    struct item usual = {span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT)}, *users = NULL, user;
+    uint32_t count = 0, capacity = 0;
+    bool good = true, has_default = false;
+    for (struct span rest = buffer_span(list); good && users_next(&rest, &user.key, &user.value);) {
+        has_default |= span_equal(user.key, usual.key);
+        good = array_append(list->heap, &users, &count, &capacity, user);
+    }
+    good = good && (has_default || array_append(list->heap, &users, &count, &capacity, usual));
+    buffer_init(list, unsorted.heap);
+    good = good ? add_sorted(list, users, count, why) : fail(why, "no memory is left");
+    heap_free(list->heap, users);
+    buffer_free(&unsorted);
+    return good;
 }
 
 /* A wrong word may be a password, so only one that names commands is repeated. */
@@ -180,6 +196,8 @@ static bool lines_read(struct front *front, struct span text, struct buffer *lis
         if (!line_read(front, line, spaces, list, why))
             return false;
     }
+    why->length = begin;
+    text_add(why, ": ");
     return list_finish(list, why);
 }
 
