@@ -173,7 +173,8 @@ def with_aclfile(node, port, file):
     app.expect("GET a", None)
     assert file.read_text().splitlines() == users
     for wrong, cause in [("user a\nuser a", "Duplicate user 'a'"), ("user a on hush", ":1: rule 2: Syntax"),
-                         ("hush", ":1: a line is"), ("user a +gte", "+gte: Unknown"), ("user a (+get", "Unmatched")]:
+                         ("hush", ":1: a line is"), ("user a +gte", "+gte: Unknown"), ("user a (+get", "Unmatched"),
+                         ("", "names no user")]:
         file.write_text(wrong)
         admin.expect("ACL LOAD", "-" + cause).expect("ACL LIST", users)
     file.write_text("\n".join(users))

@@ -162,7 +162,7 @@ const char *rule_check_command(struct span rule);
 
 /* Appends "user NAME rules…". */
 void rights_print_user(struct buffer *out, struct span name, struct span text);
-/* Reads the aclfile into an empty list. False: `why` has a sentence. */
+/* Reads the aclfile into an empty list, which stays so if it names nobody. False: `why` has a sentence. */
 bool rights_file_read(struct front *front, struct buffer *list, struct text *why);
 #define RIGHTS_NO_FILE "ERR This instance is not configured to use an ACL file. Start the node with --aclfile FILE"
 

@@ -76,6 +76,8 @@ static bool load_encode(struct front *front, struct buffer *read, struct buffer 
     if (has_file && !rights_file_read(front, read, error))
         return fail(error, ". No user was changed");
     struct span list = buffer_span(has_file ? read : &front->rights.named);
+    if (list.size == 0)
+        return fail(error, "it names no user, and would open the cluster to everybody. No user was changed");
     return front_compose(out, OP_USERS_LOAD, &list, 1) || fail(error, NO_MEMORY);
 }
 

@@ -198,7 +198,7 @@ static bool lines_read(struct front *front, struct span text, struct buffer *lis
     }
     why->length = begin;
     text_add(why, ": ");
-    return list_finish(list, why);
+    return list->size == 0 || list_finish(list, why);
 }
 
 bool rights_file_read(struct front *front, struct buffer *list, struct text *why)
@@ -231,7 +231,7 @@ bool front_users_begin(struct front *front, bool overwrite, char *why, size_t wh
     if (front->options.acl_file != NULL && !rights_file_read(front, &rights->named, &line))
         return false;
     if (rights->named.size == 0)
-        return !overwrite || fail(&line, "--acl-overwrite needs --aclfile, or `user` lines in the configuration");
+        return !overwrite || fail(&line, "--acl-overwrite needs `user` lines, in the aclfile or the configuration");
     rights->overwrites = overwrite;
     return list_finish(&rights->named, &line) &&
            (rights_adopt(front, 0, (struct span){0}) || fail(&line, "no memory is left for the users"));
