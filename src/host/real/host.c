@@ -402,10 +402,13 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     struct roster roster;
     uint32_t nodes = host->members.count;
     if (node_roster(host->node, 0, &roster))
-        nodes = roster.seat_count + (!options->gateway && roster_place(&roster, options->id) < 0);
+        nodes = roster.seat_count;
     if (options->gateway)
         report(&host->report, REPORT_NOTICE, "gateway %u of %u nodes has started, incarnation %" PRIu64 ", data in %s",
                options->id, nodes, node_incarnation(host->node), options->data);
+    else if (host->joins)
+        report(&host->report, REPORT_NOTICE, "node %u has started, incarnation %" PRIu64 ", data in %s", options->id,
+               node_incarnation(host->node), options->data);
     else
         report(&host->report, REPORT_NOTICE, "node %u of %u has started, incarnation %" PRIu64 ", data in %s",
                options->id, nodes, node_incarnation(host->node), options->data);

@@ -71,6 +71,7 @@ static void peer_move(struct peer *peer, const char *address)
     peer->address = copy;
     peer->known[0] = '\0';
     peer->dialled = peer->transport->client || peer->transport->self > peer->node;
+    peer->dial_at_ns = 0;
     peer_dial_in_turn(peer);
 }
 
