@@ -255,7 +255,7 @@ def on_all_addresses(root):
         near, other = (brackets.format(host) for host in hosts)
         peers = f"1={near}:{port + 3},2={near}:{port + 4},3={other}:{port + 5}"
         nodes = [
-            Node(root, f"all-{wildcard}-{n}", n, port + n - 1, "--peers", peers, "--protected-mode", "no",
+            Node(root, f"all-{hosts[0]}-{n}", n, port + n - 1, "--peers", peers, "--protected-mode", "no",
                  host=wildcard) for n in (1, 2, 3)]
         for node in nodes:
             node.serves(hosts[0])
