@@ -92,6 +92,9 @@ struct pbft_slot *pbft_slot(struct pbft *self, uint64_t number)
     if (number <= self->stable.number || number - self->stable.number > self->window)
         return NULL; /* PBFT-6 */
     struct pbft_slot *slot = &self->slots[number % self->window];
+    for (; self->slots + self->slots_made <= slot; self->slots_made++)
+        self->slots[self->slots_made] =
+            (struct pbft_slot){.says = self->sayings + self->slots_made * self->member_count};
     if (slot->number == number)
         return slot;
     self->top = number > self->top ? number : self->top;
@@ -106,7 +109,7 @@ const struct pbft_slot *pbft_slot_known(const struct pbft *self, uint64_t number
     if (number <= self->stable.number || number - self->stable.number > self->window)
         return NULL;
     const struct pbft_slot *slot = &self->slots[number % self->window];
-    return slot->number == number ? slot : NULL;
+    return slot < self->slots + self->slots_made && slot->number == number ? slot : NULL;
 }
 
 struct pbft_vote pbft_vote_of(uint64_t view, uint64_t number, const struct pbft_value *value)
@@ -347,9 +350,8 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->mark_count = 1; /* the state before all commands, which everybody has */
     self->deadline_ns = INT64_MAX;
     make_peers(self, heap);
-    self->slots = take(heap, self->window * sizeof *self->slots);
-    for (uint64_t i = 0; i < self->window; i++)
-        self->slots[i].says = reserve(heap, self->member_count * sizeof(struct pbft_saying));
+    self->slots = reserve(heap, self->window * sizeof *self->slots);
+    self->sayings = reserve(heap, self->window * self->member_count * sizeof *self->sayings);
     self->known_each = (uint32_t)known_each(spec);
     self->known = reserve(heap, rooms(spec) * self->known_each * sizeof *self->known);
     self->known_free = take(heap, rooms(spec) * sizeof *self->known_free);

@@ -35,7 +35,7 @@ const char *pbft_check(void *member)
     if (!self->started)
         return NULL;
     const char *broken = self->broken != NULL ? self->broken : check_step(self);
-    for (uint64_t i = 0; i < self->window && broken == NULL; i++)
+    for (uint64_t i = 0; i < self->slots_made && broken == NULL; i++)
         broken = check_slot(self, &self->slots[i]);
     if (broken == NULL && self->mark_count == 0)
         broken = "PBFT-6 the low water mark has no checkpoint";

@@ -188,6 +188,8 @@ struct pbft {
     uint64_t told_view; /* VIEW */
     uint64_t next;      /* primary: the number that its next proposal gets */
     struct pbft_slot *slots; /* window entries, at number % window */
+    uint64_t slots_made;     /* the rest is untouched: clients wait while a successor is created */
+    struct pbft_saying *sayings; /* of all slots */
     uint64_t top;       /* no number above it has a slot */
     uint64_t agreed;    /* when this view began a quorum had executed everything up to here: it needs no votes of it */
     uint64_t unsettled; /* below it, numbers of the window wait for nothing in this view (pbft_agree.c) */

@@ -45,7 +45,7 @@ static void restore_entries(struct pbft *self, const struct pbft_change *change,
 
 static void slots_clear(struct pbft *self)
 {
-    for (uint64_t i = 0; i < self->window; i++)
+    for (uint64_t i = 0; i < self->slots_made; i++)
         self->slots[i].number = 0;
 }
 
@@ -116,7 +116,7 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
         pbft_forget(self, hash_mix(self->seed, start->incarnation));
     }
     self->next = self->stable.number + 1;
-    for (uint64_t i = 0; i < self->window; i++) {
+    for (uint64_t i = 0; i < self->slots_made; i++) {
         struct pbft_slot *slot = &self->slots[i];
         if (slot->number <= self->stable.number || slot->accepted.view != self->view)
             continue;
