@@ -324,10 +324,20 @@ static void make_peers(struct pbft *self, struct heap *heap)
     for (uint32_t i = 0; i < self->member_count; i++) {
         self->peers[i].node = spec->members[i];
         self->peers[i].acks = take(heap, self->member_count * sizeof *self->peers[i].acks);
-        self->peers[i].change.body = reserve(heap, pbft_change_max(spec));
         if (i != self->self_place)
             self->others[others++] = spec->members[i];
     }
+}
+
+/* In one block: the head of each would take a huge page of its own. */
+static void reserve_view_change(struct pbft *self, struct heap *heap)
+{
+    size_t change = pbft_change_max(self->spec), members = self->member_count;
+    self->change_body = reserve(heap, (3 + members) * change + members * (change + 8));
+    self->state_body = self->change_body + change;
+    for (size_t i = 0; i < members; i++)
+        self->peers[i].change.body = self->change_body + (3 + i) * change;
+    self->new_view = self->change_body + (3 + members) * change;
 }
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
@@ -365,10 +375,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     for (uint32_t i = 0; i < self->member_count; i++)
         self->clients[i].node = spec->members[i];
     self->looks = take(heap, PBFT_LOOKS_MAX * sizeof *self->looks);
-    size_t change = pbft_change_max(spec);
-    self->change_body = reserve(heap, change);
-    self->state_body = reserve(heap, 2 * change);
-    self->new_view = reserve(heap, self->member_count * (change + 8));
+    reserve_view_change(self, heap);
     return self;
 }
 
