@@ -14,7 +14,8 @@ static bool owes_answers(const struct real_host *host)
     struct node_group_status status;
     if (host->hands_over)
         return !handover_rests(host->front);
-    return node_group_status(host->node, host->spec.group, &status) &&
+    /* The node asks for things itself too, which nobody waits for. */
+    return front_counters(host->front)->clients > 0 && node_group_status(host->node, host->spec.group, &status) &&
            status.pending_updates + status.pending_reads > 0;
 }
 

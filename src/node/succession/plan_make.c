@@ -198,7 +198,16 @@ bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cooki
            say(member, &roster, cookie, why);
 }
 
-/* To whoever has stored most, if the others are a quorum without this node. */
+static bool others_are_a_quorum(const struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    uint32_t up = 0;
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        up += spec->members[i] != spec->self && node_reaches(member->node, spec->members[i]);
+    return up >= member_quorum(member);
+}
+
+/* To whoever has stored most. */
 static bool plan_transfer(struct member *member)
 {
     struct member_plan plan = {.group = member->spec->group, .k = PLAN_K_KEPT};
@@ -208,15 +217,14 @@ static bool plan_transfer(struct member *member)
     if (spec_proven(member->spec) || !open_roster(member, &roster, why) || roster_list(&roster, SEAT_PLANNED, NULL) > 0)
         return false;
     uint64_t most = 0;
-    uint32_t up = 0;
     for (uint32_t place = 0; node_member_progress(member->node, plan.group, place, &progress); place++) {
-        if (!node_reaches(member->node, progress.node) || (up++ > 0 && progress.stored_index <= most))
+        if (!node_reaches(member->node, progress.node) || (plan.first != 0 && progress.stored_index <= most))
             continue;
         most = progress.stored_index;
         plan.first = progress.node;
     }
     plan.member_count = roster_list(&roster, SEAT_MEMBER, plan.members);
-    return up >= member_quorum(member) && node_plan(member->node, &plan, NODE_COOKIE_OWN, why);
+    return plan.first != 0 && node_plan(member->node, &plan, NODE_COOKIE_OWN, why);
 }
 
 bool node_step_down(struct node *node)
@@ -224,6 +232,8 @@ bool node_step_down(struct node *node)
     bool under_way = false;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
+        if (!others_are_a_quorum(member)) /* they may be stopping too */
+            continue;
         bool leads = member->orderer == node->options->id;
         if (leads && !member->succession.steps_down)
             member->succession.steps_down = plan_transfer(member);
