@@ -248,6 +248,7 @@ def probes_and_a_new_process(cluster):
     cluster.count_at(node)
     cluster.do("member", "remove", 2)
     until("not ready", lambda: "leaves its cluster" in readiness(http_port))
+    assert "node 2 stays in group default for 1 of" in cluster.do("member", "list")
     cluster.nodes[2] = Process(node.log, *node.arguments)
     cluster.processes.append(cluster.nodes[2].start("--take-over"))
     assert node.process.wait(40) == 0

@@ -145,9 +145,8 @@ static bool see_off(struct pursuit *pursuit, const struct wish *wish)
         if (!dismiss(pursuit, node))
             return false;
         const struct member_view *view = census_view_of(&pursuit->census, node);
-        if (view != NULL && view->groups[0].stays_for > 0)
-            printf("node %u is removed, and ends when its clients have gone (%u now)\n", node,
-                   view->groups[0].stays_for);
+        if (view != NULL)
+            printf("node %u is removed, and ends when its clients have gone\n", node);
         else
             printf("node %u is removed\n", node);
     }

@@ -32,6 +32,10 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
                node_set_print(&leader, texts[0]), node_set_print(&group->members, texts[1]),
                node_set_print(&group->planned, texts[2]), node_set_print(&group->leaving, texts[3]));
     }
+    for (view = pursuit->census.views; view < pursuit->census.views + pursuit->census.count; view++)
+        for (group = view->groups; group < view->groups + view->group_count; group++)
+            if (group->stays_for > 0)
+                printf("node %u stays in group %s for %u of its clients\n", view->node, group->name, group->stays_for);
 }
 
 static json_t *set_json(const struct node_set *set)

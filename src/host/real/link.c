@@ -379,8 +379,10 @@ static void refused_there(struct link *link, enum refusal refusal, const char *w
                  "the cluster, with what `lockstep keys show` prints where there are keys", link->peer->node,
                  link->address, transport->self, transport->self);
     else
-        snprintf(sentence, sizeof sentence, "node %u at %s refuses this node, because %u is none of its peers; compare "
-                 "--peers on both", link->peer->node, link->address, transport->self);
+        snprintf(sentence, sizeof sentence,
+                 "node %u at %s refuses this node, because %u is none of its peers; compare "
+                 "--peers on both. A new node, or one that was removed, needs --join and no --id",
+                 link->peer->node, link->address, transport->self);
     link_fail(link, sentence);
 }
 
