@@ -30,8 +30,8 @@ struct complaint {
 };
 
 struct rosters_followed {
-    bool known;
-    uint64_t changes; /* node_roster_changes */
+    bool known, planned; /* planned: in any group here */
+    uint64_t changes;    /* node_roster_changes */
     uint32_t count;
     struct roster_told { /* to the log */
         uint32_t group, instance, flags;
@@ -59,6 +59,7 @@ struct real_host {
     struct joining joining;
     int64_t note_members_ns; /* of a gateway: when; 0: nothing has changed */
     struct rosters_followed rosters;
+    int64_t small_pages_ns;                      /* until then the node gets no huge pages; 0: it does */
     char peer_address[MEMBERS_ADDRESS_SIZE_MAX]; /* that other nodes are to dial; "": there is none */
     uint32_t peer_ids[MEMBERS_MAX];
     uint32_t client_ids[DIRECTORY_CLIENTS_MAX]; /* known from the start */

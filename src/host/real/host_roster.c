@@ -1,6 +1,7 @@
 /* The host follows the rosters (host_internal.h): addresses, keys, the port for nodes, and what the log is told. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "base/error.h"
 #include "host/real/clock.h"
@@ -61,6 +62,19 @@ static void follow_first(struct real_host *host, const struct roster *roster)
                host->options.id, why);
 }
 
+/* A new core touches a few bytes in each of many megabytes, and clients would wait until a huge page is cleared for
+ * each. So there are none from a plan until shortly after it; the kernel gathers the small ones later. */
+static void choose_pages(struct real_host *host)
+{
+    bool were_small = host->small_pages_ns != 0;
+    if (host->rosters.planned)
+        host->small_pages_ns = clock_monotone_ns() + NS_PER_S;
+    else if (were_small && clock_monotone_ns() > host->small_pages_ns)
+        host->small_pages_ns = 0;
+    if (were_small != (host->small_pages_ns != 0))
+        (void)madvise(host->node_heap, heap_size(host->node_heap), were_small ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+}
+
 /* ---- the log ---- */
 
 static void tell_members(struct real_host *host, const char *name, const struct roster *roster)
@@ -104,6 +118,7 @@ void host_follow_rosters(struct real_host *host)
 {
     if (host->note_members_ns != 0 && (host->stopping != STOP_NONE || clock_monotone_ns() >= host->note_members_ns))
         host_note_members(host);
+    choose_pages(host);
     if (host->rosters.known && host->rosters.changes == node_roster_changes(host->node))
         return;
     struct rosters_followed now = {.known = true, .changes = node_roster_changes(host->node)};
@@ -115,6 +130,7 @@ void host_follow_rosters(struct real_host *host)
             continue;
         if (group == 0)
             follow_first(host, &roster);
+        now.planned |= roster_list(&roster, SEAT_PLANNED, NULL) > 0;
         now.told[now.count++] = tell(host, status.spec, &roster);
     }
     host->rosters = now;
