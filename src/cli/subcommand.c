@@ -244,6 +244,14 @@ static void values_print(const char *value, const char *before, int before_size)
         printf("%.*s%.*s\n", before_size, before, length, word);
 }
 
+/* Of "save|check FILE". */
+static void first_argument_print(const char *arguments)
+{
+    char first[LABEL_SIZE];
+    snprintf(first, sizeof first, "%.*s", (int)strcspn(arguments, " "), arguments);
+    values_print(first, "", 0);
+}
+
 void subcommand_complete(const struct subcommand *command, int argc, char **argv)
 {
     const char *last = argv[argc - 1], *before = argc > 2 ? argv[argc - 2] : "";
@@ -254,7 +262,7 @@ void subcommand_complete(const struct subcommand *command, int argc, char **argv
     if (option != NULL && !stands_alone(option) && (joined || strchr(name, '=') == NULL))
         values_print(option->value, last, joined ? size + 1 : 0);
     else if (last[0] != '-' && command->argument != NULL)
-        values_print(command->argument, "", 0);
+        first_argument_print(command->argument);
     for (option = command->options; last[0] == '-' && !joined && !is_end(option); option++)
         if (subcommand_takes(command, option))
             printf("-%s%s%.1s\t%.*s\n", option->name != NULL ? "-" : "", option->name != NULL ? option->name : "",
