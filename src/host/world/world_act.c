@@ -163,7 +163,6 @@ static bool do_now(struct world *world, const struct plan_item *item)
         return forget(world, item);
     case PLAN_ADMIT:
     case PLAN_MEMBERS:
-    case PLAN_LET_GO:
         return operator_do(world, item);
     case PLAN_BIRTH:
         return birth_begin(world, item);

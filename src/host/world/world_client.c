@@ -165,6 +165,11 @@ static void draw_act(struct world *world, struct client *client)
     client->random = world_dice(world->options.seed, purpose, client->number, ++client->acts);
 }
 
+static bool is_shunned(const struct world *world, uint32_t place)
+{
+    return process_is_shunned(&world->processes[place]) || (world->healed && operator_dismisses(world, place));
+}
+
 /* Any gateway; or any member, where there is none. */
 static uint32_t draw_place(struct world *world, struct client *client)
 {
@@ -172,7 +177,7 @@ static uint32_t draw_place(struct world *world, struct client *client)
     if (gateways > 0)
         return world->member_count + (uint32_t)random_below(&client->random, gateways);
     uint32_t place = (uint32_t)random_below(&client->random, world->node_count);
-    for (uint32_t i = 0; i < world->node_count && process_is_shunned(&world->processes[place]); i++)
+    for (uint32_t i = 0; i < world->node_count && is_shunned(world, place); i++)
         place = (place + 1) % world->node_count;
     return place;
 }
@@ -188,7 +193,7 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
         return;
     }
     bool leaves = random_chance(&client->random, 1, LEAVE_ONE_IN);
-    if (client->wire != NULL && (leaves || process_is_shunned(&world->processes[client->wire->place])))
+    if (client->wire != NULL && (leaves || is_shunned(world, client->wire->place)))
         leave(world, client);
     uint32_t place = draw_place(world, client);
     if (client->wire != NULL)

@@ -1,13 +1,13 @@
 /* An operator who keeps changing the members, in runs where only some nodes found the group (world_options.founders).
  *
- * He admits the others, names any of them as members, never fewer than there were founders, hands the lead on, and lets
- * some go who were left out. He looks at no fault: what is unwise the nodes must refuse. No more nodes are faulty at
+ * It admits the others, names any of them as members, never fewer than there were founders, and hands the lead on.
+ * It looks at no fault: what is unwise the nodes must refuse. No more nodes are faulty at
  * once than the founders mask, and some are struck in the very moment in which they change instances. */
 #include "base/time.h"
 #include "host/world/world_state.h"
 #include "node/node_members.h"
 
-enum { STRUCK_ONE_IN = 8, LET_GO_ONE_IN = 12 };
+enum { STRUCK_ONE_IN = 8 };
 #define COOKIE_OF_NOBODY ((uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT)
 
 static uint64_t bit(uint32_t id)
@@ -75,9 +75,7 @@ bool operator_do(struct world *world, const struct plan_item *item)
             process_crash(process, 0, 0); /* it is started with what the cluster is now */
             continue;
         }
-        if (item->kind == PLAN_LET_GO && process->id == item->node)
-            node_let_go(process->node, WORLD_GROUP);
-        else if (item->kind != PLAN_LET_GO && node_member(process->node, WORLD_GROUP) != NULL)
+        if (node_member(process->node, WORLD_GROUP) != NULL)
             ask(process, item);
         process_wake(process, world->now_ns);
     }
@@ -97,9 +95,6 @@ void operator_draw(struct world *world)
     if (roster.highest < world->member_count && random_chance(random, 1, 3)) {
         item.kind = PLAN_ADMIT;
         item.node = roster.highest + 1;
-    } else if (roster_has(&roster, any, SEAT_LEAVES) && random_chance(random, 1, LET_GO_ONE_IN)) {
-        item.kind = PLAN_LET_GO;
-        item.node = any;
     } else {
         int64_t count = random_between(random, world->options.founders, roster.seat_count);
         item.amount = random_chance(random, 1, 2) ? any : 0;
@@ -146,6 +141,12 @@ bool operator_seats(const struct world *world, uint32_t place)
 {
     struct roster roster;
     return world->options.founders == 0 || (newest_roster(world, &roster) && roster_place(&roster, place + 1) >= 0);
+}
+
+bool operator_dismisses(const struct world *world, uint32_t place)
+{
+    struct roster roster;
+    return world->options.founders > 0 && newest_roster(world, &roster) && roster_has(&roster, place + 1, SEAT_LEAVES);
 }
 
 bool operator_needs(const struct world *world, uint32_t place)

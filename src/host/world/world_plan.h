@@ -82,7 +82,6 @@
     /* the operator */ \
     X(ADMIT, "admit", "node", "a node that is no founder gets a seat, and learns") \
     X(MEMBERS, "members", "set amount", "these are to be the members, and node amount is to lead, if not 0") \
-    X(LET_GO, "let-go", "node", "a node that was left out needs to serve its clients no longer") \
     /* clients */                                                                                                      \
     X(REQUEST, "request", "client node text", "the client asks the node: text is the command's words, separated by"    \
       " one blank; client is counted from 0")                                                                         \

@@ -134,7 +134,8 @@ bool process_is_shunned(const struct process *process)
 {
     const struct world *world = process->world;
     return world->healed && (process->turned || (world->acts.dead >> process->place & 1) != 0 ||
-                             acts_full_for_good(world, process->place) || !operator_seats(world, process->place));
+                             acts_full_for_good(world, process->place) ||
+                             (!process_is_gateway(process) && !operator_seats(world, process->place)));
 }
 
 const struct group_spec *process_spec(const struct process *process)
@@ -475,6 +476,8 @@ static void fail_process(struct process *process)
     trace_mark(world, process, WORLD_MARK_FAULT, "stops itself: %s", node_failure(process->node));
     bool excused = process->disk.manner.unreadable_permille > 0 || process->disk.medium.ill || process->turned;
     excused |= node_begins_anew(process->node) && !process->whole; /* it has lost something, and found out */
+    if (node_begins_anew(process->node) && node_member(process->node, WORLD_GROUP) == NULL)
+        process->past.unnoticed = false; /* of a member its next START tells */
     process->removed = node_is_removed(process->node);
     if (!excused && !process->removed)
         world_fail(world, "STOP", "node %u stopped itself: %s", process->id, node_failure(process->node));

@@ -435,6 +435,8 @@ void operator_stepped(struct process *process, const struct event *event);
 /* Has that node a seat; is it a member, or to be one? All are, where nothing changes. */
 bool operator_seats(const struct world *world, uint32_t place);
 bool operator_needs(const struct world *world, uint32_t place);
+/* Is it to leave, so that it takes no new clients? */
+bool operator_dismisses(const struct world *world, uint32_t place);
 void operator_end(struct world *world);
 
 /* ---- world_time.c: what time it is for the group ---- */
