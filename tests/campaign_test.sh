@@ -19,6 +19,10 @@ jobs=$(nproc)
 "$program" sim raft --workload all --seeds 1..30 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --workload all --seeds 51..80 --jobs "$jobs"
 "$program" sim pbft --nodes 4 --workload all --seeds 1..8 --jobs "$jobs"
+"$program" sim raft --nodes 6 --founders 3 --seeds 1..120 --jobs "$jobs"
+"$program" sim paxos --nodes 5 --founders 3 --gateways 1 --seeds 201..260 --jobs "$jobs"
+"$program" sim pbft --nodes 6 --founders 4 --seeds 1..16 --jobs "$jobs"
+"$program" sim raft --nodes 5 --founders 3 --workload all --seeds 1..10 --jobs "$jobs"
 out=$("$program" sim raft --workload all --break sessions-not-kept --seeds 1..5) && exit 1
 echo "$out" | grep -q DIGEST || { echo "campaign: $out" >&2 && exit 1; }
 # The bound on faults is tight: with as many dead as the card says the others go on, with one more they stand still; and

@@ -1,0 +1,21 @@
+-- A group changes its members by stopping, and a new one goes on from its state (Lamport, Malkhi and Zhou, "Stoppable
+-- Paxos", 2008). S4 is filled first. S1, which leads and is left out, dies as soon as the successor has a leader: each
+-- command has executed once, and S2 and S4 are a majority, which they would not have been before.
+scenario "the leader is replaced by a new node: the successor goes on from its state"
+
+group { protocol = "raft", nodes = 4, founders = 3 }
+
+wait "S3 has commit=1"
+ask("S1", "INCR n"):answers "1"
+admit("S4")
+wait "500ms"
+ask("S4", "INCR n"):answers "2"
+
+members({ 2, 3, 4 }, 4)
+local meanwhile = ask("S2", "INCR n")
+wait "S4 leads with term=1"
+crash("S1")
+meanwhile:answers "3"
+
+crash("S3")
+ask("S2", "INCR n"):answers "4"
