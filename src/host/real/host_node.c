@@ -426,6 +426,10 @@ static int find_tag(const struct real_host *host, uint64_t *tag, char *why, size
     uint64_t stored = *tag;
     (void)node_stored_tag(real_disk_door(host->disk), heap, &stored); /* what is wrong the opening of the directory
                                                                          tells */
+    struct identity identity;
+    if (identity_read(real_disk_door(host->disk), heap, &identity) == OK &&
+        strcmp(identity.protocol, host->options.protocol) == 0)
+        *tag = stored; /* a restored cluster has the tag of the former, whose protocol may have been another */
     heap_destroy_system(heap);
     static const char *const protocols[] = {"raft", "paxos", "pbft"};
     for (size_t i = 0; i < sizeof protocols / sizeof protocols[0] && stored != *tag; i++) {
