@@ -36,6 +36,7 @@ struct plot {
     enum marker_ablation ablation;
     uint32_t groups;
     uint32_t hold_ms; /* of more rounds, which are asked for; 0: none are */
+    bool restarts;    /* the third node, which takes its checkpoints while deliveries are held */
     bool kills;       /* two members of the last group */
     int64_t lag_ns;   /* with which the leader of the last group hears that of the first */
     int64_t writes_until_ns;
@@ -158,6 +159,14 @@ static void follow(struct node *node, uint32_t group, const struct backup_offer 
     if (node_backup_deliveries(node, group, revival_status(run.revivals[group]).index, offer->index, &run.bytes) == OK)
         for (struct span rest = buffer_span(&run.bytes); stream_next(&rest, &delivery);)
             apply(group, &delivery);
+    struct node_group_status status;
+    struct revival_status own = revival_status(run.revivals[group]);
+    if (own.index != offer->index || !node_group_status(node, group, &status))
+        return;
+    /* The node may have come here by way of a checkpoint that was taken within a round. */
+    assert_memory_equal(&own.marker, &offer->marker, sizeof own.marker);
+    if (run.plot.ablation == MARKER_ALL_RULES)
+        assert_int_equal(status.items, revival_items(run.revivals[group]));
 }
 
 /* ---- runs ---- */
@@ -176,6 +185,8 @@ static bool attend(struct world *world, struct process *process)
         if (node_backup_offer(process->node, group, &offer) != OK)
             continue;
         follow(process->node, group, &offer);
+        if (offer.marker.phase == MARKER_OPEN && offer.marker.index != 0 && offer.liars == 0 && process->id == 3)
+            node_checkpoint_ask(process->node, group);
         busy |= offer.now_ns - offer.marker.time_ns < 20 * NS_PER_MS;
         if (group == 0 && run.plot.hold_ms > 0 && offer.now_ns - offer.marker.time_ns > 300 * NS_PER_MS &&
             random_chance(&run.random, 1, 8))
@@ -194,6 +205,9 @@ static void rings(void *context, struct world *world, uint64_t number)
     for (uint32_t node = 4; node <= NODES && number == 0 && run.plot.kills; node++)
         world_do(world, &(struct plan_item){
                             .kind = PLAN_CRASH, .at_ns = 4 * NS_PER_S, .duration_ns = PLAN_FOREVER, .node = node});
+    for (int64_t second = 1; second <= 3 && number == 0 && run.plot.restarts; second++)
+        world_do(world, &(struct plan_item){
+                            .kind = PLAN_CRASH, .at_ns = second * NS_PER_S, .duration_ns = NS_PER_MS, .node = 3});
     if (number == 0 && run.plot.lag_ns > 0)
         world_do(world, &(struct plan_item){.kind = PLAN_SLOW_LINK,
                                             .duration_ns = PLAN_FOREVER,
@@ -301,9 +315,19 @@ static void each_rule_is_needed(void **state)
     assert_int_equal(verdict.wrong_points, 0);
     assert_true(verdict.wrong_others > 0); /* rounds that were given up must not count */
     plot.hold_ms = MARKER_HOLD_MS;
-    assert_int_equal(run_calm(3, plot).wrong_points, 0);
     for (plot.ablation = MARKER_NOTHING_HELD; plot.ablation <= MARKER_NOBODY_AWAITED; plot.ablation++)
         assert_true(run_calm(3, plot).wrong_points > 0);
+}
+
+static void what_is_held_is_in_checkpoints(void **state)
+{
+    (void)state;
+    struct verdict verdict = run_calm(4, (struct plot){.groups = GROUPS,
+                                                       .hold_ms = MARKER_HOLD_MS,
+                                                       .restarts = true,
+                                                       .lag_ns = 20 * NS_PER_MS,
+                                                       .writes_until_ns = INT64_MAX});
+    assert_true(verdict.points > 0 && verdict.wrong_points == 0);
 }
 
 static void one_a_second_while_there_are_writes_and_groups(void **state)
@@ -335,6 +359,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(points_hold_all_that_was_seen),
         cmocka_unit_test(each_rule_is_needed),
+        cmocka_unit_test(what_is_held_is_in_checkpoints),
         cmocka_unit_test(one_a_second_while_there_are_writes_and_groups),
         cmocka_unit_test(a_group_that_is_down_delays_the_others_once),
     };

@@ -5,7 +5,7 @@
 
 enum {
     WORD_SIZE = 12,
-    HELD_BYTES_MAX = 16 << 20,
+    HELD_BYTES_MAX = 64 << 20,
     APART_MS_MIN = 100, /* between two rounds, whoever asks for them */
     STORED_SIZE = 52 + 8 * MARKER_MEMBERS_MAX,
 };
