@@ -5,6 +5,7 @@ import datetime
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -140,7 +141,7 @@ def going_back(site):
     site.servers[0].kill()
     until("two of three go on", lambda: works(new + 1))
 
-    stream = subprocess.check_output([PROGRAM, "backup", "save", "-", "-p", str(new + 1)])
+    stream = subprocess.check_output([PROGRAM, "backup", "save", "-", "-p", str(new + 1)], stderr=subprocess.PIPE)
     data = site.folder()
     subprocess.run([PROGRAM, "backup", "restore", "-", "--data", data, "--nodes", "1", "--protocol", "paxos"],
                    input=stream, capture_output=True, check=True)
@@ -342,6 +343,57 @@ def a_lost_majority(site):
     until("the empty group serves", lambda: works(former.port, "far:key"))
 
 
+def members_change(site):
+    port, data = free_ports(2), site.folder()
+
+    def begin(*more):
+        server = site.start("server", "--listen", f"127.0.0.1:{port}", "--data", data + "/node-1", *SMALL, *more)
+        ask(port, "GET", "anything")
+        return server
+
+    def move_on():
+        server = site.start("server", "--listen", f"127.0.0.1:{port + 1}", "--data", data + "/node-2", *SMALL,
+                            "--join", f"127.0.0.1:{port}")
+        ask(port + 1, "GET", "anything")
+        run("member", "replace", "1", "2", "-p", str(port + 1))
+        return server
+
+    first = begin()
+    create_group(port, "a", "raft")
+    ask(port, "SET", "a:early", 1)
+    follower = site.start("backup", "save", site.file, "-p", str(port), "--follow", "--hold", "1s")
+    until("it follows", lambda: follower.said("following"))
+    second = move_on()
+    assert first.process.wait(40) == 0, "a backup keeps no removed node"
+    create_group(port + 1, "b", "paxos")
+    for key in ("a:late", "b:late"):
+        ask(port + 1, "SET", key, 1)
+    follower.signal(signal.SIGTERM)
+    assert follower.process.wait(40) == 0
+    before = digest(port + 1)
+    second.kill()
+    assert digest(site.restored(1)) == before
+
+    survivor, data = data + "/node-2", site.folder()
+    run("recover", survivor, "--former-nodes", "2", "--data", data, "--protocol", "paxos")
+    begin("--protocol", "paxos")
+    move_on()
+    assert digest(port + 1) == before
+
+
+def rights(site):
+    port = site.serve(site.folder())
+    needed = re.search(r"`(\+group.*)`", pathlib.Path(SOURCE, "docs", "backup.md").read_text())[1].split()
+    ask(port, "ACL", "SETUSER", "saver", "on", ">sesame", *needed)
+    ask(port, "ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all", "-@admin")
+    for user, word in [("app", "NOPERM"), ("saver", "saved")]:
+        result = subprocess.run([PROGRAM, "backup", "save", site.file, "-p", str(port), "--user", user], text=True,
+                                capture_output=True, env={**os.environ, "REDISCLI_AUTH": "sesame"}, check=False)
+        assert word in result.stdout + result.stderr, result
+    assert b"sesame" not in pathlib.Path(site.file).read_bytes()
+    assert ask(site.restored(1), "ACL", "LIST") == ask(port, "ACL", "LIST")
+
+
 def tried(test):
     began = time.monotonic()
     with Site() as site:
@@ -354,7 +406,8 @@ def tried(test):
     print(f"{test.__name__}: {time.monotonic() - began:.1f} s", flush=True)
 
 
-TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority]
+TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
+         members_change, rights]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -1,6 +1,7 @@
 /* What `lockstep backup save` asks of a node (node/backup/node_backup.h).
  *
- *     BACKUP.OFFER group               origin; node, liars, checkpoint, index, time, last round, its end if whole
+ *     BACKUP.OFFER group               origin; node, liars, checkpoint, index, time, last round, its end if whole,
+ *                                      changes of rosters
  *     BACKUP.STATE group index offset  a piece
  *     BACKUP.LOG group after last      deliveries; those behind them are kept for a while
  *     BACKUP.MARK round milliseconds   OK, whether that round comes about or not
@@ -10,6 +11,7 @@
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "node/backup/node_backup.h"
+#include "node/node_members.h"
 
 static void refuse(struct buffer *reply, int error)
 {
@@ -34,7 +36,7 @@ static void offer(struct node *node, uint32_t group, struct buffer *reply)
         return;
     }
     const uint64_t numbers[] = {node_id(node),          found.liars,        found.checkpoint_index, found.index,
-                                (uint64_t)found.now_ns, found.marker.round, marker_is_whole(&found.marker) ? found.marker.end : 0};
+                                (uint64_t)found.now_ns, found.marker.round, marker_is_whole(&found.marker) ? found.marker.end : 0, node_roster_changes(node)};
     (void)reply_array(reply, 1 + sizeof numbers / sizeof *numbers);
     (void)reply_bulk(reply, origin_encode(&found.origin, origin));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)

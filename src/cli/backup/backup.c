@@ -49,7 +49,7 @@ static int backup(int argc, char **argv)
     bool saves = count == 2 && strcmp(argv[1], "save") == 0;
     if (!saves && (count != 2 || strcmp(argv[1], "check") != 0))
         subcommand_refuse(&cli_backup, "it takes `save FILE`, `check FILE` or `restore FILE`");
-    moving_begin("backup");
+    moving_begin_small("backup");
     if (saves)
         backup_save(&wish, argv[2]);
     else
@@ -72,8 +72,7 @@ const struct subcommand cli_backup = {
     backup,
     .argument = "save|check|restore FILE",
     .options = options,
-    .about =
-        "  save     writes all that was acknowledged to FILE, or to standard output for -, while clients go on.\n"
-        "           To a FILE that exists it adds what has happened since.\n"
-        "  check    executes FILE, or standard input for -, without a cluster, and lists the times that it has\n"
-        "  restore  is `lockstep restore`"};
+    .about = "  save     writes all that was acknowledged to FILE, or to standard output for -, while clients go on.\n"
+             "           To a FILE that exists it adds what has happened since.\n"
+             "  check    executes FILE, or standard input for -, without a cluster, and lists the times that it has\n"
+             "  restore  is `lockstep restore`"};

@@ -131,7 +131,7 @@ static bool has_gone_back(struct saving *saving, const struct offer *offer)
     const struct archive_group *group = archived(saving, offer);
     struct resp_value last;
     if (offer->index < group->index)
-        return offer->origin.group == 0;
+        return offer->origin.group == 0 && offer->witnesses == 1; /* others may lag */
     if (group->last_first == 0 ||
         donors_fetch(&saving->donors, offer, "BACKUP.LOG", group->last_first - 1, group->index, &last) != OK)
         return false;
@@ -153,10 +153,11 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
         backup_write(&saving->writer, ARCHIVE_DELIVERIES, group->group, answer_text(&next));
         resp_value_free(&next);
         keep_streams(saving);
-        if (uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
-            moving_say("group %s: %" PRIu64 " commands to go", offer->origin.name,
-                       last > group->index ? last - group->index : 0);
+        if (group->index < last && uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
+            moving_say("group %s: %" PRIu64 " commands to go", offer->origin.name, last - group->index);
     }
+    if (saving->failing_ns != 0)
+        saving->failing_ns += uv_hrtime() - began_ns; /* work takes no patience */
     return true;
 }
 
@@ -180,10 +181,11 @@ static bool has_point(struct saving *saving)
         donors_mark(&saving->donors, first, hold_ms);
         saving->mark_ns = uv_hrtime() + MARKER_INTERVAL_MS * NS_PER_MS * 3 / 4; /* out of step with the nodes' own */
     }
-    snprintf(saving->donors.why, sizeof saving->donors.why,
-             "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; on "
-             "slow disks or networks raise --hold",
-             (late != NULL ? late : first)->origin.name, hold_ms);
+    snprintf(
+        saving->donors.why, sizeof saving->donors.why,
+        "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; under heavy "
+        "load, or on slow disks or networks, raise --hold",
+        (late != NULL ? late : first)->origin.name, hold_ms);
     return false;
 }
 
@@ -227,15 +229,17 @@ static bool pass(struct saving *saving, bool exact)
     if (!donors_look(&saving->donors, offers) || !prepare(saving))
         return false;
     bool marked = offers->count > 1 && (exact || saving->writer.place.saved_ns == 0);
-    if (marked && !has_point(saving))
-        return false;
+    bool waits = marked && !has_point(saving); /* meanwhile the nodes are relieved of what they keep */
     int64_t now_ns = saving->writer.place.saved_ns;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (!copy_deliveries(saving, offer, marked ? offer->whole_end : offer->index))
+        if (!copy_deliveries(saving, offer, marked && !waits ? offer->whole_end : offer->index))
             return false;
         now_ns = offer->now_ns > now_ns ? offer->now_ns : now_ns;
     }
+    if (waits)
+        return false;
     backup_commit(&saving->writer, now_ns);
+    donors_let_go(&saving->donors);
     return true;
 }
 

@@ -8,7 +8,18 @@
 #include "protocol/registry.h"
 
 enum { TIMEOUT_MS = 3000, REST_S = 5, NUMBERS_MAX = 3 };
-enum offer_field { AT_ORIGIN, AT_NODE, AT_LIARS, AT_CHECKPOINT, AT_INDEX, AT_TIME, AT_ROUND, AT_WHOLE_END, AT_COUNT };
+enum offer_field {
+    AT_ORIGIN,
+    AT_NODE,
+    AT_LIARS,
+    AT_CHECKPOINT,
+    AT_INDEX,
+    AT_TIME,
+    AT_ROUND,
+    AT_WHOLE_END,
+    AT_CHANGES,
+    AT_COUNT
+};
 
 /* Answers to one question, by donor. */
 struct tally {
@@ -82,6 +93,17 @@ static bool exchange(struct donors *donors, struct donor *donor, int count, cons
     resp_client_close(donor->client);
     donor->client = NULL;
     return false;
+}
+
+void donors_let_go(struct donors *donors)
+{
+    for (struct donor *donor = donors->list; donor < donors->list + donors->count; donor++) {
+        if (donor->may_leave && donor->client != NULL) {
+            resp_client_close(donor->client);
+            donor->client = NULL;
+        }
+        donor->may_leave = false;
+    }
 }
 
 static bool begins(const struct resp_value *answer, const char *word)
@@ -194,6 +216,10 @@ static void gather_offers(struct donors *donors, uint64_t asked, uint64_t group,
         if (ask(donors, i, tally, "BACKUP.OFFER", 1, &group) != OK)
             continue;
         bool counts = tally->answers[i].count >= AT_COUNT;
+        if (counts && number_of(tally, i, AT_CHANGES) != donors->list[i].roster_changes) {
+            donors->list[i].roster_changes = number_of(tally, i, AT_CHANGES);
+            donors->list[i].may_leave = true;
+        }
         for (EACH(j, tally->from & ~bit(i)))
             counts = counts && number_of(tally, j, AT_NODE) != number_of(tally, i, AT_NODE);
         keep_only(tally, counts ? UINT64_MAX : ~bit(i));
@@ -279,9 +305,11 @@ bool donors_look(struct donors *donors, struct offers *out)
         if (!group_has_stream(group))
             continue;
         struct offer *offer = &out->list[out->count++];
-        uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? 2 * group->k + 1 : 1;
-        offer->witnesses = donors->witnesses < most ? donors->witnesses : most;
         gather_offers(donors, out->list[0].hosts, group->number, &tally);
+        bool raised = reached(&tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
+        uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1)
+                                                                             : 1;
+        offer->witnesses = donors->witnesses < most ? donors->witnesses : most;
         if (!believe_offer(donors, &tally, group->name, offer->witnesses, offer))
             return false;
     }

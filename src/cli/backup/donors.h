@@ -13,6 +13,8 @@ struct donor {
     char address[NODE_VIEW_ADDRESS_SIZE_MAX];
     struct resp_client *client; /* NULL between two connections */
     uint64_t rest_until_ns;     /* one that was slow to fail is left alone for a while */
+    uint64_t roster_changes;
+    bool may_leave; /* they have risen during this connection */
 };
 
 struct donors {
@@ -51,5 +53,7 @@ int donors_fetch(struct donors *donors, const struct offer *offer, const char *c
 /* All hosts are to keep what follows that index, since any may be needed next. */
 void donors_keep(struct donors *donors, const struct offer *offer, uint64_t after);
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms);
+/* A node that was removed stays for the connections that it had, so those are ended. */
+void donors_let_go(struct donors *donors);
 
 #endif

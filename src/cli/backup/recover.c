@@ -212,7 +212,7 @@ static int recover(int argc, char **argv)
     if (count < 1 || count > ROSTER_MEMBERS_MAX || wish->cluster.data == NULL || wish->former.seat_count == 0)
         subcommand_refuse(&cli_recover, "name 1 to 16 data directories, their cluster's --former-nodes, and a new "
                                         "directory with --data");
-    moving_begin("recover");
+    moving_begin_small("recover");
     new_cluster_begin(&wish->cluster);
     for (int i = 1; i <= count; i++)
         open_survivor(&recovery, argv[i]);

@@ -57,7 +57,7 @@ static int restore(int argc, char **argv)
     struct chosen chosen;
     if (subcommand_read(&cli_restore, &wish, argc, argv) != 1 || wish.cluster.data == NULL)
         subcommand_refuse(&cli_restore, "name one backup, and a new directory with --data");
-    moving_begin("restore");
+    moving_begin_small("restore");
     backup_read(&reader, argv[1]);
     new_cluster_begin(&wish.cluster);
     if (!reader.damaged && reader.saved.size < reader.bytes.size)

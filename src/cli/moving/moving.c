@@ -12,19 +12,33 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "cli/cli.h"
+#include "host/real/process.h"
 
 static const char *name;
 static const char *_Atomic left_behind;
 static struct heap *heap;
 static uint64_t said_ns;
 
-void moving_begin(const char *subcommand)
+static const size_t HEAP_BYTES = (size_t)16 << 30;
+
+static void begin(const char *subcommand, size_t size)
 {
     name = subcommand;
     said_ns = uv_hrtime();
-    for (size_t size = (size_t)16 << 30; heap == NULL && size >= 64 << 20; size /= 2)
+    for (; heap == NULL && size >= 64 << 20; size /= 2)
         heap = heap_create_system(size);
     moving_require_memory(heap != NULL);
+}
+
+void moving_begin(const char *subcommand)
+{
+    begin(subcommand, HEAP_BYTES);
+}
+
+void moving_begin_small(const char *subcommand)
+{
+    size_t size = (64 << 20) + process_address_space() / 32;
+    begin(subcommand, size < HEAP_BYTES ? size : HEAP_BYTES);
 }
 
 void moving_fail(const char *format, ...)

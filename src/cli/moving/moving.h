@@ -8,6 +8,8 @@
 #include "base/buffer.h"
 
 void moving_begin(const char *subcommand);
+/* The same for who needs most of a limited address space for other things than moving_heap. */
+void moving_begin_small(const char *subcommand);
 
 _Noreturn void moving_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* What a failure leaves behind from now on, as a second line of its message; NULL: nothing. */
