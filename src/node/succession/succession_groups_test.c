@@ -1,0 +1,207 @@
+/* A group of the directory moves between the nodes of a cluster of three, while they restart and lose their files. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/succession/succession_testing.h"
+#include "service/commands.h"
+#include "service/directory/kv_groups.h"
+
+enum { CLUSTER = 3, DEFAULT = 0 };
+static uint64_t cookie;
+static uint32_t group;
+
+static void submit(uint32_t id, uint32_t to, uint16_t op, const struct span *words, uint32_t count)
+{
+    struct buffer *out = node_request_begin(node_at(id), to, false);
+    size_t at = command_begin(out, op, 0, count);
+    for (uint32_t i = 0; i < count; i++)
+        assert_true(command_argument(out, words[i]));
+    command_end(out, at);
+    node_request_commit(node_at(id), to, false, ++cookie);
+}
+
+static const char *answer_at(uint32_t id)
+{
+    bench_settle(bench);
+    for (int i = 0; i < 100 && machine_answer(bench_machine(bench, id), cookie) == NULL; i++)
+        pass(100);
+    assert_non_null(machine_answer(bench_machine(bench, id), cookie));
+    return machine_answer(bench_machine(bench, id), cookie)->text;
+}
+
+static void count_at(uint32_t id)
+{
+    char expected[32];
+    assert_true(node_hosts(node_at(id), group));
+    submit(id, group, OP_INCR, (struct span[]){span_string("a:n")}, 1);
+    snprintf(expected, sizeof expected, ":%u\r\n", (unsigned)++total);
+    assert_string_equal(answer_at(id), expected);
+}
+
+/* Of the first so many nodes. */
+static void create(uint32_t members)
+{
+    uint8_t numbers[1 + CLUSTER][4];
+    struct span words[5 + CLUSTER] = {span_string("a"), span_string(protocol_name), span_string("kv"),
+                                      span_string("a:")};
+    for (uint32_t i = 0; i <= members; i++) {
+        store_u32(numbers[i], i); /* k, and the members */
+        words[4 + i] = span_of(numbers[i], 4);
+    }
+    submit(1, DEFAULT, OP_GROUP_CREATE, words, 5 + members);
+    assert_int_not_equal(answer_at(1)[0], '-');
+    group++;
+    total = 0;
+    pass(1000);
+    count_at(1);
+}
+
+static void drop(void)
+{
+    submit(1, DEFAULT, OP_GROUP_DROP, (struct span[]){span_string("a")}, 1);
+    assert_int_not_equal(answer_at(1)[0], '-');
+}
+
+static int set_up_cluster(void **state)
+{
+    (void)state;
+    prepare(CLUSTER);
+    for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++) {
+        machine->spec.group = group = DEFAULT;
+        machine->spec.service = &kv_groups_service;
+        machine->options.groups_max = 2;
+    }
+    found();
+    return 0;
+}
+
+/* `members`, here and below, are their digits: "13". */
+static void plan(uint32_t at, const char *members)
+{
+    struct member_plan next = {.group = group};
+    while (*members != '\0')
+        next.members[next.member_count++] = (uint32_t)(*members++ - '0');
+    if (!node_plan(node_at(at), &next, ++cookie, why))
+        fail_msg("%s", why);
+    assert_string_equal(answer_at(at), "+OK\r\n");
+}
+
+static bool is_only_at(const char *members)
+{
+    bool only = true;
+    for (uint32_t id = 1; id <= CLUSTER; id++) {
+        struct node_group_status status;
+        if (node_begins_anew(node_at(id))) {
+            machine_stop(bench_machine(bench, id));
+            start(id, false);
+        }
+        if (node_failure(node_at(id)) != NULL)
+            fail_msg("%s", node_failure(node_at(id)));
+        node_let_go(node_at(id), group);
+        bool hosts = node_group_status(node_at(id), group, &status);
+        only &= strchr(members, (int)('0' + id)) != NULL ? hosts && status.member.voter : !hosts;
+    }
+    return only;
+}
+
+static void comes_to(const char *members)
+{
+    for (int i = 0; i < 200 && !is_only_at(members); i++)
+        pass(100);
+    assert_true(is_only_at(members));
+    while (*members != '\0')
+        count_at((uint32_t)(*members++ - '0'));
+}
+
+static void move(uint32_t at, const char *members)
+{
+    plan(at, members);
+    comes_to(members);
+}
+
+static void restart_without(uint32_t id, const char *files)
+{
+    machine_stop(bench_machine(bench, id));
+    lose_files(id, files);
+    start(id, false);
+}
+
+static bool loses_rosters(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->kind == HEADER_NODE && header->type == SAY_ROSTER;
+}
+
+/* The directory names it as the only member, and nobody has told it better yet. */
+static void founder_returns_without(const char *files, const char *members)
+{
+    create(1);
+    move(1, members);
+    bench->lose = loses_rosters;
+    restart_without(1, files);
+    pass(3000);
+    if (node_hosts(node_at(1), group)) {
+        submit(1, group, OP_INCRBY, (struct span[]){span_string("a:n"), span_string("0")}, 2);
+        const char *answer = answer_at(1);
+        if (answer[0] == ':')
+            assert_int_equal(strtoul(answer + 1, NULL, 10), total);
+    }
+    bench->lose = NULL;
+    comes_to(members);
+}
+
+static void a_founder_with_an_empty_disk_does_not_found_its_group_again(void **state)
+{
+    (void)state;
+    founder_returns_without("", "123");
+}
+
+static void nor_one_that_has_left_and_lost_its_note(void **state)
+{
+    (void)state;
+    founder_returns_without("groups", "2");
+    move(2, "1");
+    restart_all();
+    comes_to("1");
+}
+
+static void a_node_leaves_and_joins_again(void **state)
+{
+    (void)state;
+    create(2);
+    move(1, "3");
+    move(3, "12");
+    move(1, "23");
+    restart_all();
+    move(2, "1");
+    restart_all();
+    comes_to("1");
+}
+
+static void a_group_is_dropped_while_it_moves(void **state)
+{
+    (void)state;
+    create(2);
+    plan(1, "3");
+    drop();
+    comes_to("");
+    restart_all();
+    for (uint32_t id = 1; id <= CLUSTER; id++)
+        assert_null(node_known_roster(node_at(id), group));
+    create(1);
+    move(1, "3");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_founder_with_an_empty_disk_does_not_found_its_group_again, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(nor_one_that_has_left_and_lost_its_note, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(a_node_leaves_and_joins_again, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(a_group_is_dropped_while_it_moves, set_up_cluster, tear_down),
+    };
+    int failed = 0;
+    for (const char *const *name = (const char *[]){"raft", "paxos", "pbft", NULL}; *name != NULL; name++)
+        failed += cmocka_run_group_tests_name(protocol_name = *name, tests, NULL, NULL);
+    return failed;
+}
