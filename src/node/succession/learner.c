@@ -2,7 +2,8 @@
  * them as a client does, whose answers it then finds itself. A new node is one, one that was away, and one that leaves.
  *
  * It asks all when nothing has come for a heartbeat, and otherwise only those who answer first. A delivery or a
- * checkpoint is believed when more say the same than may lie, of the members or of those before the last STOP. */
+ * checkpoint is believed when more say the same than may lie, of the members or, up to the last STOP, of those
+ * before it. */
 #include "node/succession/succession.h"
 
 enum { UNWRITTEN_BYTES_MAX = 8 << 20, ASKS_BEFORE_CHECKPOINT = 4 };
@@ -24,7 +25,17 @@ struct witnesses {
     uint32_t nodes[ROSTER_SEATS_MAX], count;
 };
 
-static bool are_enough(const struct member *member, const struct roster *known, const struct witnesses *witnesses)
+/* A member since the last STOP, in its present life: nobody but those before it may have that STOP yet. */
+static bool is_heir(const struct member *member, const struct roster *known)
+{
+    uint32_t self = member->spec->self;
+    return roster_has(known, self, SEAT_MEMBER) &&
+           member->node->identity.since <= known->seats[roster_place(known, self)].start;
+}
+
+/* For the state at that index. Where the group has grown, more of the former members may lie now than could then. */
+static bool are_enough(const struct member *member, const struct roster *known, const struct witnesses *witnesses,
+                       uint64_t index)
 {
     bool proven = spec_proven(member->spec);
     uint32_t members = 0, former = 0;
@@ -32,8 +43,9 @@ static bool are_enough(const struct member *member, const struct roster *known, 
         members += roster_has(known, witnesses->nodes[i], SEAT_MEMBER);
         former += roster_has(known, witnesses->nodes[i], SEAT_FORMER);
     }
-    return members > liars_among(roster_list(known, SEAT_MEMBER, NULL), proven) ||
-           former > liars_among(known->former_count, proven);
+    uint32_t liars = liars_among(roster_list(known, SEAT_MEMBER, NULL), proven);
+    bool admissible = !proven || (index <= known->index && (former > liars || is_heir(member, known)));
+    return members > liars || (admissible && former > liars_among(known->former_count, proven));
 }
 
 /* What its batch has right behind the state. */
@@ -61,7 +73,7 @@ static bool next_believed(struct member *member, const struct roster *known, str
         for (struct fellow *at = first + 1; at < end; at++)
             if (next_of(member, at, &other) && span_equal(other.whole, out->whole))
                 witnesses.nodes[witnesses.count++] = at->node;
-        if (are_enough(member, known, &witnesses))
+        if (are_enough(member, known, &witnesses, out->last))
             return true;
     }
     return false;
@@ -157,7 +169,7 @@ static bool fetch(struct member *member, const struct roster *known, const struc
         if (at->offer.index == offer->index && at->offer.digest == offer->digest &&
             memcmp(&at->offer.seal, &offer->seal, sizeof offer->seal) == 0)
             holders.nodes[holders.count++] = at->node;
-    if (!are_enough(member, known, &holders))
+    if (!are_enough(member, known, &holders, offer->index))
         return false;
     member_store_role(member, RECORD_LEARN);
     member_adopt_begin(member, &(struct effect_adopt){.holders = holders.nodes,
