@@ -217,6 +217,10 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
     if (state->head.size == 0) {
         bool sane = chunk->size > 0 && chunk->part_size <= chunk->size &&
                     chunk->table_size <= chunk->size - chunk->part_size;
+        if (!sane) {
+            next_holder(member);
+            return;
+        }
         state->head = (struct checkpoint_head){.group = member->spec->group,
                                                .node = member->node->options->id,
                                                .cluster = member->node->options->cluster,
@@ -229,8 +233,7 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
                                                .origin = PART_ADOPTED,
                                                .sealed = spec_proven(member->spec) || state->seal.size != 0,
                                                .seal = state->seal};
-        int error = sane ? checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head)
-                         : ERROR_CORRUPT;
+        int error = checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);
         if (error < 0) {
             state->writer = NULL;
             give_up(member, error);

@@ -46,6 +46,36 @@ static void nor_of_the_past_to_who_comes_later(void **state)
     add(5, 1);
 }
 
+static uint32_t first_holder; /* lies; 0: not known yet */
+
+static bool loses_chunks_of_liar(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->kind == HEADER_NODE && header->type == CHUNK &&
+           (first_holder == 0 || header->sender == first_holder);
+}
+
+static void a_holder_that_sends_nonsense_is_passed_over(void **state)
+{
+    set_up(state);
+    add(1, 70);
+    bench->lose = loses_chunks_of_liar;
+    join(5);
+    const struct adopting *adopting = &member_at(5)->adopting;
+    assert_int_equal(adopting->phase, ADOPT_FETCH);
+    first_holder = adopting->holders[0];
+    for (uint32_t i = 0; i < 20; i++) {
+        uint8_t chunk[6 * 8 + 4] = {0};
+        store_u64(chunk, adopting->index);
+        store_u64(chunk + 16, adopting->seal.size);
+        store_u64(chunk + 24, adopting->digest);
+        store_u64(chunk + 32, adopting->seal.size + 1); /* its part is larger than the whole */
+        member_adopt_message(member_at(5), node_peer_of(node_at(5), first_holder), CHUNK, span_of(chunk, sizeof chunk));
+        pass(100);
+    }
+    add(5, 1);
+}
+
 /* Its own signature under every member's name. */
 static void one_member_neither_ends_an_instance_nor_makes_a_roster(void **state)
 {
@@ -79,6 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(one_of_a_smaller_predecessor_is_no_witness_of_the_successor, tear_down),
         cmocka_unit_test_teardown(nor_of_the_past_to_who_comes_later, tear_down),
+        cmocka_unit_test_teardown(a_holder_that_sends_nonsense_is_passed_over, tear_down),
         cmocka_unit_test_teardown(one_member_neither_ends_an_instance_nor_makes_a_roster, tear_down),
     };
     protocol_name = "pbft";
