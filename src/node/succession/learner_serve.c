@@ -4,7 +4,7 @@
 
 enum { BATCH_BYTES_MAX = 256 << 10 };
 
-static void offer_checkpoint(struct member *member, uint32_t to)
+static void offer_checkpoint(struct member *member, const struct fellow *to)
 {
     const struct checkpoint_head *head = &member->checkpoint_head;
     const uint64_t *seal = head->seal.digest;
@@ -13,8 +13,8 @@ static void offer_checkpoint(struct member *member, uint32_t to)
     if (head->part_size == 0 && head->index > node_known_roster(member->node, group)->index)
         return;
     const struct fill_offer offer = {head->index, head->digest, head->seal.size, seal[0], seal[1], seal[2], seal[3]};
-    (void)node_stream_read(member->node, group, head->index, 0, &(struct buffer){0});
-    succession_send(member->node, group, to, FILL_OFFER, &offer);
+    (void)member_trail_read(member, to, head->index, 0, &(struct buffer){0});
+    succession_send(member->node, group, to->node, FILL_OFFER, &offer);
 }
 
 static void answer(struct member *member, struct fellow *to)
@@ -28,13 +28,13 @@ static void answer(struct member *member, struct fellow *to)
     struct buffer bytes = node_buffer_take(node);
     size_t most = spec->tuning.append_bytes_max / 2 < BATCH_BYTES_MAX ? spec->tuning.append_bytes_max / 2 + 1
                                                                       : BATCH_BYTES_MAX;
-    int error = node_stream_read(node, spec->group, to->after, most, &bytes);
+    int error = member_trail_read(member, to, to->after, most, &bytes);
     const struct fill_batch batch = {member->state_index, spec->instance, member_learns(member) ? 0 : member->orderer,
                                      buffer_span(&bytes)};
     if (error == OK)
         succession_send(node, spec->group, to->node, FILL_BATCH, &batch);
     else
-        offer_checkpoint(member, to->node);
+        offer_checkpoint(member, to);
     to->waits = error == OK && bytes.size == 0;
     node_buffer_give(node, &bytes);
 }
@@ -42,7 +42,7 @@ static void answer(struct member *member, struct fellow *to)
 void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask)
 {
     if (ask->want == WANT_HOLD) {
-        (void)node_stream_read(member->node, member->spec->group, ask->after, 0, &(struct buffer){0});
+        (void)member_trail_read(member, from, ask->after, 0, &(struct buffer){0});
         return;
     }
     /* Only the checkpoints of one instance are the same at all its members. */

@@ -158,6 +158,9 @@ bool member_replay(struct member *member);
 void member_trail_add(struct member *member, const struct effect_deliver *deliver);
 /* After a checkpoint: records before it go, unless somebody reads the stream there. */
 void member_trail_release(struct member *member);
+/* node_stream_read for a fellow, who has one hold and displaces no other; NULL: for anybody. */
+int member_trail_read(struct member *member, const struct fellow *reader, uint64_t after, size_t bytes,
+                      struct buffer *out);
 uint64_t member_trail_store(struct member *member, enum own_record type);
 /* All of such a record that follows the state, or nothing. */
 void member_trail_replay(struct member *member, struct span record);

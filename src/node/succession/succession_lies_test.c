@@ -76,6 +76,21 @@ static void a_holder_that_sends_nonsense_is_passed_over(void **state)
     add(5, 1);
 }
 
+static void questions_displace_nobody_who_reads_the_stream(void **state)
+{
+    set_up(state);
+    join(5);
+    uint64_t after = member_at(2)->state_index;
+    machine_stop(bench_machine(bench, 5));
+    assert_int_equal(node_stream_read(node_at(2), BENCH_GROUP, after, 0, &(struct buffer){0}), OK);
+    for (uint64_t i = 0; i < 2 * TRAIL_HOLDS_MAX; i++) {
+        succession_send(node_at(LIAR), BENCH_GROUP, 2, FILL_ASK, &(struct fill_ask){1000 + i, WANT_HOLD});
+        add(1, 2);
+    }
+    assert_true(member_at(2)->checkpoint_index > after);
+    assert_int_equal(node_stream_read(node_at(2), BENCH_GROUP, after, 0, &(struct buffer){0}), OK);
+}
+
 /* Its own signature under every member's name. */
 static void one_member_neither_ends_an_instance_nor_makes_a_roster(void **state)
 {
@@ -110,6 +125,7 @@ int main(void)
         cmocka_unit_test_teardown(one_of_a_smaller_predecessor_is_no_witness_of_the_successor, tear_down),
         cmocka_unit_test_teardown(nor_of_the_past_to_who_comes_later, tear_down),
         cmocka_unit_test_teardown(a_holder_that_sends_nonsense_is_passed_over, tear_down),
+        cmocka_unit_test_teardown(questions_displace_nobody_who_reads_the_stream, tear_down),
         cmocka_unit_test_teardown(one_member_neither_ends_an_instance_nor_makes_a_roster, tear_down),
     };
     protocol_name = "pbft";

@@ -20,7 +20,7 @@ struct trail {
     struct trail_hold {
         uint64_t after, read_to;
         int64_t until_ns;
-    } holds[TRAIL_HOLDS_MAX];
+    } holds[TRAIL_HOLDS_MAX + ROSTER_SEATS_MAX]; /* of any readers; then one for each fellow */
     int64_t release_ns; /* records are held beyond the checkpoint until then at least; 0: none are */
 };
 

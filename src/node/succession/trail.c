@@ -35,7 +35,7 @@ static uint32_t place_after(const struct trail *trail, uint64_t index)
 /* ---- holding ---- */
 
 /* A reader that goes on takes its hold along; one that has read nothing keeps its own. */
-static void hold(struct member *member, uint64_t after, uint64_t read_to)
+static void hold(struct member *member, const struct fellow *reader, uint64_t after, uint64_t read_to)
 {
     struct trail_hold *holds = member->trail.holds, *chosen = holds;
     for (struct trail_hold *at = holds; at < holds + TRAIL_HOLDS_MAX; at++) {
@@ -46,6 +46,8 @@ static void hold(struct member *member, uint64_t after, uint64_t read_to)
         if (at->until_ns < chosen->until_ns)
             chosen = at;
     }
+    if (reader != NULL)
+        chosen = holds + TRAIL_HOLDS_MAX + (reader - member->succession.fellows);
     *chosen = (struct trail_hold){after, read_to, member->node->now_ns + STREAM_HOLD_S * NS_PER_S};
 }
 
@@ -53,7 +55,8 @@ static uint64_t held_after(const struct member *member)
 {
     const struct node *node = member->node;
     uint64_t after = member->checkpoint_index;
-    for (const struct trail_hold *at = member->trail.holds; at < member->trail.holds + TRAIL_HOLDS_MAX; at++)
+    for (const struct trail_hold *at = member->trail.holds;
+         at < member->trail.holds + TRAIL_HOLDS_MAX + ROSTER_SEATS_MAX; at++)
         if (at->until_ns > node->now_ns && at->after < after)
             after = at->after;
     uint64_t most = HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
@@ -118,19 +121,26 @@ int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t b
     struct member *member = node_member_of(node, group);
     if (member == NULL || !member->trail.kept)
         return ERROR_NOT_FOUND;
+    return member_trail_read(member, NULL, after, bytes, out);
+}
+
+int member_trail_read(struct member *member, const struct fellow *reader, uint64_t after, size_t bytes,
+                      struct buffer *out)
+{
     const struct trail *trail = &member->trail;
     uint32_t first = place_after(trail, after), place = first;
     if (after < member->state_index && (place == trail->count || trail->steps[place].index != after + 1))
         return ERROR_NOT_FOUND;
     for (; place < trail->count && out->size < bytes; place++) {
-        if (place > first && wal_record_size(node->wal, group, trail->steps[place].position) > bytes)
+        if (place > first &&
+            wal_record_size(member->node->wal, member->spec->group, trail->steps[place].position) > bytes)
             break; /* a large one goes alone */
         int error = append_delivery(member, &trail->steps[place], out);
         if (error < 0)
             return error;
     }
     uint64_t read_to = place < trail->count ? trail->steps[place].index - 1 : member->state_index;
-    hold(member, after, bytes == 0 ? 0 : read_to > after ? read_to : after);
+    hold(member, reader, after, bytes == 0 ? 0 : read_to > after ? read_to : after);
     return OK;
 }
 
