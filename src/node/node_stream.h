@@ -20,9 +20,9 @@ struct stream_delivery {
 /* Takes one from the front of any bytes. False: at the end, or malformed. */
 bool stream_next(struct span *rest, struct stream_delivery *out);
 
-/* Appends the deliveries behind the state at index `after`, until `out` has `bytes` or all are there; with 0 bytes none.
- * They are kept for STREAM_HOLD_S from now, beyond checkpoints, unless the disk is short of room. 0; ERROR_NOT_FOUND:
- * they are gone, begin with the last checkpoint; ERROR_NO_MEMORY. */
+/* Appends the deliveries behind the state at index `after`, until `out` has `bytes` or all are there; with 0 bytes
+ * none. They are kept for STREAM_HOLD_S from now, beyond checkpoints, unless disk or memory are short. 0;
+ * ERROR_NOT_FOUND: they are gone, begin with the last checkpoint; ERROR_NO_MEMORY. */
 int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t bytes, struct buffer *out);
 
 #endif

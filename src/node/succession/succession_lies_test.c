@@ -91,6 +91,17 @@ static void questions_displace_nobody_who_reads_the_stream(void **state)
     assert_int_equal(node_stream_read(node_at(2), BENCH_GROUP, after, 0, &(struct buffer){0}), OK);
 }
 
+static void what_is_held_for_a_member_takes_a_share_of_memory_at_most(void **state)
+{
+    enum { STEPS = 40 };
+    set_up(state);
+    join(5);
+    bench_machine(bench, 2)->options.working_bytes = 16 * STEPS * sizeof(struct trail_step);
+    succession_send(node_at(LIAR), BENCH_GROUP, 2, FILL_ASK, &(struct fill_ask){member_at(2)->state_index, WANT_HOLD});
+    add(1, 3 * STEPS);
+    assert_in_range(member_at(2)->trail.count, 0, 2 * STEPS);
+}
+
 /* Its own signature under every member's name. */
 static void one_member_neither_ends_an_instance_nor_makes_a_roster(void **state)
 {
@@ -126,6 +137,7 @@ int main(void)
         cmocka_unit_test_teardown(nor_of_the_past_to_who_comes_later, tear_down),
         cmocka_unit_test_teardown(a_holder_that_sends_nonsense_is_passed_over, tear_down),
         cmocka_unit_test_teardown(questions_displace_nobody_who_reads_the_stream, tear_down),
+        cmocka_unit_test_teardown(what_is_held_for_a_member_takes_a_share_of_memory_at_most, tear_down),
         cmocka_unit_test_teardown(one_member_neither_ends_an_instance_nor_makes_a_roster, tear_down),
     };
     protocol_name = "pbft";

@@ -7,7 +7,7 @@
 #include "base/time.h"
 #include "node/succession/succession.h"
 
-enum { STEP_SIZE_MAX = 30, HELD_BYTES_MAX = 1 << 30 /* beside as many as the data has */ };
+enum { STEP_SIZE_MAX = 30, HELD_MEMORY_SHARE = 16, HELD_BYTES_MAX = 1 << 30 /* beside as many as the data has */ };
 
 void member_trail_add(struct member *member, const struct effect_deliver *deliver)
 {
@@ -61,6 +61,7 @@ static uint64_t held_after(const struct member *member)
             after = at->after;
     uint64_t most = HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
     bool room = !wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, most, 0) == 0;
+    room &= member->trail.count * sizeof(struct trail_step) <= node->options->working_bytes / HELD_MEMORY_SHARE;
     return room ? after : member->checkpoint_index;
 }
 
