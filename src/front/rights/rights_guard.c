@@ -13,7 +13,8 @@
 static bool tells_of_node(const struct command_spec *spec)
 {
     static const uint16_t ops[] = {OP_PING, OP_ECHO, OP_INFO, OP_ROLE, OP_TIME, OP_LOCKSTEP_STATUS, OP_READONLY,
-                                   OP_COMMAND, OP_CLIENT_ID, OP_CLIENT_SETNAME, OP_CLIENT_SETINFO, OP_CLUSTER, OP_SLOWLOG_GET, OP_LOCKSTEP_JOURNAL, OP_MEMBER_LIST};
+                                   OP_COMMAND, OP_CLIENT_ID, OP_CLIENT_SETNAME, OP_CLIENT_SETINFO, OP_CLUSTER,
+                                   OP_SLOWLOG_GET, OP_LOCKSTEP_JOURNAL, OP_MEMBER_LIST};
     for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
         if (spec->op == ops[i] || spec->parent == ops[i])
             return true;
@@ -33,7 +34,7 @@ static bool needs_default(struct front_call *call)
     if (spec->kind == COMMAND_FRONT && spec->op != OP_WATCH)
         return front_config_is_shared(call) || spec->group == GROUP_GROUPS ||
                ((spec->flags & CMD_ADMIN) != 0 && front_control_of(spec->op) != NULL && spec->op != OP_SAVE &&
-                spec->parent != OP_DEBUG);
+                spec->op != OP_MONITOR && spec->parent != OP_DEBUG);
     if (spec->kind == COMMAND_READ && call->connection->readonly && !front_multi_open(call->connection))
         return false;
     return front_route(call->connection, spec, &call->words, &group) == NULL && group == 0;

@@ -134,8 +134,11 @@ static void a_node_that_missed_the_change_lets_no_write_in(void **state)
     pass(2500);
     hears(stranger, "+PONG -CLUSTERDOWN * +OK $-1");
     ask(knowing, "AUTH default secret", "+OK");
+    struct connection *monitor = connect_to(3);
+    ask(monitor, "MONITOR", "+OK");
     send_to(stranger, "SET a 2");
     join_third();
+    assert_true(connection_closing(monitor));
     hears(stranger, "-NOAUTH*");
     ask(knowing, "GET a", "$-1");
 }
