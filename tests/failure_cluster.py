@@ -156,10 +156,11 @@ class Cluster:
         self.wait_ready("at first")
 
     def leader(self) -> Optional[Node]:
-        """The node that says it leads, in the highest term; None when none does."""
-        terms = [(group["term"], node.number) for node in self.nodes if node.process is not None and not node.stopped
+        """The node that says it leads, in the highest term of the latest instance; None when none does."""
+        terms = [(group.get("instance", 0), group["term"], node.number)
+                 for node in self.nodes if node.process is not None and not node.stopped
                  for group in node.status().get("groups", []) if group["role"] in ("leader", "primary")]
-        return self.nodes[max(terms)[1] - 1] if terms else None
+        return self.nodes[max(terms)[-1] - 1] if terms else None
 
     def check_alive(self, what: str) -> None:
         for node in self.processes:

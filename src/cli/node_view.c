@@ -26,6 +26,7 @@ static void group_read(const json_t *object, struct group_view *out)
     const json_t *voter = json_object_get(object, "voter");
     *out = (struct group_view){
         .group = (uint32_t)number_of(object, "group"),
+        .instance = number_of(object, "instance"),
         .term = number_of(object, "term"),
         .leader = (uint32_t)number_of(object, "leader"),
         .commit = number_of(object, "commit"),

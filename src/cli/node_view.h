@@ -18,7 +18,7 @@ struct group_view {
     uint32_t group;
     char name[NODE_VIEW_TEXT_SIZE_MAX];
     char role[NODE_VIEW_TEXT_SIZE_MAX];
-    uint64_t term;
+    uint64_t instance, term; /* each change of members begins an instance, whose terms start anew */
     uint32_t leader; /* 0: it knows of none */
     uint64_t commit, applied, lag;
     bool voter;

@@ -171,11 +171,12 @@ static json_t *groups_json(const struct node_view *node)
     json_t *groups = json_array();
     for (uint32_t i = 0; i < node->group_count; i++) {
         const struct group_view *group = &node->groups[i];
-        json_array_append_new(
-            groups, json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:b}", "group", (json_int_t)group->group,
-                              "name", group->name, "role", group->role, "term", (json_int_t)group->term, "leader",
-                              (json_int_t)group->leader, "commit", (json_int_t)group->commit, "applied",
-                              (json_int_t)group->applied, "lag", (json_int_t)group->lag, "voter", (int)group->voter));
+        json_array_append_new(groups, json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:I}", "group",
+                                                (json_int_t)group->group, "name", group->name, "role", group->role,
+                                                "term", (json_int_t)group->term, "leader", (json_int_t)group->leader,
+                                                "commit", (json_int_t)group->commit, "applied",
+                                                (json_int_t)group->applied, "lag", (json_int_t)group->lag, "voter",
+                                                (int)group->voter, "instance", (json_int_t)group->instance));
     }
     return groups;
 }

@@ -97,9 +97,14 @@ static bool is_ready(const struct up_cluster *cluster)
 
 struct summary {
     uint32_t leader;
-    uint64_t term, commit;
+    uint64_t instance, term, commit;
     char down[96];
 };
+
+static bool is_outdated(const struct group_view *group, const struct summary *known)
+{
+    return group->instance != known->instance ? group->instance < known->instance : group->term < known->term;
+}
 
 static void look(const struct up_cluster *cluster, struct summary *out)
 {
@@ -115,7 +120,8 @@ static void look(const struct up_cluster *cluster, struct summary *out)
             continue;
         }
         const struct group_view *group = &view.groups[0];
-        if (view.group_count > 0 && group->term >= out->term && group->leader != 0) {
+        if (view.group_count > 0 && group->leader != 0 && !is_outdated(group, out)) {
+            out->instance = group->instance;
             out->term = group->term;
             out->leader = group->leader;
         }

@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "node/node_members.h"
 
 void front_time(struct front_call *call, struct buffer *reply)
 {
@@ -91,6 +92,8 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     front_print(out, ",");
     name_text(out, "role", member->role);
     name_number(out, "term", member->term);
+    struct roster roster;
+    name_number(out, "instance", node_roster(front->node, group, &roster) ? roster.instance : 0);
     name_number(out, "leader", member->orderer);
     name_number(out, "commit", member->commit_index);
     name_number(out, "applied", member->applied_index);
