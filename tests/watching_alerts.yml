@@ -11,6 +11,10 @@ tests:
       - {series: 'lockstep_findings{instance="well",severity="warning"}', values: 0+0x55 1+0x5}
       - {series: 'lockstep_term{instance="sick"}', values: 1+1x60}
       - {series: 'lockstep_term{instance="well"}', values: 1+0x55 2+0x5}
+      - {series: 'lockstep_term{instance="moving"}', values: 1+0x52 2 1 3 1 2 1 3 1}
+      - {series: 'lockstep_successions{instance="sick"}', values: 0+0x60}
+      - {series: 'lockstep_successions{instance="well"}', values: 0+0x60}
+      - {series: 'lockstep_successions{instance="moving"}', values: 0+0x52 1+1x7}
       - {series: 'lockstep_uptime_seconds{instance="sick"}', values: 0+60x55 1 61 1 61 1}
       - {series: 'lockstep_uptime_seconds{instance="well"}', values: 0+60x55 0+60x5}
       - {series: 'lockstep_wal_fsync_duration_seconds_bucket{instance="sick",le="0.256"}', values: 0+9x60}

@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: "{{ $labels.kind }} at {{ $labels.instance }}: lockstep doctor says what to do"
       - alert: LockstepManyElections
-        expr: changes(lockstep_term[15m]) > 5
+        expr: changes(lockstep_term[15m]) - changes(lockstep_successions[15m]) > 5
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} keeps electing: look for a slow disk or a gray peer"

@@ -23,7 +23,8 @@ static const struct metric {
     /* clang-format off */
     {"has_leader", GROUP, TRUTH, "leader", .help = "Whether this node knows who orders the group"},
     {"leader", GROUP, PLAIN, "leader", .help = "The node that orders the group; 0: none is known"},
-    {"term", GROUP, PLAIN, "term", .help = "Term, ballot or view"},
+    {"term", GROUP, PLAIN, "term", .help = "Term, ballot or view; it starts anew with each succession"},
+    {"successions", GROUP, PLAIN, "instance", .help = "Times that the group was handed on to its next members"},
     {"members", GROUP, PLAIN, "members", .help = "Members of the group"},
     {"voter", GROUP, PLAIN, "voter", .help = "Whether this member counts"},
     {"level", GROUP, PLAIN, "level", .help = "Level that the group has agreed on"},
