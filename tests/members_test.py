@@ -3,6 +3,7 @@
 usage: members_test.py [NAME[:PROTOCOL]]...
 """
 import http.client
+import json
 import os
 import random
 import shutil
@@ -15,6 +16,7 @@ from unittest import mock
 from gateway_cluster import Process, Up, refused, run, until, works
 from members_cluster import Cluster, Line, ask
 from ports import PEERS_ABOVE
+from rights_client import Session
 
 
 def one_to_seven_and_back(cluster):
@@ -222,6 +224,8 @@ def a_leader_steps_down(cluster):
     cluster.do("leader", "transfer")
     group = cluster.group()
     assert group["leader"] != before
+    rows = json.loads(run("status", "-o", "json", "-p", str(cluster.contact())))
+    assert max(row["groups"][0]["instance"] for row in rows) == group["successions"] > 0, rows
     leader = cluster.nodes.pop(group["leader"])
     leader.signal(signal.SIGTERM)
     assert leader.process.wait(40) == 0
@@ -276,6 +280,26 @@ def with_tls_and_a_password(cluster):
     cluster.see_end(1)
 
 
+def with_users(cluster):
+    """They hold at a node before it is a member, and after."""
+    cluster.found(1)
+    admin = Line(cluster.contact())
+    for rules in "admin on >a ~* +@all", "app on >b ~app:* +@all -@dangerous", "default off":
+        admin.ask("ACL", "SETUSER", *rules.split())
+    with mock.patch.dict(os.environ, REDISCLI_AUTH="a", LOCKSTEP_CLI_USER="admin"):
+        port = cluster.newcomer().start().port
+        until("it knows the users", lambda: ask(port, "AUTH", "app", "b") == "OK")
+        Session(port).expect("GET app:a", "-NOAUTH").close()
+        app = Session(port, "app b")
+        for line in "DEL other", "MEMBER.LIST", "BACKUP.LOG 0 0 1", "GROUP.DROP side", "LOCKSTEP JOURNAL 0 1":
+            app.expect(line, "-NOPERM")
+        cluster.do("member", "add", 2)
+        cluster.do("member", "remove", 2)
+    app.expect("SET app:a 1", "OK")
+    admin.ask("ACL", "SETUSER", "app", "-set")
+    until("the removed node hears of it", lambda: app("SET app:a 1").startswith("-NOPERM"))
+
+
 def up_copes(cluster):
     up = Up(cluster.root, cluster.first_port)
     cluster.processes.append(up)
@@ -290,7 +314,7 @@ def up_copes(cluster):
 TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
-         with_tls_and_a_password: "raft", up_copes: "raft"}
+         with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
 
 
 def attempt(test, protocol):
