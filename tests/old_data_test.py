@@ -7,6 +7,7 @@ kill -9. The first release wrote them:
     LOCKSTEP_PROGRAM=…/lockstep tests/old_data_test.py --make tests/stored/format-1.tar.xz
 
 format-2.tar.xz has every type, another database, scripts and a setting beside that.
+format-3.tar.xz has users, markers and successions too, in the checkpoint and behind it.
 A later format gets an archive of its own in the same way, and a line in ARCHIVES; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
@@ -30,7 +31,7 @@ import redis
 
 from gateway_cluster import PROGRAM, SOURCE, Process, Up, connect, refused, status, until, works
 
-ARCHIVES = {"format-1": False, "format-2": True}  # whether it holds TYPED too
+ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
@@ -86,6 +87,20 @@ def typed(port: int, when: str, write: bool) -> None:
             for line in [*writes.split("; "), question] if write else [question]:
                 found = flat(client.execute_command(*shlex.split(line.replace("@", f"{when}{number}"))))
             assert found == expected, f"port {port}, {when}: {question} is {found!r}, not {expected!r}"
+
+
+def operate(protocol: str, when: str) -> None:
+    """A user of that name, and a succession."""
+    with connect(PORT + 1) as node:
+        node.execute_command("ACL", "SETUSER", when, "on", ">stored", "~text", "+get")
+    subprocess.run([PROGRAM, "leader", "transfer", "-p", str(PORT + 1)], check=True)
+    wait_served(protocol)
+
+
+def users_are_there() -> None:
+    for name in ("before", "after"):
+        with redis.Redis("127.0.0.1", PORT + 1, username=name, password="stored", socket_timeout=30) as user:
+            assert user.get("text") == STORED["text"]
 
 
 def ports_are_free() -> bool:
@@ -155,11 +170,13 @@ def make(root: str, protocol: str) -> None:
         with connect(PORT, 30) as client:
             write_before(client, protocol)
             typed(PORT + 1, "before", write=True)
+            operate(protocol, "before")
             # PBFT has a checkpoint after 4096 numbers, whose digests and proofs nothing compresses: there all is log.
             # Zeros become holes, which take no room in the archive.
             while protocol != "pbft" and not has_checkpoints(os.path.join(root, "data"), NODES[protocol]):
                 client.set("pad", bytes(PAD_BYTES))
             write_after(client)
+            operate(protocol, "after")
             typed(PORT + 1, "after", write=True)
         time.sleep(1)  # until the others have heard of the end
         pids = cluster.pids().values()
@@ -216,12 +233,15 @@ def has_types(port: int) -> bool:
             return False
 
 
-def opens_whole(root: str, protocol: str, types: bool) -> None:
+def opens_whole(root: str, protocol: str, version: int) -> None:
     """The cluster comes up with all values, takes new ones, and has both after a restart."""
+    types = version >= 2
     options = ["--nodes", str(NODES[protocol]), "--protocol", protocol]
     cluster = Up(root, PORT, *options)
     try:
         compare_all(protocol, {}, types)
+        if version >= 3:
+            users_are_there()
         more = {"new": b"1", "order:new": b"2", "text": b"changed"}
         with connect(PORT) as client:
             for key, value in more.items():
@@ -244,7 +264,7 @@ def opens_whole(root: str, protocol: str, types: bool) -> None:
         cluster.kill()
 
 
-def opens_alone(root: str, protocol: str, _types: bool) -> None:
+def opens_alone(root: str, protocol: str, _version: int) -> None:
     """One directory of it, without the others: the node starts, and tells what it knows to have been ordered."""
     peers = ",".join(f"{node}=127.0.0.1:{PORT + node - 1 + 10000}" for node in range(1, NODES[protocol] + 1))
     server = Process(os.path.join(root, "alone.log"), "server", "--id", "2", "--protocol", protocol, "--peers", peers,
@@ -261,7 +281,7 @@ def opens_alone(root: str, protocol: str, _types: bool) -> None:
         server.kill()
 
 
-def check(archive: str, protocol: str, types: bool) -> None:
+def check(archive: str, protocol: str, version: int) -> None:
     for part in (opens_whole, opens_alone):
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm
@@ -269,7 +289,7 @@ def check(archive: str, protocol: str, types: bool) -> None:
         try:
             with tarfile.open(archive) as file:
                 file.extractall(root, [each for each in file if each.name.split("/")[0] == protocol])
-            part(os.path.join(root, protocol), protocol, types)
+            part(os.path.join(root, protocol), protocol, version)
         except BaseException:
             print(f"{os.path.basename(archive)}, {protocol}: {part.__name__} failed; logs and data: {root}", flush=True)
             raise
@@ -289,10 +309,10 @@ def main() -> None:
         make_archive(options.make, root)
         shutil.rmtree(root)
         return
-    for name, types in ARCHIVES.items():
+    for name, version in ARCHIVES.items():
         for protocol in [options.only] if options.only else NODES:
             began = time.monotonic()
-            check(os.path.join(SOURCE, "tests", "stored", f"{name}.tar.xz"), protocol, types)
+            check(os.path.join(SOURCE, "tests", "stored", f"{name}.tar.xz"), protocol, version)
             print(f"{name}, {protocol}: opens whole ({time.monotonic() - began:.1f} s)", flush=True)
 
 
