@@ -200,6 +200,24 @@ def stored_format(site):
     assert [ask(port, "GET", key) for key in ("early", "late", "a:key", "expired")] == [b"1", b"2", b"3", None]
 
 
+def wrong_starts(site):
+    site.file, data = os.path.join(SOURCE, "fuzz", "corpus", "archive", "format-1"), site.folder()
+    port = free_ports(3)
+    server = ("server", "--listen", f"127.0.0.1:{port}", *SMALL, "--data")
+    run("restore", site.file, "--data", data, "--nodes", "2")
+    before = sorted(os.listdir(data))
+    assert f"--data {data}/node-N" in refused(*server, data)
+    assert "give --nodes 2" in refused("up", "--data", data, "--port", str(port))
+    assert sorted(os.listdir(data)) == before
+    up = site.start("up", "--data", data, "--port", str(port), "--nodes", "2", "--no-http", *SMALL)
+    until("it is ready", lambda: up.said("ready:"))
+    assert ask(port, "GET", "late") == b"2"
+    up.signal(signal.SIGINT)
+    assert up.process.wait(40) == 0
+    beside = site.start(*server, data)
+    assert ask(port, "GET", "late") is None and beside.said("has none of its data")
+
+
 class Relay(threading.Thread):
     """Writes 1, 2, ... to one group after the other, each at another node."""
 
@@ -407,7 +425,7 @@ def tried(test):
 
 
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
-         members_change, rights]
+         members_change, rights, wrong_starts]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

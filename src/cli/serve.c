@@ -16,6 +16,7 @@
 #include "cli/serve.h"
 #include "cli/systemd.h"
 #include "cli/takeover.h"
+#include "cli/up_data.h"
 #include "cli/watch/watch.h"
 #include "front/handover/handover.h"
 #include "host/real/host.h"
@@ -203,7 +204,8 @@ static int run_until_done(const char *command, struct config *config)
     serving.options.starting = systemd_starting;
     serving.options.parcel = &serving.parcel;
     join_prepare(&serving.options);
-    int result = inherit(&serving) ? CLI_AGAIN : CLI_FAILED;
+    bool suits = serving.options.data == NULL || up_data_suits_node(command, serving.options.data);
+    int result = suits && inherit(&serving) ? CLI_AGAIN : CLI_FAILED;
     while (result == CLI_AGAIN) {
         result = run(&serving);
         watch_close(&serving.watch);

@@ -248,7 +248,7 @@ static int watch(struct up *up, const sigset_t *signals)
         if (!up->ready && is_ready(&up->cluster)) {
             up->ready = true;
             /* A directory that vanishes from now on was not a new one. */
-            if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, false))
+            if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, UP_ROOT_USED))
                 fprintf(stderr, "lockstep up: cannot write in %s: %s\n", up->cluster.data, strerror(errno));
             up->cluster.init = false;
             printf("ready: redis-cli -p %d", first_process(&up->cluster)->port);

@@ -13,6 +13,8 @@
 
 enum { PATH_SIZE = 4096 };
 
+static const char *const endings[] = {[UP_ROOT_USED] = "", [UP_ROOT_NEW] = " new", [UP_ROOT_RESTORED] = " restored"};
+
 static void remove_node_directory(const char *path)
 {
     DIR *directory = opendir(path);
@@ -47,25 +49,25 @@ static void remove_data(const char *root)
     unlink(path);
 }
 
-/* The number of nodes that the root was made for; 0: it is new; -1: it cannot be read. `*unused`: it was never ready. */
-static int marker_read(const char *root, bool *unused)
+/* The number of nodes that the root was made for; 0: it is new; -1: it cannot be read. */
+static int marker_read(const char *root, enum up_root *state)
 {
-    *unused = true;
+    *state = UP_ROOT_NEW;
     char path[PATH_SIZE];
     snprintf(path, sizeof path, "%s/cluster", root);
     FILE *file = fopen(path, "r");
     if (file == NULL)
         return errno == ENOENT ? 0 : -1;
     int nodes = -1;
-    char word[8] = "";
-    if (fscanf(file, "nodes %d %7s", &nodes, word) < 1)
+    char word[16] = "";
+    if (fscanf(file, "nodes %d %15s", &nodes, word) < 1)
         nodes = -1;
-    *unused = strcmp(word, "new") == 0;
+    *state = strcmp(word, "new") == 0 ? UP_ROOT_NEW : strcmp(word, "restored") == 0 ? UP_ROOT_RESTORED : UP_ROOT_USED;
     fclose(file);
     return nodes;
 }
 
-bool up_data_mark(const char *root, int nodes, bool unused)
+bool up_data_mark(const char *root, int nodes, enum up_root state)
 {
     char path[PATH_SIZE], next[PATH_SIZE];
     snprintf(path, sizeof path, "%s/cluster", root);
@@ -73,9 +75,26 @@ bool up_data_mark(const char *root, int nodes, bool unused)
     FILE *file = fopen(next, "w");
     if (file == NULL)
         return false;
-    bool written = fprintf(file, "nodes %d%s\n", nodes, unused ? " new" : "") > 0 && fflush(file) == 0 &&
+    bool written = fprintf(file, "nodes %d%s\n", nodes, endings[state]) > 0 && fflush(file) == 0 &&
                    fsync(fileno(file)) == 0;
     return fclose(file) == 0 && written && rename(next, path) == 0;
+}
+
+bool up_data_suits_node(const char *command, const char *data)
+{
+    char path[PATH_SIZE];
+    enum up_root state = UP_ROOT_NEW;
+    snprintf(path, sizeof path, "%s/identity", data);
+    int nodes = access(path, F_OK) == 0 ? 0 : marker_read(data, &state);
+    if (nodes <= 0)
+        return true;
+    bool restored = state == UP_ROOT_RESTORED;
+    fprintf(stderr,
+            "lockstep %s: %s%s holds the directories of a %scluster, and a node beside them has none of its data; give "
+            "--data %s/node-%s\n",
+            command, restored ? "" : "warning: ", data, restored ? "restored " : "", data,
+            nodes == 1 ? "1" : "N with --id N and --peers, or start all with `lockstep up`");
+    return !restored;
 }
 
 bool up_data_prepare(struct up_cluster *cluster, bool fresh)
@@ -87,8 +106,9 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
     }
     if (fresh)
         remove_data(cluster->data);
-    bool unused;
-    int nodes = marker_read(cluster->data, &unused);
+    enum up_root state;
+    int nodes = marker_read(cluster->data, &state);
+    bool unused = state != UP_ROOT_USED;
     if (nodes != 0 && nodes != cluster->count) {
         fprintf(stderr,
                 "lockstep up: %s holds a cluster of %d nodes, not %d; give --nodes %d, another --data, or --fresh to "
@@ -97,7 +117,7 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
         return false;
     }
     cluster->init = unused;
-    if (nodes == 0 && !up_data_mark(cluster->data, cluster->count, true)) {
+    if (nodes == 0 && !up_data_mark(cluster->data, cluster->count, UP_ROOT_NEW)) {
         fprintf(stderr, "lockstep up: cannot write in %s: %s\n", cluster->data, strerror(errno));
         return false;
     }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "cli/up_data.h"
 #include "host/real/host_internal.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
@@ -186,6 +187,8 @@ static void finish(const struct new_cluster *cluster, const char *data)
     char from[PATH_MAX], to[PATH_MAX];
     for (uint32_t node = 1; node <= cluster->count; node++)
         require_written(refounding_write(&cluster->refounding, moving_heap(), cluster->disks[node - 1], node), node);
+    if (!up_data_mark(data, (int)cluster->count, UP_ROOT_RESTORED))
+        moving_fail("cannot write in %s: %s", data, strerror(errno));
     for (uint32_t node = 1; node <= cluster->count; node++) {
         new_cluster_path(from, "node", node);
         join_path(to, data, strrchr(from, '/') + 1);
@@ -194,9 +197,11 @@ static void finish(const struct new_cluster *cluster, const char *data)
     }
     backup_sync_name(unfinished);
     backup_sync_name(data);
-    moving_say("%s/node-N is the data directory for `lockstep server --id N`. To start all here:\n"
-               "  lockstep up --data %s --nodes %" PRIu32 " --protocol %s",
-               data, data, cluster->count, cluster->refounding.protocol->name);
+    moving_say("%s/node-N is the data directory for `lockstep server --id N --protocol %s%s`", data,
+               cluster->refounding.protocol->name, cluster->count > 1 ? " --peers ..." : "");
+    if (cluster->count <= UP_NODES_MAX)
+        moving_say("To start all here:\n  lockstep up --data %s --nodes %" PRIu32 " --protocol %s", data,
+                   cluster->count, cluster->refounding.protocol->name);
 }
 
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context)
