@@ -275,6 +275,18 @@ def one_point_over_groups(site):
     assert [relay.found(port) for relay in relays] == [relay.done for relay in relays]
 
 
+def a_follower_without_points(site):
+    port = site.serve(site.folder(), 3, "--init")
+    create_group(port, "a", "raft", "MEMBERS", "1,3")
+    follower = site.start("backup", "save", site.file, "-p", str(port), "--follow")
+    until("it follows", lambda: follower.said("following"))
+    site.servers[2].kill()
+    ask(port, "SET", "key", 1)
+    until("it warns", lambda: follower.said("new writes cannot be restored"))
+    site.servers[2].start()
+    until("it is content", lambda: follower.said("points again"))
+
+
 def latest_after(file, since):
     time.sleep(0.2)
     latest = json.loads(run("backup", "check", file, "-o", "json"))["latest"]
@@ -425,7 +437,7 @@ def tried(test):
 
 
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
-         members_change, rights, wrong_starts]
+         members_change, rights, a_follower_without_points, wrong_starts]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -11,7 +11,7 @@
 #include "cli/backup/backup_time.h"
 #include "cli/backup/donors.h"
 
-enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1 };
+enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
 
 struct saving {
     const struct backup_wish *wish;
@@ -26,6 +26,7 @@ struct saving {
     uint64_t version;    /* of the directory then */
     uint64_t mark_ns;    /* a later round is asked for no earlier */
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
+    uint64_t pointless;  /* saves in a row that found the last round no point */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -163,17 +164,24 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
 
 /* ---- passes ---- */
 
+/* A group in which the last round is not whole, or NULL. */
+static const struct offer *late_group(const struct offers *offers)
+{
+    const struct offer *first = offers->list, *late = NULL;
+    for (const struct offer *offer = first; offer < first + offers->count; offer++)
+        if (offer->round != first->round || (late == NULL && offer->whole_end == 0))
+            late = offer;
+    return late;
+}
+
 /* Else one is asked for; after a round that was given up only once a second, since each delays the clients. */
 static bool has_point(struct saving *saving)
 {
     const struct offers *offers = &saving->offers;
-    const struct offer *first = offers->list, *late = NULL;
+    const struct offer *first = offers->list, *late = late_group(offers);
     if (saving->round_min == 0 || saving->version != offers->directory.version)
         saving->round_min = first->round + 1;
     saving->version = offers->directory.version;
-    for (const struct offer *offer = first; offer < first + offers->count; offer++)
-        if (offer->round != first->round || (late == NULL && offer->whole_end == 0))
-            late = offer;
     if (late == NULL && first->round >= saving->round_min)
         return true;
     uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
@@ -271,6 +279,20 @@ static void tell_saved(const struct saving *saving)
                saving->writer.name, saved->size, saved->size - saving->size_before);
 }
 
+/* A follower goes on saving without points, but none of that can be restored until there is one. */
+static void watch_points(struct saving *saving)
+{
+    const struct offer *late = saving->offers.count > 1 ? late_group(&saving->offers) : NULL;
+    if (late == NULL && saving->pointless >= POINTLESS_SAVES)
+        fputs("lockstep backup: there are points again\n", stderr);
+    saving->pointless = late != NULL ? saving->pointless + 1 : 0;
+    if (late != NULL && saving->pointless == POINTLESS_SAVES)
+        fprintf(stderr,
+                "lockstep backup: warning: new writes cannot be restored while group %s ends no marker in time. See "
+                "`lockstep status`, or raise --hold\n",
+                late->origin.name);
+}
+
 void backup_save(const struct backup_wish *wish, const char *path)
 {
     static struct saving saving;
@@ -293,6 +315,7 @@ void backup_save(const struct backup_wish *wish, const char *path)
             uv_sleep(AGAIN_MS);
         last = interrupted;
         save(&saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
+        watch_points(&saving);
     }
     tell_saved(&saving);
 }
