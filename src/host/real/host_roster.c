@@ -86,6 +86,16 @@ static void tell_members(struct real_host *host, const char *name, const struct 
            roster->k, (unsigned long long)roster->index);
 }
 
+/* A restored roster has no addresses. */
+static void tell_unknown_addresses(struct real_host *host, const struct roster *roster)
+{
+    for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++)
+        if (seat->node != host->options.id && seat->address[0] == '\0' &&
+            members_address(&host->members, seat->node)[0] == '\0')
+            report(&host->report, REPORT_WARNING, "node %u has no address of node %u; list all nodes in --peers",
+                   host->options.id, seat->node);
+}
+
 static void tell_seat(struct real_host *host, const struct group_spec *spec, uint32_t flags)
 {
     uint32_t id = host->options.id;
@@ -130,6 +140,8 @@ void host_follow_rosters(struct real_host *host)
             continue;
         if (group == 0)
             follow_first(host, &roster);
+        if (group == 0 && !host->rosters.known && !host->joins)
+            tell_unknown_addresses(host, &roster);
         now.planned |= roster_list(&roster, SEAT_PLANNED, NULL) > 0;
         now.told[now.count++] = tell(host, status.spec, &roster);
     }
