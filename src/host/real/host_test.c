@@ -15,6 +15,7 @@
 #include "host/real/clock.h"
 #include "host/real/host.h"
 #include "host/real/resp_scan.h"
+#include "host/real/port_testing.h"
 #include "host/real/socket.h"
 
 enum { NODES = 3, TIMEOUT_S = 20, ANSWER_SIZE_MAX = 256 };
@@ -33,19 +34,6 @@ static void on_log(void *context, enum report_level level, const char *sentence)
     struct cluster *cluster = context;
     size_t used = strlen(cluster->log);
     snprintf(cluster->log + used, sizeof cluster->log - used, "%s %s\n", report_level_name(level), sentence);
-}
-
-/* A port that was free a moment ago. */
-static int free_port(void)
-{
-    struct socket_address address;
-    char why[128];
-    assert_int_equal(socket_address_parse("127.0.0.1:0", &address, why, sizeof why), OK);
-    int fd = socket_listen(&address);
-    assert_true(fd >= 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address.storage, &address.size), 0);
-    close(fd);
-    return socket_address_port(&address);
 }
 
 static int try_start(struct cluster *cluster, int place, const char *cluster_name, bool init, char *why, size_t size)

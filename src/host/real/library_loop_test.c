@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "host/real/port_testing.h"
 #include "host/real/socket.h"
 #include "lockstep.h"
 
@@ -54,19 +55,6 @@ static int teardown(void **state)
     int result = system(command);
     free(fixture);
     return result;
-}
-
-/* A port that was free a moment ago. */
-static int free_port(void)
-{
-    struct socket_address address;
-    char why[128];
-    assert_int_equal(socket_address_parse("127.0.0.1:0", &address, why, sizeof why), 0);
-    int fd = socket_listen(&address);
-    assert_true(fd >= 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address.storage, &address.size), 0);
-    close(fd);
-    return socket_address_port(&address);
 }
 
 static void open_node(struct fixture *fixture, int place, const char *peers, const char *peer_listen)
