@@ -123,7 +123,8 @@ static void the_directory_says_who_is_welcome(void **state)
     assert_true(accepted(machine, CLIENT));
     assert_int_equal(listed(machine), 1);
     check_call(0, CLIENT, false, 7);
-    node_peer_connected(machine->node, &(struct greeting){.node = CLIENT, .incarnation = 1});
+    node_peer_connected(machine->node,
+                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
     assert_true(node_peer_welcome(machine->node, CLIENT));
     enrol(machine, CLIENT + 1, 0); /* without a key */
     assert_int_equal(call_count, 1);
@@ -183,7 +184,8 @@ static void another_key_is_another_client(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
     enrol(machine, CLIENT, 7);
-    node_peer_connected(machine->node, &(struct greeting){.node = CLIENT, .incarnation = 1});
+    node_peer_connected(machine->node,
+                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
     uint8_t number[4], key[DIRECTORY_KEY_SIZE] = {8};
     store_u32(number, CLIENT);
     for (int i = 0; i < 2; i++) {
@@ -206,7 +208,8 @@ static void what_is_under_way_of_an_expelled_one_is_dropped(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
     enrol(machine, CLIENT, 7);
-    node_peer_connected(machine->node, &(struct greeting){.node = CLIENT, .incarnation = 1});
+    node_peer_connected(machine->node,
+                        &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
     uint8_t number[4];
     store_u32(number, CLIENT);
     struct buffer *out = node_request_begin(machine->node, 0, false);
@@ -266,7 +269,8 @@ static void without_a_key_there_is_no_proof(void **state)
     header_seal(0, &header, body, (struct span){0}, bytes);
     for (uint8_t key = 0; key <= 1; key++) {
         enrol(machine, CLIENT, key);
-        node_peer_connected(machine->node, &(struct greeting){.node = CLIENT, .incarnation = 1});
+        node_peer_connected(machine->node,
+                            &(struct greeting){.node = CLIENT, .incarnation = 1, .card.level = LEVEL_OLDEST});
         assert_int_equal(node_receive(machine->node, CLIENT, bytes, sizeof bytes), sizeof bytes);
         machine_settle(machine);
         assert_int_equal(macs, key); /* with a key its proof is looked at, and good: the bundle is empty */

@@ -1,8 +1,8 @@
 /* Changing the members of a running group, for fronts and hosts (how it is done: succession/succession.h).
  *
  * A new node is admitted to the cluster, and learns the first group. A plan names the next members of one group; from
- * there on the group goes by itself, through any crash: it fills them, stops, and its successor begins. Who was left out
- * serves its clients as a learner until it is let go.
+ * there on the group goes by itself, through any crash: it fills them, stops, and its successor begins. Who was left
+ * out serves its clients as a learner until it is let go.
  *
  * The functions that change something return false and an error's text, or hand in a command whose answer, OK or an
  * error, comes under `cookie`. TRYAGAIN: the roster has changed meanwhile. Where lies are masked, k+1 members must be
@@ -42,8 +42,8 @@ bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cooki
 /* Would it be refused, but for that order of groups? */
 bool node_plan_check(const struct node *node, const struct member_plan *plan, char why[NODE_WHY_SIZE]);
 
-/* Before it stops: plans that others lead the groups that this node does, where crashes are masked and enough others are
- * there. To be asked after each turn; true while that is under way. */
+/* Before it stops: plans that others lead the groups that this node does, where crashes are masked and enough others
+ * are there. To be asked after each turn; true while that is under way. */
 bool node_step_down(struct node *node);
 
 /* It leaves that group (SEAT_LEAVES), and its clients need it no more. */

@@ -74,8 +74,8 @@ static void clients_and_their_requests_come_back(void **state)
     assert_true(span_equal(step.event.request.bytes, span_string("bundle")));
 }
 
-/* A member is one of its group's, a client is none: anything else was not written by a recorder. */
-static void who_is_neither_member_nor_client_is_refused(void **state)
+/* A client is no member; who is neither learns. */
+static void a_client_among_the_members_is_refused(void **state)
 {
     (void)state;
     for (int client = 0; client <= 1; client++) {
@@ -87,7 +87,8 @@ static void who_is_neither_member_nor_client_is_refused(void **state)
         struct recording_head head;
         static struct recording_group groups[RECORDING_GROUPS_MAX];
         char why[200] = "";
-        assert_int_equal(recording_open(buffer_span(&recorder.out), &head, groups, why, sizeof why), ERROR_CORRUPT);
+        assert_int_equal(recording_open(buffer_span(&recorder.out), &head, groups, why, sizeof why) == ERROR_CORRUPT,
+                         client);
     }
 }
 
@@ -114,7 +115,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_and_their_requests_come_back),
-        cmocka_unit_test(who_is_neither_member_nor_client_is_refused),
+        cmocka_unit_test(a_client_among_the_members_is_refused),
         cmocka_unit_test(another_form_names_its_build),
     };
     return cmocka_run_group_tests_name("recording", tests, NULL, NULL);
