@@ -1,4 +1,4 @@
-"""A cluster whose machines come and go, and clients that stand no error, for membership_test.py."""
+"""A cluster whose machines come and go, and clients that stand no error, for member_changes_test.py."""
 import json
 import os
 import shutil

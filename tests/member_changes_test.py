@@ -1,6 +1,6 @@
 """Real clusters grow, shrink and exchange their machines while clients go on.
 
-usage: membership_test.py [NAME[:PROTOCOL]]...
+usage: member_changes_test.py [NAME[:PROTOCOL]]...
 """
 import http.client
 import json
