@@ -12,7 +12,7 @@
  *     world_adversary, world_twin, world_member_faults, world_mutate  members that are wrong
  *     world_attack    the door of attacks that know the protocol
  *     world_families  clients that ask commands of all families
- *     world_operator  members that change
+ *     world_operator  members that change          world_moments  where a run could go another way
  *     world_desk      runs of a service that answers later, pushes and calls
  *
  * Limits: at most 64 nodes and 64 clients. */
@@ -295,6 +295,7 @@ static void happen(struct world *world, const struct schedule_entry *entry)
         break;
     case WORLD_DISK_DONE:
         link_disk_done(process, entry->object);
+        moments_rest(process, true);
         break;
     case WORLD_CONNECT:
         link_connect(world, entry->target >> 8, entry->target & 0xff);

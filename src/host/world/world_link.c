@@ -209,6 +209,7 @@ void link_put(struct process *process, uint32_t to, struct span bytes, uint32_t 
     struct world *world = process->world;
     if (world->options.watch.sent != NULL || world->options.tracer.sent != NULL)
         tell_sent(process, to + 1, bytes, count_max);
+    moments_leave(process, to, bytes, count_max);
     network_send(&world->network, process->place, to, bytes, count_max, at_ns, arrive, world);
 }
 

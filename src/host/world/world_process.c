@@ -595,6 +595,7 @@ void process_run(struct process *process)
         whole_learnt(process);
     }
     world->stepping = NULL;
+    moments_rest(process, false);
 }
 
 void process_timer(struct process *process)

@@ -17,6 +17,7 @@
 #include "host/world/world_faults.h"
 #include "host/world/world_member_faults.h"
 #include "host/world/world_keys.h"
+#include "host/world/world_moments.h"
 #include "host/world/world_network.h"
 #include "host/world/world_schedule.h"
 #include "node/node.h"
@@ -258,6 +259,7 @@ struct world_time {
 struct world {
     struct heap *heap;
     struct world_options options;
+    struct world_moments moments;
     struct world_result *result;
     int64_t now_ns;
     int64_t heal_at_ns, quiet_at_ns, end_ns;
@@ -479,5 +481,9 @@ void trace_event(struct world *world, const struct process *process, const struc
 void trace_effect(struct world *world, const struct process *process, const struct effect *effect);
 /* After the effects of a step. */
 void trace_stepped(struct world *world, const struct process *process);
+
+/* world_moments.c */
+void moments_rest(const struct process *process, bool stored);
+void moments_leave(const struct process *process, uint32_t to, struct span bytes, uint32_t count_max);
 
 #endif
