@@ -121,3 +121,20 @@ for bound in 1 2 3 4 5 6; do
     says 0 "no timer may run out" two-generals --value $((bound - 1)) --progress
     says 1 "violation after $((bound + 1)) steps: TG-1" two-generals --value $((bound - 1)) --losses 1 --progress
 done
+
+# A change of members, and each of its rules.
+refuses "--deviations needs --succession" raft --deviations 2
+refuses "needs --succession" raft --break ends-alone
+refuses "--nodes does not go with --succession" raft --succession --nodes 4
+refuses "the members of flooding cannot change" flooding --succession
+refuses "amnesia and death" raft --succession --kinds fire
+says 0 "runs with 1" raft --succession --kinds omit,hold,crash,amnesia,death
+says 0 "runs with 1" paxos --succession --at-stop
+says 0 "runs with 1" pbft --succession --at-stop --kinds power
+says 1 "after 0 deviations" raft --succession --break executed-behind-stop
+says 1 "after 1 deviation: FILLED" raft --succession --break not-filled-first
+says 1 "after 1 deviation: RAFT-8" raft --succession --kinds cut --break numbering-not-carried
+says 1 "after 1 deviation" raft --succession --kinds power --break files-dropped-early
+says 1 "after 1 deviation: SUCCESSION" raft --succession --kinds amnesia --break former-life-begins
+says 1 "after 2 deviations: PROGRESS" raft --succession --at-stop --kinds omit,death --deviations 2 --reach 32 \
+    --break ends-alone

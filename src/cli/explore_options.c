@@ -8,6 +8,7 @@
 #include "cli/picture_options.h"
 #include "cli/words.h"
 #include "lab/exhibit/exhibit.h"
+#include "lab/search/mutants.h"
 
 enum { WORD_SIZE = 64, MEMORY_MB_DEFAULT = 4096 };
 
@@ -16,6 +17,10 @@ static void print_rules(FILE *out, const struct protocol *protocol, const char *
 {
     for (uint32_t i = 0; protocol->ablations[i] != NULL; i++)
         fprintf(out, "%s:%s%s", protocol->name, protocol->ablations[i], separator);
+    struct mutant mutant;
+    for (uint32_t i = 0; mutant_at(protocol, i, &mutant); i++)
+        if (strcmp(mutant.owner, "succession") == 0)
+            fprintf(out, "succession:%s%s", mutant.rule, separator);
     fputs("node:ack-before-sync\n", out);
 }
 
@@ -33,7 +38,9 @@ static uint32_t rule_find(const struct protocol *protocol, const char *word)
 
 static const char *take_breaks(void *field, const struct option *option, const char *value)
 {
-    struct explore_config *config = field;
+    struct explore_options *all = field;
+    struct explore_config *config = &all->config;
+    struct mutant mutant;
     char word[WORD_SIZE];
     (void)option;
     if (strcmp(value, "help") == 0) {
@@ -42,7 +49,10 @@ static const char *take_breaks(void *field, const struct option *option, const c
     }
     while (words_next(&value, word, sizeof word)) {
         uint32_t bit = rule_find(config->protocol, word);
-        if (bit == 0) {
+        if (mutant_find(config->protocol, word, &mutant) && strcmp(mutant.owner, "succession") == 0) {
+            all->deviations.succession_ablations |= mutant.ablation;
+            all->of_succession = "break succession:RULE";
+        } else if (bit == 0) {
             fprintf(stderr, "lockstep explore: there is no such rule to break: '%s'; there are ", word);
             print_rules(stderr, config->protocol, ", ");
             exit(CLI_USAGE);
@@ -122,6 +132,46 @@ static const char *take_megabytes(void *field, const struct option *option, cons
     return NULL;
 }
 
+static const char *take_kinds(void *field, const struct option *option, const char *value)
+{
+    static const char expected[] = "some of lose, omit, hold, crash, cut, power, amnesia and death";
+    uint32_t *kinds = field;
+    char word[WORD_SIZE];
+    (void)option;
+    for (*kinds = 0; words_next(&value, word, sizeof word);) {
+        uint32_t kind = 0;
+        while (strcmp(word, deviation_names[kind]) != 0)
+            if (++kind == DEVIATION_KINDS)
+                return expected;
+        *kinds |= 1u << kind;
+    }
+    return *kinds != 0 ? NULL : expected;
+}
+
+static void seen(void *into, const struct option *option, const char *value)
+{
+    struct explore_options *all = into;
+    (void)value;
+    if (option->offset >= offsetof(struct explore_options, deviations))
+        all->of_succession = option->name;
+    else if (option->offset < sizeof all->config && option->take != take_breaks)
+        all->of_cores = option->name;
+}
+
+static void settle_succession(struct explore_options *all)
+{
+    const struct protocol *protocol = all->config.protocol;
+    if (!all->succession && all->of_succession != NULL)
+        subcommand_refuse(&cli_explore, "--%s needs --succession", all->of_succession);
+    if (all->succession && all->of_cores != NULL)
+        subcommand_refuse(&cli_explore, "--%s does not go with --succession; bound that by --deviations",
+                          all->of_cores);
+    if (all->succession && deviations_members(protocol) == 0)
+        subcommand_refuse(&cli_explore, "the members of %s cannot change; take raft, paxos or pbft", protocol->name);
+    all->deviations.protocol = protocol;
+    all->deviations.ablations = all->config.ablations;
+}
+
 #define AT(field) OPTION_AT(struct explore_options, config.field)
 
 static const struct option options[] = {
@@ -168,6 +218,16 @@ static const struct option options[] = {
      .help = "a member waits for its disk and its service before it takes another input"},
     {"asynchronous", 0, OPTION_OFF, NULL, AT(synchronous), .help = "it does not"},
     {"audit", 0, OPTION_ON, NULL, AT(audit), .help = "check that canonically equal states of a member behave alike"},
+    {"succession", 0, OPTION_ON, NULL, OPTION_AT(struct explore_options, succession),
+     .help = "instead: whole nodes replace one member, with every placement of a few deviations"},
+    {"deviations", 0, OPTION_NUMBER, "N", OPTION_AT(struct explore_options, deviations.count), 0, DEVIATIONS_MAX,
+     .help = "with --succession: in one run at most (up to 4)"},
+    {"kinds", 0, OPTION_OWN, "LIST", OPTION_AT(struct explore_options, deviations.kinds), .take = take_kinds,
+     .help = "of deviations: lose, omit, hold, crash, cut, power, amnesia, death (default: all)"},
+    {"reach", 0, OPTION_NUMBER, "N", OPTION_AT(struct explore_options, deviations.reach), 0, UINT32_MAX,
+     .help = "moments from one deviation to the next at most (default: no bound)"},
+    {"at-stop", 0, OPTION_ON, NULL, OPTION_AT(struct explore_options, deviations.at_stop),
+     .help = "the first deviation comes while the old group stops"},
     PICTURE_OPTIONS("explore", struct explore_options, pictures),
     {0}};
 
@@ -175,8 +235,10 @@ void explore_options_read(struct explore_options *out, int argc, char **argv)
 {
     exhibit_explore(subcommand_protocol(&cli_explore, argc, argv), &out->config);
     out->config.memory_bytes_max = (size_t)MEMORY_MB_DEFAULT << 20;
+    out->deviations = (struct deviations_bounds){.count = 1, .kinds = (1u << DEVIATION_KINDS) - 1};
     if (subcommand_read(&cli_explore, out, argc, argv) > 1)
         subcommand_refuse(&cli_explore, "unexpected argument '%s'", argv[2]);
+    settle_succession(out);
     exhibit_explore_settle(&out->config);
 }
 
@@ -186,6 +248,7 @@ const struct subcommand cli_explore = {
     explore_main,
     .argument = "PROTOCOL",
     .options = options,
+    .seen = seen,
     .about =
         "Executes every ordering of a small configuration with the code that runs in production: messages in any\n"
         "order, timers at any time, disks that finish when they like, crashes that keep any prefix of what was not\n"

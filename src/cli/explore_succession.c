@@ -1,0 +1,60 @@
+/* lockstep explore --succession: one change of members, and every way to deviate from it (lab/search/deviations.h). */
+#include "cli/cli.h"
+#include "cli/explore_options.h"
+
+static void print_bounds(const struct deviations_bounds *bounds)
+{
+    uint32_t members = deviations_members(bounds->protocol);
+    printf("%s: node %u replaces node 1 of %u, up to %u deviation%s of", bounds->protocol->name, members + 1, members,
+           bounds->count, bounds->count == 1 ? "" : "s");
+    for (uint32_t kind = 0, listed = 0; kind < DEVIATION_KINDS; kind++)
+        if ((bounds->kinds >> kind & 1) != 0)
+            printf("%c%s", listed++ == 0 ? ' ' : ',', deviation_names[kind]);
+    if (bounds->at_stop)
+        fputs(", the first while the old group stops", stdout);
+    if (bounds->reach > 0)
+        printf(", at most %u moments apart", bounds->reach);
+    putchar('\n');
+    fflush(stdout);
+}
+
+static void report_violation(struct explore_options *options, struct deviations_result *result)
+{
+    const struct deviations_bounds *bounds = &options->deviations;
+    struct world_tracer tracer = {0};
+    printf("violation after %u deviation%s: %s %s\n", result->length, result->length == 1 ? "" : "s",
+           result->world.property, result->world.sentence);
+    for (uint32_t i = 0; i < result->length; i++)
+        printf("  %s\n", result->path[i].text);
+    if (!pictures_wanted(&options->pictures) ||
+        pictures_begin("explore", &options->pictures, "lockstep explore: a succession that fails",
+                       bounds->protocol->name, &tracer) != CLI_OK)
+        return;
+    if (!deviations_replay(bounds, result, &tracer))
+        fputs("lockstep explore: there is no memory left to draw it\n", stderr);
+    (void)pictures_end("explore", &options->pictures);
+}
+
+int explore_succession(struct explore_options *options)
+{
+    struct deviations_result result;
+    print_bounds(&options->deviations);
+    if (!deviations_explore(&options->deviations, &result)) {
+        fputs("lockstep explore: there is no memory for the simulated nodes\n", stderr);
+        return CLI_FAILED;
+    }
+    printf("moments %u", result.moments);
+    for (uint32_t count = 1; count <= DEVIATIONS_MAX && result.runs[count] > 0; count++)
+        printf(", runs with %u: %llu", count, (unsigned long long)result.runs[count]);
+    putchar('\n');
+    if (result.world.violated) {
+        report_violation(options, &result);
+        return CLI_FAILED;
+    }
+    if (result.undecided > 0)
+        printf("%llu histories were too much work to judge\n", (unsigned long long)result.undecided);
+    puts("no violation in any placement; what lies beyond these bounds was not explored");
+    if (pictures_wanted(&options->pictures))
+        puts("there is no violation, so nothing is drawn");
+    return CLI_OK;
+}
