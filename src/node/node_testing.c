@@ -623,7 +623,8 @@ void bench_advance(struct bench *bench, int64_t duration_ns)
     while (bench->now_ns < end_ns) {
         int64_t next_ns = end_ns;
         for (uint32_t i = 0; i < bench->node_count; i++) {
-            if (bench->machines[i].node == NULL) continue;
+            if (bench->machines[i].node == NULL || node_failure(bench->machines[i].node) != NULL)
+                continue;
             int64_t timer_ns = node_next_timer_ns(bench->machines[i].node);
             if (timer_ns < next_ns) next_ns = timer_ns;
         }

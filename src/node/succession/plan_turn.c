@@ -79,7 +79,8 @@ static bool may_leave(const struct member *member, uint32_t id)
     if (id == node->options->id)
         return member->succession.let_go && is_idle(&member->lanes[0]) && is_idle(&member->lanes[1]);
     int64_t patience_ns = GONE_TIMEOUTS * member->spec->tuning.election_timeout_ns;
-    bool gone = peer == NULL || (!peer->connected && node->now_ns - peer->lost_ns > patience_ns);
+    bool gone = peer == NULL || (!node_reaches(node, id) &&
+                                 node->now_ns - (peer->connected ? peer->last_heard_ns : peer->lost_ns) > patience_ns);
     return gone && !member_learns(member) && member_is_speaker(member);
 }
 

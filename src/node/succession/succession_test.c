@@ -64,6 +64,22 @@ static void who_was_away_finds_the_successor_and_has_forgotten_nothing(void **st
     assert_votes(4, 2);
 }
 
+static bool loses_all_of_the_last(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->sender == FOUNDERS;
+}
+
+static void who_hangs_with_its_connections_open_loses_its_seat(void **state)
+{
+    (void)state;
+    bench->lose = loses_all_of_the_last;
+    pass(1000);
+    ask(1, 2, &(struct member_plan){.group = BENCH_GROUP, MEMBERS(1, 2, 3)});
+    pass(6000);
+    assert_int_equal(node_known_roster(node_at(1), BENCH_GROUP)->seat_count, 3);
+}
+
 static void what_would_weaken_the_group_is_refused(void **state)
 {
     (void)state;
@@ -91,6 +107,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_lead_is_handed_on_without_waiting_for_a_timer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(all_are_exchanged_at_once_and_serve_until_they_are_let_go, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_was_away_finds_the_successor_and_has_forgotten_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(who_hangs_with_its_connections_open_loses_its_seat, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_member_makes_a_plan_only_where_none_lies, set_up, tear_down),
     };
