@@ -120,7 +120,7 @@ static const char *take_breaks(void *field, const struct option *option, const c
 #define AT(field) OPTION_AT(struct sim_options, field)
 
 enum {
-    REPLAYED = 11
+    REPLAYED = 12
 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
