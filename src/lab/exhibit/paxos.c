@@ -50,6 +50,7 @@ static const struct explore_property property = {
 static const struct exhibit_spare spares[] = {
     {"former-life-counts",
      "takes a promise whose node loses the disk, to a candidate that nobody else hears: paxos_recover_test.c plays it"},
+    {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "reads through gateways get places in the order, as all else"},
     {0},
 };

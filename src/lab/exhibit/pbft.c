@@ -76,6 +76,7 @@ static const struct explore_property property = {
 
 static const struct exhibit_spare spares[] = {
     {"log-not-cut", "a group that has a log for itself comes to its checkpoints unasked"},
+    {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "takes a liar that says what one that is behind says: scenario pbft-stale-look shows it"},
     {0},
 };

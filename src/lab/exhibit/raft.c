@@ -58,6 +58,7 @@ static const struct exhibit_spare spares[] = {
     {"former-life-counts",
      "takes a vote that is on its way while its node loses the disk, to a candidate that nobody else hears: "
      "raft_recover_test.c plays it"},
+    {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "reads through gateways get places in the order, as all else"},
     {0},
 };
