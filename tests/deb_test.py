@@ -3,7 +3,7 @@
 
 usage: deb_test.py [FOLDER]    with the packages that `make deb` left there, instead
 
-One machine lives through a package's life, one builds programs, and three follow docs/installing.md as it is written.
+One machine lives through a package's life, one builds programs, and four follow docs/installing.md as it is written.
 Where there can be no machines, only lintian judges, and the status is 77.
 """
 import contextlib
@@ -22,6 +22,8 @@ import machines
 
 SOURCE = Path(__file__).resolve().parent.parent
 STEP = re.compile(r"deb_test.py on (each|the first|the client's) machine -->\n```sh\n(.*?)^```$", re.M | re.S)
+NAMED_STEP = re.compile(r'deb_test.py as "(\w+)" -->\n```sh\n(.*?)^```$', re.M | re.S)
+TLS = "--tls --cacert tls/ca.crt --cert tls/client.crt --key tls/client.key"
 SCP = re.compile(r"^scp (.*) 10\.0\.0\.(\d):(\S+)$", re.M)
 INSTALL = "apt-get install -y --reinstall ./lockstep_*.deb"
 ASK = "redis-cli -e -p 7001"
@@ -131,7 +133,7 @@ def removing_keeps_the_data(machine):
 
 
 def life_of_a_package(packages):
-    with machine_with(packages, 4) as machine:
+    with machine_with(packages, 6) as machine:
         installing_starts_nothing(machine)
         all_parts_are_found(machine)
         a_wrong_line_is_named(machine)
@@ -177,11 +179,41 @@ def reload_takes_a_new_certificate(machine):
     assert service(machine, "MainPID") == before
 
 
+def a_machine_is_replaced(page, first, fourth):
+    steps = dict(NAMED_STEP.findall(page))
+    first.run(f"""{ASK} {TLS} -h 10.0.0.2 ACL SETUSER admin on '>change-me' allkeys allcommands
+        {ASK} {TLS} -h 10.0.0.2 ACL SETUSER default off; lockstep certificates node-4 --hosts 10.0.0.4""")
+    fourth.run(f"dpkg --install lockstep_*.deb\n{steps['login']}")
+    for name in ("ca.crt", "node-4.crt", "node-4.key"):
+        shutil.copy(first.path(f"/root/tls/{name}"), fourth.path("/etc/lockstep"))
+    configure = next(script for _, script in STEP.findall(page) if "init yes" in script)
+    type_step(fourth, re.sub(r"(?m)^(id|peers) .*\n", "", configure).replace("init yes", "join 10.0.0.2:7001"), [])
+    fourth.run("rm /etc/default/lockstep")
+    first.run(f"TLS='{TLS}'\n{steps['replace']}")
+    machines.until("the old node has ended", lambda: service(first, "ActiveState") == "inactive")
+    assert service(first, "Result") == "success"
+    fourth.run("systemctl restart lockstep")
+
+
+def a_backup_is_restored(page, client, members):
+    ask = f"REDISCLI_AUTH=change-me {ASK} {TLS} --user admin -h 10.0.0.4"
+    client.run(f"""REDISCLI_AUTH=change-me lockstep backup save saved {TLS} --user admin --address 10.0.0.2:7001
+        lockstep restore saved --data restored""")
+    client.insist(f"{ask} FLUSHALL")
+    for machine in members:
+        machine.run("systemctl stop lockstep")
+    for number, machine in enumerate(members, 1):
+        shutil.copytree(client.path(f"/root/restored/node-{number}"), machine.path(f"/root/node-{number}"))
+        machine.run(dict(NAMED_STEP.findall(page))["restore"].replace("N=1\n", f"N={number}\n"))
+    assert client.insist(f"{ask} GET greeting") == "again"
+
+
 def the_page(packages):
     with contextlib.ExitStack() as stack:
         three = [stack.enter_context(machine_with(packages, number)) for number in (1, 2, 3)]
         first = three[0]
-        for where, script in STEP.findall((SOURCE / "docs/installing.md").read_text()):
+        page = (SOURCE / "docs/installing.md").read_text()
+        for where, script in STEP.findall(page):
             if where == "the client's":
                 trial = f'redis-cli() {{ command redis-cli -e "$@"; }}\n{script}'
                 assert first.insist(trial).endswith("OK\nhello")
@@ -191,6 +223,9 @@ def the_page(packages):
         reload_takes_a_new_certificate(first)
         assert first.insist(trial.replace("hello", "again")).endswith("OK\nagain")
         assert "PONG" not in first.attempt(f"{ASK} -h {three[1].address} PING").stdout
+        fourth = stack.enter_context(machine_with(packages, 4))
+        a_machine_is_replaced(page, first, fourth)
+        a_backup_is_restored(page, first, [*three[1:], fourth])
 
 
 def lintian(packages):
