@@ -102,7 +102,7 @@ static void write_owner(int lock)
     char text[32];
     int size = snprintf(text, sizeof text, "%ld\n", (long)getpid());
     if (ftruncate(lock, 0) == 0 && pwrite(lock, text, (size_t)size, 0) != size)
-        (void)ftruncate(lock, 0);
+        (void)!ftruncate(lock, 0); /* with _FORTIFY_SOURCE, a cast alone leaves a warning */
 }
 
 static int lock_directory(struct disk_home *home, const char *path, char *why, size_t why_size)
@@ -111,7 +111,7 @@ static int lock_directory(struct disk_home *home, const char *path, char *why, s
     if (home->lock < 0) {
         bool full = disk_error_from_errno(errno) == ERROR_NO_SPACE;
         snprintf(why, why_size, "cannot write in data directory %s: %s; %s", path, strerror(errno),
-                 full ? "make room there" : "give it to this user or choose another --data");
+                 full ? "make room there" : "give it to this user, with all its files, or choose another --data");
         return full ? ERROR_NO_SPACE : ERROR_PERMISSION;
     }
     bool locked = flock(home->lock, LOCK_EX | LOCK_NB) == 0;
