@@ -274,7 +274,7 @@ def with_tls_and_a_password(cluster):
     until("it is admitted", lambda: second.said("is admitted"))
     assert "password" in refused(*cluster.newcomer(*secured(3, "wrong")).arguments)
     client = ["--cacert", f"{folder}/ca.crt", "--cert", f"{folder}/client.crt", "--key", f"{folder}/client.key"]
-    cluster.refuses("REDISCLI_AUTH", "member", "list", *client)
+    cluster.refuses("REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER", "member", "list", *client)
     with mock.patch.dict(os.environ, REDISCLI_AUTH="right"):
         assert "members 2, k = 0, leader 2" in cluster.do("member", "replace", 1, 2, *client)
     cluster.see_end(1)

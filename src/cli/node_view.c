@@ -96,16 +96,20 @@ bool node_view_ask(struct node_view *out, const char *address, int timeout_ms)
     snprintf(out->address, sizeof out->address, "%s", address);
     out->last_fsync_us = -1;
     struct resp_client *client;
-    if (resp_client_open(&client, address, timeout_ms, out->why, sizeof out->why) != OK)
+    int status = resp_client_open(&client, address, timeout_ms, out->why, sizeof out->why);
+    out->refuses = status == ERROR_PERMISSION;
+    if (status != OK)
         return false;
     const char *const command[] = {"LOCKSTEP", "STATUS"};
     struct resp_value answer;
-    int status = resp_client_command(client, 2, command, &answer);
+    status = resp_client_command(client, 2, command, &answer);
+    out->refuses = status == OK && resp_value_is_error(&answer) && strncmp(answer.text, "ERR unknown", 11) != 0;
     if (status != OK)
         snprintf(out->why, sizeof out->why, "%s does not answer: %s", address, error_text(status));
     else if (resp_value_is_error(&answer))
         snprintf(out->why, sizeof out->why, "%s answers: %.200s%s", address, answer.text,
-                 strncmp(answer.text, "NOAUTH", 6) == 0 ? " Put its password into REDISCLI_AUTH." : "");
+                 strncmp(answer.text, "NOAUTH", 6) == 0 ? " Put the password into REDISCLI_AUTH; --user names a user."
+                                                        : "");
     else if (answer.text == NULL)
         snprintf(out->why, sizeof out->why, "%s answers something else than its status", address);
     else

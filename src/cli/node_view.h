@@ -36,6 +36,7 @@ struct peer_view {
 struct node_view {
     char address[NODE_VIEW_ADDRESS_SIZE_MAX];
     bool reachable;
+    bool refuses;  /* not reachable, but something runs there */
     char why[256]; /* not reachable: what happened */
     char trouble[NODE_VIEW_SENTENCE_SIZE_MAX]; /* that strangers made on its port for nodes; "": none */
     char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */

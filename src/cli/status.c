@@ -248,8 +248,8 @@ static int show(const char *address, bool json)
     cluster_ask(&cluster, address);
     int result = verdict(&cluster);
     if (cluster.count == 1 && !cluster.nodes[0].reachable) {
-        fprintf(stderr, "lockstep status: %s; is a node running there? -p PORT or -a HOST:PORT names another\n",
-                cluster.nodes[0].why);
+        fprintf(stderr, "lockstep status: %s%s\n", cluster.nodes[0].why,
+                cluster.nodes[0].refuses ? "" : "; is a node running there? -p PORT or -a HOST:PORT names another");
     } else if (json) {
         print_json(&cluster);
     } else {

@@ -31,7 +31,8 @@ static enum asked judge_error(struct census *census, const char *address, const 
                  "clients reachable from here, and their --peers alike?");
     else
         snprintf(census->why, sizeof census->why, "%.500s%s", error + (begins(error, "ERR ") ? 4 : 0),
-                 begins(error, "NOAUTH") ? " Put the password into REDISCLI_AUTH." : "");
+                 begins(error, "NOAUTH") ? " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER."
+                                         : "");
     for (char *at = census->why; *at != '\0'; at++)
         if (*at < ' ' || *at > '~')
             *at = '?';

@@ -85,7 +85,7 @@ static void look_at_standing(json_t *found, const json_t *nodes, const json_t *n
     if (is_down(node, &standing))
         finding_add(found, FINDING_DOWN, id,
                     "%s %u is down: %s\nStart it again; its log says why it ended. If its disk is lost, start it with "
-                    "an empty directory.",
+                    "an empty directory. If a member's machine is gone, see `lockstep member --help`.",
                     kind, id, figure_text(node, "silent"));
     else if (is_gray(node, &standing))
         finding_add(found, FINDING_GRAY_PEER, id,
