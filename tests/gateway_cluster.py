@@ -35,7 +35,10 @@ def works(port, key="works", patience_s=3):
     try:
         with connect(port, patience_s) as client:
             value = str(random.random()).encode()
-            return client.set(key, value) and client.get(key) == value
+            try:
+                return client.set(key, value) and client.get(key) == value
+            finally:
+                client.connection_pool.disconnect()  # `with` leaves it open, and a node that leaves waits for it
     except (redis.exceptions.RedisError, OSError):
         return False
 
