@@ -107,7 +107,7 @@ bool node_view_ask(struct node_view *out, const char *address, int timeout_ms)
     if (status != OK)
         snprintf(out->why, sizeof out->why, "%s does not answer: %s", address, error_text(status));
     else if (resp_value_is_error(&answer))
-        snprintf(out->why, sizeof out->why, "%s answers: %.200s%s", address, answer.text,
+        snprintf(out->why, sizeof out->why, "%s answers: %.120s%s", address, answer.text,
                  strncmp(answer.text, "NOAUTH", 6) == 0 ? " Put the password into REDISCLI_AUTH; --user names a user."
                                                         : "");
     else if (answer.text == NULL)
