@@ -499,6 +499,8 @@ void node_lives_turn(struct node *node)
         return;
     if (node->lives_due)
         note_lives(node);
+    if (!node->identity.forgot && node->identity.initialised && node->identity.boot == boot_to_note(node))
+        return;
     struct identity identity = node->identity;
     if (identity.forgot && all_noted_loss(node))
         identity.forgot = false;
