@@ -14,7 +14,7 @@ void pbft_print(const void *member, struct text *out)
 {
     const struct pbft *self = member;
     uint32_t accepted = 0, prepared = 0, committed = 0;
-    for (uint64_t n = self->executed + 1; n <= self->stable.number + self->window; n++) {
+    for (uint64_t n = self->executed + 1; n <= self->top; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
         accepted += slot != NULL && slot->accepted.view == self->view;
         prepared += slot != NULL && slot->prepared.view == self->view;
