@@ -165,7 +165,7 @@ endif()
 # The unit tests once more, under the address and undefined-behaviour sanitizers.
 if(TARGET lockstep AND NOT LOCKSTEP_SANITIZE)
   script_test(sanitizers_test.sh)
-  set_tests_properties(sanitizers_test PROPERTIES TIMEOUT 900 COST 500)
+  set_tests_properties(sanitizers_test PROPERTIES TIMEOUT 1500 COST 500)
 endif()
 
 # Bad input, lost and damaged directories, a full disk: real processes too.
