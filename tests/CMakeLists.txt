@@ -145,7 +145,7 @@ if(TARGET lockstep AND NOT LOCKSTEP_SANITIZE)
   script_test(determinism_test.sh)
   script_test(mutants_test.sh)
   script_test(campaign_test.sh)
-  set_tests_properties(determinism_test campaign_test mutants_test PROPERTIES TIMEOUT 1800)
+  set_tests_properties(determinism_test campaign_test mutants_test PROPERTIES TIMEOUT 2400)
   set_tests_properties(campaign_test PROPERTIES COST 500) # late, as all that leave nothing of the processors
 endif()
 

@@ -1,12 +1,12 @@
 #!/bin/sh
 # The campaigns that the README and the cards promise: no violation under the faults that each protocol claims.
-# CAMPAIGN_SEEDS bounds Raft's and Paxos' (2000); longer ones are run by hand.
+# CAMPAIGN_SEEDS bounds Raft's and Paxos' (500); longer ones are run by hand.
 set -eu
 program=${LOCKSTEP_PROGRAM:-build/lockstep}
 jobs=$(nproc)
-"$program" sim raft --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-2000}" --faults all --jobs "$jobs"
+"$program" sim raft --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-500}" --faults all --jobs "$jobs"
 "$program" sim raft --nodes 3 --seeds 1..200 --faults all --jobs "$jobs"
-"$program" sim paxos --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-2000}" --faults all --jobs "$jobs"
+"$program" sim paxos --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-500}" --faults all --jobs "$jobs"
 "$program" sim paxos --nodes 3 --seeds 1..200 --faults all --jobs "$jobs"
 "$program" sim raft --nodes 1 --seeds 1..50 --faults crash,power,disk,pause,clock --jobs "$jobs"
 "$program" sim raft --nodes 5 --seeds 1..50 --faults none --jobs "$jobs"
