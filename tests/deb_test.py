@@ -50,7 +50,7 @@ def machine_with(packages, number):
     with machines.Machine(number) as machine:
         machine.boot()
         for package in packages:
-            shutil.copy(package, machine.path("/root"))
+            shutil.copy(package, machine.path("."))
         try:
             yield machine
         except Exception:
@@ -148,7 +148,7 @@ def library(packages):
     with machine_with(packages, 5) as machine:
         machine.run("dpkg --install liblockstep0_*.deb liblockstep-dev_*.deb")
         assert not re.search("systemd|microhttpd|jansson", machine.run("dpkg-query -W -f '${Depends}' liblockstep0"))
-        machine.path("/root/CMakeLists.txt").write_text(PROJECT)
+        machine.path("CMakeLists.txt").write_text(PROJECT)
         machine.run(f"""man -w 3 $(nm -D --defined-only --just-symbols /usr/lib/*/liblockstep*.so)
             man lockstep_open | sed '1,/^EXAMPLES/d; /^SEE ALSO/,$d' >manual.c
             cc -Wall -Werror -o manual manual.c $(pkg-config --cflags --libs lockstep)
@@ -185,7 +185,7 @@ def a_machine_is_replaced(page, first, fourth):
         {ASK} {TLS} -h 10.0.0.2 ACL SETUSER default off; lockstep certificates node-4 --hosts 10.0.0.4""")
     fourth.run(f"dpkg --install lockstep_*.deb\n{steps['login']}")
     for name in ("ca.crt", "node-4.crt", "node-4.key"):
-        shutil.copy(first.path(f"/root/tls/{name}"), fourth.path("/etc/lockstep"))
+        shutil.copy(first.path(f"tls/{name}"), fourth.path("/etc/lockstep"))
     configure = next(script for _, script in STEP.findall(page) if "init yes" in script)
     type_step(fourth, re.sub(r"(?m)^(id|peers) .*\n", "", configure).replace("init yes", "join 10.0.0.2:7001"), [])
     fourth.run("rm /etc/default/lockstep")
@@ -203,7 +203,7 @@ def a_backup_is_restored(page, client, members):
     for machine in members:
         machine.run("systemctl stop lockstep")
     for number, machine in enumerate(members, 1):
-        shutil.copytree(client.path(f"/root/restored/node-{number}"), machine.path(f"/root/node-{number}"))
+        shutil.copytree(client.path(f"restored/node-{number}"), machine.path(f"node-{number}"))
         machine.run(dict(NAMED_STEP.findall(page))["restore"].replace("N=1\n", f"N={number}\n"))
     assert client.insist(f"{ask} GET greeting") == "again"
 

@@ -80,8 +80,8 @@ class Machine(contextlib.ExitStack):
             os.rmdir(folder)
 
     def path(self, inside):
-        """Where this process finds a file of the machine."""
-        return Path(f"/proc/{self.systemd}/root{inside}")
+        """Where this process finds a file of the machine; a relative one is in the home where scripts run."""
+        return Path(f"/proc/{self.systemd}/root{Path(ENVIRONMENT['HOME'], inside)}")
 
     def attempt(self, script):
         return subprocess.run(["nsenter", "--target", self.systemd, *NAMESPACES, "bash", "-e", "-o", "pipefail", "-c",
