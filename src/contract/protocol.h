@@ -39,7 +39,7 @@ struct member_status {
     uint64_t last_index;
     int64_t time_ns; /* agreed time of what was applied last; 0 where there is none */
     bool voter; /* false: it does not count (amnesiac, damaged, not yet filled) */
-    bool doubts; /* a voter, which for now asks the others what its last write held */
+    bool doubts; /* a voter that is asking the others what its last write held */
 };
 
 /* Of another member, as the one that orders sees it; or as one sees it that does not count yet, because it forgot. */
