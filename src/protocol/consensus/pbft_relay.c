@@ -73,10 +73,10 @@ static bool waits(const struct pbft *self, const struct pbft_known *known)
 
 /* The oldest that waits of each room comes first, each time: members remember the latest that they were told alone, and
  * nobody's many keep another's one from being told of by 2k+1 at one time. */
-static void tell_oldest(const struct pbft *self, struct telling *telling)
+static void tell_oldest(struct pbft *self, struct telling *telling)
 {
     bool seen[PBFT_PLACES_MAX + PBFT_CLIENTS_MAX] = {false};
-    for (const struct pbft_known *at = pbft_known_first(self); at != NULL && telling->count < PBFT_HAVE_MAX;
+    for (const struct pbft_known *at = pbft_known_open(self); at != NULL && telling->count < PBFT_HAVE_MAX;
          at = pbft_known_next(self, at)) {
         uint32_t room = pbft_known_room(self, at);
         if (seen[room] || !waits(self, at))
@@ -95,10 +95,10 @@ static bool is_told(const struct telling *telling, uint32_t count, const struct 
 }
 
 /* Of the others as many as there is room for, from where the last message ended. True: there are more. */
-static bool tell_next(const struct pbft *self, struct telling *telling, uint64_t *last)
+static bool tell_next(struct pbft *self, struct telling *telling, uint64_t *last)
 {
     uint32_t oldest = telling->count, passed = 0;
-    for (struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at)) {
+    for (struct pbft_known *at = pbft_known_open(self); at != NULL; at = pbft_known_next(self, at)) {
         if (!waits(self, at) || at->arrival <= self->told_arrival || is_told(telling, oldest, at))
             continue;
         passed += telling->count == PBFT_HAVE_MAX;
@@ -137,7 +137,7 @@ static bool wait_on_all(struct pbft *self)
 {
     bool news = ++self->relays_skipped >= PBFT_STAND_RESENDS;
     uint32_t longest = long_wait(self);
-    for (struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at)) {
+    for (struct pbft_known *at = pbft_known_open(self); at != NULL; at = pbft_known_next(self, at)) {
         if (at->parked || pbft_known_done(self, at))
             continue;
         wait_on(at, longest);
