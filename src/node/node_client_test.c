@@ -18,7 +18,7 @@
 #include "node/node_testing.h"
 #include "service/none/none.h"
 
-enum { MEMBERS = 2, CLIENT = 3, HEARD_MAX = 1024, ASKER_EFFECTS = 64 };
+enum { MEMBERS = 2, CLIENT = 3, CLIENT_WINDOW = 1024, HEARD_MAX = 1024, ASKER_EFFECTS = 64 };
 
 /* ---- the client's core ---- */
 
@@ -165,6 +165,7 @@ static struct bench *make_bench(const struct protocol *protocol, uint32_t signat
         machine->options.proofs =
             (struct proof_door){.context = &machine->id, .mac = mac, .sign = sign, .signed_by = signed_by};
         if (id == CLIENT) {
+            machine->options.window = CLIENT_WINDOW;
             machine->spec.served_by = protocol;
             machine->spec.protocol = &asker_protocol;
             machine->spec.service = &none_service;
@@ -778,11 +779,80 @@ static void its_reads_may_ask_for_the_order(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* ---- gathering ---- */
+
+/* A group that answers all that it has when the test says so. */
+static struct {
+    uint64_t handed, answered; /* numbers */
+    bool answers;
+} group;
+
+static void answer_when_told(struct asker *asker, const struct event *event, struct effects *out)
+{
+    (void)asker;
+    if (event->kind == EVENT_REQUEST)
+        group.handed = event->request.first_number + event->request.count - 1;
+    if (event->kind != EVENT_PEER || !group.answers)
+        return;
+    effect_reply(out, REPLY_ANSWER, false, group.answered + 1, (uint32_t)(group.handed - group.answered),
+                 span_string("+OK\r\n"));
+    group.answered = group.handed;
+    group.answers = false;
+}
+
+/* How many leave at once when so many more are asked. */
+static uint64_t leave_with(struct bench *bench, uint32_t count)
+{
+    uint64_t before = group.handed;
+    for (uint32_t i = 0; i < count; i++)
+        machine_request(client_of(bench), false, TALLY_ADD, 1, 1);
+    machine_settle(client_of(bench));
+    return group.handed - before;
+}
+
+static void answer_after(struct bench *bench, int64_t ms)
+{
+    bench_advance(bench, ms * NS_PER_MS);
+    group.answers = true;
+    bench_connect(bench, 1, CLIENT); /* for an event */
+    bench_settle(bench);
+    assert_false(group.answers);
+}
+
+static void a_bundle_waits_for_those_who_were_answered(void **state)
+{
+    struct bench *bench = *state;
+    asker_of(bench)->script = answer_when_told;
+    assert_int_equal(leave_with(bench, 16), 16);
+    answer_after(bench, 4);
+    assert_int_equal(leave_with(bench, 1), 1); /* few are not waited for */
+    assert_int_equal(leave_with(bench, 99), 99);
+    answer_after(bench, 4);
+    assert_int_equal(leave_with(bench, 74), 0);
+    assert_int_equal(leave_with(bench, 1), 75);
+    assert_int_equal(leave_with(bench, 25), 0); /* these go with the next */
+    answer_after(bench, 4);
+    assert_int_equal(group.handed, group.answered);
+    bench_advance(bench, 2 * NS_PER_MS - 1);
+    assert_int_equal(group.handed, group.answered);
+    bench_advance(bench, 1); /* half of the time that the last answer took */
+    assert_int_equal(group.handed, group.answered + 25);
+    assert_int_equal(leave_with(bench, 575), 575);
+    answer_after(bench, 100);
+    assert_int_equal(leave_with(bench, 255), 0);
+    assert_int_equal(leave_with(bench, 1), 256); /* enough to pay for the proofs */
+    answer_after(bench, 100);
+    assert_int_equal(leave_with(bench, 1), 0);
+    bench_advance(bench, 5 * NS_PER_MS); /* however long it took */
+    assert_int_equal(group.handed, group.answered + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(members_answer_what_they_executed),
         TEST(signatures_serve_as_well),
+        TEST(no_signature_is_checked_of_what_is_needless),
         TEST(trusted_members_need_no_proofs),
         TEST(what_comes_again_is_answered_from_the_table),
         TEST(duplicates_in_the_order_execute_once),
@@ -806,6 +876,7 @@ int main(void)
         TEST(a_client_holds_no_state),
         TEST(a_client_counts_on_from_what_members_know),
         TEST(its_reads_may_ask_for_the_order),
+        TEST(a_bundle_waits_for_those_who_were_answered),
     };
     return cmocka_run_group_tests_name("node client", tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@
 #include "node/node_topics.h"
 
 enum { COUNT_DEADLINE_S = 2, RETRY_DELAYS_MAX = 8, AGAIN_DELAY_MS = 10, MIB_A_SECOND = 32 /* at least */ };
-enum { GATHER_BEHIND_MIN = 16, GATHER_MS_MAX = 10 };
+enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10 };
 enum { RING_FIRST = 4 };
 enum { TICK_DOUBLINGS_MAX = 4 }; /* member.tick_doublings is one more once a full bundle was proposed */
 
@@ -180,18 +180,30 @@ void lane_close_bundle(struct member *member, struct lane *lane)
     member_warn_again(member);
 }
 
-/* Where members may lie, a bundle costs them some forty proofs, whatever its size. So a client of theirs goes on
- * filling one, for a short time, while many more updates than it holds wait for their answers. Until when; 0: it does
- * not. */
+/* Many more wait for their answers than the bundle holds; or it is small, and lacks many of those who were there at
+ * the last answer. */
+static bool expects_more(const struct lane *lane)
+{
+    uint64_t held = lane->building_count;
+    if (lane->first_incomplete + held + GATHER_FEW < lane->building_first)
+        return true;
+    return held < GATHER_ENOUGH && held + GATHER_FEW < lane->crowd && 4 * held < 3 * lane->crowd;
+}
+
+/* Where members may lie, a bundle costs them some forty proofs and eight writes, whatever its size. So a client of
+ * theirs goes on filling one for a short time: while others are under way, and then while those who were answered are
+ * likely to ask again. Until when; 0: it does not. */
 static int64_t gathers_until_ns(const struct member *member, const struct lane *lane)
 {
     const struct group_spec *spec = member->spec;
+    int64_t longest_ns = GATHER_MS_MAX * NS_PER_MS;
     if (lane->building_count == 0 || lane->read || spec->served_by == NULL || !spec_proven(spec))
         return 0;
-    bool busy = lane->first_incomplete + lane->building_count + GATHER_BEHIND_MIN < lane->building_first;
-    if (!busy || member->orderer == 0 || lane->building.size >= spec->tuning.append_bytes_max / 2)
+    if (!expects_more(lane) || member->orderer == 0 || lane->building.size >= spec->tuning.append_bytes_max / 2)
         return 0;
-    return lane->ring[(lane->building_first - 1) & lane->mask].taken_ns + GATHER_MS_MAX * NS_PER_MS;
+    if (lane->first_incomplete < lane->building_first)
+        return lane->ring[(lane->building_first - 1) & lane->mask].taken_ns + longest_ns;
+    return lane->answered_ns + (lane->took_ns < longest_ns ? lane->took_ns : longest_ns) / 2;
 }
 
 static bool bundle_complete(const struct member *member, const struct lane *lane)
@@ -451,8 +463,11 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     struct node *node = member->node;
     struct pending *pending = &lane->ring[number & lane->mask];
     pending->waiting = false;
-    if (answer->kind == ANSWER_VALUE)
+    if (answer->kind == ANSWER_VALUE && lane->answered_ns != node->now_ns) {
         lane->answered_ns = node->now_ns;
+        lane->crowd = lane->next_number - lane->first_incomplete;
+        lane->took_ns = node->now_ns - pending->taken_ns;
+    }
     if (answer->kind == ANSWER_REFUSED) node->counters.refused++;
     if (answer->kind == ANSWER_REFUSED && answer->bytes.size > 7 && memcmp(answer->bytes.data, "MISCONF", 7) == 0)
         node->counters.refused_full++;

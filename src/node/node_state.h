@@ -80,6 +80,8 @@ struct lane {
     int64_t retry_delay_ns;
     int64_t retried_ns;  /* when all were last handed in again for want of an answer */
     int64_t answered_ns; /* when the group answered one of them last */
+    uint64_t crowd;      /* requests that were open just before that */
+    int64_t took_ns;     /* by the first one that was answered then */
 };
 
 struct count_request {
