@@ -50,6 +50,14 @@ uint64_t effect_store(struct effects *out, const struct message_table *table, ui
     return store->position;
 }
 
+uint64_t effect_store_unhurried(struct effects *out, const struct message_table *table, uint8_t slot, uint16_t type,
+                                const void *body)
+{
+    uint64_t position = effect_store(out, table, slot, type, body);
+    out->list[out->count - 1].store.unhurried = true;
+    return position;
+}
+
 struct effect_send *effect_send(struct effects *out, const struct message_table *table, uint8_t slot, uint16_t type,
                                 const void *body, const uint32_t *to, uint32_t to_count)
 {

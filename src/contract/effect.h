@@ -35,6 +35,7 @@ enum effect_kind {
 
 struct effect_store {
     uint8_t slot;
+    bool unhurried; /* nothing waits for it: its write may wait a few milliseconds for the next record */
     uint16_t type;
     uint64_t position; /* that it gets */
     struct span head, tail;
@@ -176,6 +177,8 @@ enum { EFFECT_SCRATCH_SIZE_MAX = MESSAGE_STRUCT_SIZE_MAX + 24 };
 /* Encodes the record and returns the position that it gets. Its bulk stays where it is. */
 uint64_t effect_store(struct effects *out, const struct message_table *table, uint8_t slot, uint16_t type,
                       const void *body);
+uint64_t effect_store_unhurried(struct effects *out, const struct message_table *table, uint8_t slot, uint16_t type,
+                                const void *body);
 
 /* Encodes the message. Returns the effect, for the caller to name a position, records or an incarnation. `to` must
  * live until the effects are interpreted: the spec's members, or effects_copy(). */

@@ -5,12 +5,14 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "base/time.h"
 #include "node/companion/companion.h"
 #include "node/succession/succession.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
  * sealed message; or the reply's fields and text. */
 enum { HELD_HEADER_SIZE = 20, HELD_SEND = 1, HELD_REPLY = 2, HELD_REPLY_FIELDS = 24 };
+enum { UNHURRIED_MS_MAX = 10 };
 
 static size_t records_size(struct member *member, const struct effect_send *send)
 {
@@ -250,9 +252,26 @@ void member_release_held(struct member *member, uint64_t stored)
     }
 }
 
+bool node_write_waits(const struct node *node)
+{
+    return node->unhurried_until_ns > node->now_ns && node->unhurried_records == wal_counters(node->wal)->records;
+}
+
+/* Before it is appended. */
+static void note_unhurried(struct node *node)
+{
+    if (wal_write_size(node->wal) == 0)
+        node->unhurried_until_ns = node->now_ns + UNHURRIED_MS_MAX * NS_PER_MS;
+    else if (!node_write_waits(node))
+        return;
+    node->unhurried_records = wal_counters(node->wal)->records + 1;
+}
+
 static void interpret_store(struct member *member, const struct effect_store *store)
 {
     uint64_t position = 0;
+    if (store->unhurried)
+        note_unhurried(member->node);
     int error = wal_append(member->node->wal, member->spec->group, store->slot ^ member_record_slot(member),
                            store->type, store->head, store->tail, &position);
     if (error < 0) {

@@ -82,6 +82,8 @@ int64_t node_rest_next_ns(const struct node *node);
 
 /* node_effects.c */
 void member_interpret(struct member *member);
+/* All that is not written yet is unhurried, and may wait on. */
+bool node_write_waits(const struct node *node);
 void member_view_changed(struct member *member, uint64_t number, uint32_t orderer);
 void member_release_held(struct member *member, uint64_t stored);
 /* Sends a message of contract/client.h to a client's session, with its proof. */

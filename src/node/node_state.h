@@ -482,6 +482,8 @@ struct node {
     struct buffer message; /* scratch for one outgoing message */
     bool stored_changed;   /* a log write completed since the last turn */
     int64_t write_began_ns;
+    uint64_t unhurried_records; /* while the log has taken just so many, the unwritten ones are unhurried */
+    int64_t unhurried_until_ns; /* they wait for another until then */
     bool writing;
     int64_t markers_next_ns;
     enum marker_ablation marker_ablation;

@@ -535,6 +535,7 @@ int64_t node_next_timer_ns(const struct node *node)
     int64_t next = earlier(earlier(node_kept_next_ns(node), wal_next_ns(node->wal)),
                            earlier(node_groups_next_ns(node), node_arrive_next_ns(node)));
     next = earlier(next, node->clock_ask_ns);
+    next = earlier(next, node_write_waits(node) ? node->unhurried_until_ns : INT64_MAX);
     next = earlier(next, node->markers_next_ns);
     next = earlier(next, node_detector_next_ns(node));
     next = earlier(next, node_topics_next_ns(node));
@@ -547,7 +548,8 @@ int64_t node_next_timer_ns(const struct node *node)
 
 int node_write(struct node *node)
 {
-    if (node->failed || !wal_wants_write(node->wal)) return 0;
+    if (node->failed || !wal_wants_write(node->wal) || node_write_waits(node))
+        return 0;
     if (!node->writing) node->write_began_ns = node->now_ns;
     node->writing = true;
     int done = wal_write(node->wal);

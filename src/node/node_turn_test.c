@@ -324,6 +324,50 @@ static void members_are_told_how_late_things_are(void **state)
     assert_int_equal(puppet->word, 0);
 }
 
+/* ---- unhurried records ---- */
+
+static void marks_as_told(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    const struct puppet_mark mark = {1};
+    if (event->kind != EVENT_REQUEST)
+        return;
+    if (puppet->word != 0)
+        effect_store_unhurried(out, &puppet_protocol.records, 0, PUPPET_MARK, &mark);
+    else
+        puppet_mark(out, 1);
+}
+
+static void mark(struct machine *machine, bool unhurried)
+{
+    machine_puppet(machine)->word = unhurried;
+    machine_request(machine, true, TALLY_GET, 0, 1);
+    machine_turn(machine);
+}
+
+static void an_unhurried_record_waits_for_the_next_but_not_for_long(void **state)
+{
+    struct machine *machine = started(state);
+    struct puppet *puppet = machine_puppet(machine);
+    uint64_t before = puppet->stored, writes = node_wal_counters(machine->node)->writes;
+    puppet->script = marks_as_told;
+    mark(machine, true);
+    machine_settle(machine);
+    assert_int_equal(puppet->stored, before);
+    mark(machine, false);
+    mark(machine, true); /* it holds up nothing that came before it */
+    machine_settle(machine);
+    assert_int_equal(puppet->stored, before + 3);
+    assert_int_equal(node_wal_counters(machine->node)->writes, writes + 1);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(puppet->stored, before + 3);
+        mark(machine, true);
+        machine_settle(machine);
+        assert_true(node_next_timer_ns(machine->node) <= machine->bench->now_ns + 10 * NS_PER_MS);
+        bench_advance(machine->bench, 5 * NS_PER_MS);
+    }
+    assert_int_equal(puppet->stored, before + 5);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -341,6 +385,7 @@ int main(void)
         TEST(a_refused_tick_waits),
         TEST(disarmed_and_moved_timers_do_not_fire),
         TEST(members_are_told_how_late_things_are),
+        TEST(an_unhurried_record_waits_for_the_next_but_not_for_long),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

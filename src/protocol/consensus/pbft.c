@@ -64,7 +64,9 @@ void pbft_digest(struct span bytes, uint64_t out[4])
 
 uint64_t pbft_store(struct pbft *self, uint16_t type, const void *body, struct effects *out)
 {
-    uint64_t position = effect_store(out, &pbft_records, PBFT_SLOT, type, body);
+    /* A request promises nothing, and the vote for it follows soon. */
+    uint64_t position = type == PBFT_RECORD_REQUEST ? effect_store_unhurried(out, &pbft_records, PBFT_SLOT, type, body)
+                                                    : effect_store(out, &pbft_records, PBFT_SLOT, type, body);
     invariant(position > self->last_position, "positions rise");
     self->last_position = position;
     return position;
