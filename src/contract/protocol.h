@@ -95,6 +95,9 @@ struct protocol {
     /* A new member on that heap; the spec is borrowed for its life. */
     void *(*create)(struct heap *heap, const struct group_spec *spec, uint64_t seed);
     void (*step)(void *self, const struct event *event, struct effects *out);
+    /* True when this message could tell the member nothing that it needs: then node/ drops it rather than check its
+     * signature. So the message is not proven yet. May be NULL. */
+    bool (*needless)(const void *self, const struct event_message *message);
     /* Invariants of the state, and of the step from the one that check() saw last. NULL when they hold, else a literal
      * that begins with the tag of the one that does not: "RAFT-6 the term fell". */
     const char *(*check)(void *self);

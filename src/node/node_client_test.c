@@ -140,10 +140,12 @@ static void sign(void *context, struct span head, struct span body, uint8_t *out
     hash_out(*(const uint32_t *)context, 99, head, body, out, PROOF_SIGNATURE_SIZE);
 }
 
+static uint32_t signatures_checked[CLIENT + 1]; /* by who checked */
+
 static bool signed_by(void *context, uint32_t node, struct span head, struct span body, const uint8_t *signature)
 {
     uint8_t expected[PROOF_SIGNATURE_SIZE];
-    (void)context;
+    signatures_checked[*(const uint32_t *)context]++;
     hash_out(node, 99, head, body, expected, sizeof expected);
     return memcmp(expected, signature, sizeof expected) == 0;
 }
@@ -265,6 +267,30 @@ static void signatures_serve_as_well(void **state)
     check_answer(bench, 2, false, 1, 1, ":5\r\n");
     bench_free(bench);
     (void)state;
+}
+
+static bool second_is_needless(const void *self, const struct event_message *message)
+{
+    const struct asker *asker = self;
+    const struct client_answers *answers = message->body;
+    assert_true(answers->answers.size > 0);
+    return asker->messages > 0;
+}
+
+static void no_signature_is_checked_of_what_is_needless(void **state)
+{
+    (void)state;
+    asker_protocol.needless = second_is_needless;
+    for (uint32_t signatures = 0; signatures <= 1; signatures++) {
+        struct bench *bench = make_bench(&proven_puppet, signatures);
+        signatures_checked[CLIENT] = 0;
+        machine_request(client_of(bench), false, TALLY_ADD, 5, 1);
+        bench_settle(bench);
+        assert_int_equal(asker_of(bench)->messages, signatures ? 1 : 2);
+        assert_int_equal(signatures_checked[CLIENT], signatures);
+        bench_free(bench);
+    }
+    asker_protocol.needless = NULL;
 }
 
 static void trusted_members_need_no_proofs(void **state)

@@ -208,6 +208,19 @@ static const struct message_type *type_of(const struct member *member, const str
     return protocol_message(member->protocol, header->slot, header->type);
 }
 
+/* Checking a signature takes as long as hundreds of steps. */
+static bool is_needless(struct member *member, const struct message_type *type, const struct header *header,
+                        struct span body)
+{
+    if (member->protocol->needless == NULL || proof_kind(member->spec, type) != PROOF_SIGNATURE ||
+        member_learns(member) || body.size < PROOF_SIGNATURE_SIZE)
+        return false;
+    const struct event_message message = {
+        .from = {header->sender, header->group}, .slot = header->slot, .type = header->type, .body = member->decoded};
+    return message_decode(type, span_of(body.data, body.size - PROOF_SIGNATURE_SIZE), member->decoded) &&
+           member->protocol->needless(member->self, &message);
+}
+
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes)
 {
     struct header header;
@@ -276,6 +289,8 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         node_reject(node, REJECT_TYPE);
         return;
     }
+    if (is_needless(member, type, &header, body))
+        return;
     struct span proof;
     if (!member_take_proof(member, type, &header, &body, &proof)) {
         if (from != NULL) from->unproven++;

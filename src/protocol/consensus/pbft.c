@@ -188,6 +188,7 @@ static void on_timeout(struct pbft *self, const struct event *event, struct effe
 
 static void on_turn(struct pbft *self, const struct event *event, struct effects *out)
 {
+    pbft_fetch_offered(self, out);
     pbft_propose(self, event, out);
     pbft_deliver(self, out);
     pbft_catch_up(self, out);
@@ -474,6 +475,7 @@ const struct protocol pbft_protocol = {
     .scratch_max = scratch_max,
     .create = create,
     .step = step,
+    .needless = pbft_needless,
     .check = pbft_check,
     .status = status,
     .progress = no_progress,

@@ -174,6 +174,48 @@ static void hear(struct pbft_say *say, uint64_t view, const struct pbft_value *v
         *say = (struct pbft_say){view, *value};
 }
 
+static bool lacks(const struct pbft *self, const struct pbft_value *value)
+{
+    return !pbft_value_null(value) && pbft_known_find(self, value->digest) == NULL;
+}
+
+static void note_fresh(struct pbft *self, struct pbft_slot *slot)
+{
+    slot->offer_fresh = true;
+    if (self->fresh_from == 0 || slot->number < self->fresh_from)
+        self->fresh_from = slot->number;
+}
+
+void pbft_fetch_offered(struct pbft *self, struct effects *out)
+{
+    if (self->fresh_from == 0)
+        return;
+    uint64_t first = self->fresh_from > self->stable.number ? self->fresh_from : self->stable.number + 1;
+    for (uint64_t n = first; n <= self->top; n++) {
+        struct pbft_slot *slot = &self->slots[n % self->window];
+        if (pbft_slot_known(self, n) == NULL || !slot->offer_fresh)
+            continue;
+        slot->offer_fresh = false;
+        if (lacks(self, &slot->offer.value))
+            pbft_fetch(self, slot->offer.value.digest, 0, out);
+    }
+    self->fresh_from = 0;
+}
+
+/* Votes beyond the quorum. While the request is missing a COMMIT still tells who has it. */
+bool pbft_needless(const void *member, const struct event_message *message)
+{
+    const struct pbft *self = member;
+    const struct pbft_vote *vote = message->body;
+    bool commits = message->type == PBFT_COMMIT || message->type == PBFT_COMMITTED;
+    if (!commits && message->type != PBFT_PREPARE)
+        return false;
+    const struct pbft_slot *slot = pbft_slot_known(self, vote->number);
+    if (slot == NULL)
+        return false;
+    return commits ? slot->committed && !lacks(self, &slot->committed_value) : slot->prepared.view >= vote->view;
+}
+
 void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *out)
 {
     const struct pbft_vote *vote = event->message.body;
@@ -189,10 +231,9 @@ void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *
     switch (event->message.type) {
     case PBFT_PRE_PREPARE:
         if (primary && vote->view == self->view && self->active && time_sound(self, &value)) {
-            bool first = slot->offer.view != self->view;
+            if (slot->offer.view != self->view)
+                note_fresh(self, slot);
             pbft_offer(self, vote->number, &value, false, out);
-            if (first && !pbft_value_null(&value) && pbft_known_find(self, value.digest) == NULL)
-                pbft_fetch(self, value.digest, 0, out);
         }
         return;
     case PBFT_PREPARE:

@@ -39,6 +39,7 @@ static void canon_slot(struct canon *out, const struct pbft *self, const struct 
 {
     canon_say(out, &slot->offer);
     canon_u8(out, slot->offer_vouched);
+    canon_u8(out, slot->offer_fresh);
     canon_say(out, &slot->accepted);
     canon_position(out, slot->accepted_position, self->stored_position);
     canon_say(out, &slot->prepared);
@@ -139,6 +140,8 @@ static void canon_view(struct canon *out, const struct pbft *self)
     canon_u64(out, self->fetched > self->executed ? self->fetched : self->executed);
     canon_u64(out, self->executed_told);
     canon_u64(out, self->executed_before);
+    canon_u64(out, self->top_at_status);
+    canon_u64(out, self->top_before);
     canon_u8(out, self->alone);
     canon_u8(out, self->executed > self->executed_awaited);
     canon_u64(out, self->resumed > self->executed ? self->resumed : 0);

@@ -59,6 +59,7 @@ struct pbft_slot {
     uint64_t number;
     struct pbft_say offer; /* the primary's word that waits for its request */
     bool offer_vouched;    /* chosen by a view change: the request's digest alone proves it */
+    bool offer_fresh;      /* it came in this turn */
     struct pbft_say accepted;
     uint64_t accepted_position;
     struct pbft_say prepared; /* member of P: the latest */
@@ -193,6 +194,7 @@ struct pbft {
     uint64_t top;       /* no number above it has a slot */
     uint64_t agreed;    /* when this view began a quorum had executed everything up to here: it needs no votes of it */
     uint64_t unsettled; /* below it, numbers of the window wait for nothing in this view (pbft_agree.c) */
+    uint64_t fresh_from; /* the lowest number with a fresh offer; 0: there is none */
     struct pbft_known *known;
     uint32_t known_each;  /* so many each: of members by place, then of clients */
     uint32_t *known_free, *known_top; /* of each room: its free places that were in use before; how many ever were */
@@ -222,6 +224,7 @@ struct pbft {
     struct pbft_mark adopt_mark;
     uint32_t *holders;
     uint64_t executed_at_status, executed_before; /* when the last STATUS was due; the one before that */
+    uint64_t top_at_status, top_before;           /* the same */
     uint64_t executed_told;                       /* in the last one that was sent */
     uint64_t fetched;                             /* up to this number the requests that are missing were asked for */
 
@@ -368,6 +371,9 @@ void pbft_wait(struct pbft *self, int64_t duration_ns, struct effects *out);
 
 /* pbft_agree.c */
 void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *out);
+bool pbft_needless(const void *member, const struct event_message *message);
+/* Asks for the requests that this turn's PRE-PREPAREs named, unless they came in the same turn. */
+void pbft_fetch_offered(struct pbft *self, struct effects *out);
 void pbft_offer(struct pbft *self, uint64_t number, const struct pbft_value *value, bool vouched,
                 struct effects *out);
 /* After any change: accepts what was offered, prepares, commits what can be. */

@@ -119,6 +119,8 @@ void pbft_status_due(struct pbft *self, struct effects *out)
     pbft_relay_due(self, out);
     fetch_missing(self, out);
     self->executed_before = self->executed_at_status;
+    self->top_before = self->top_at_status;
+    self->top_at_status = self->top;
     if (self->checkpoint_failed && self->pending_number == self->executed && !self->adopt_pending)
         pbft_checkpoint_take(self, out);
     pbft_adopt_if_behind(self, out);
@@ -250,7 +252,9 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
     if (peer->stands == 1)
         owe(self, peer);
     uint64_t first = status->executed + 1, numbers = shown ? 0 : peer->stands == 0 ? PBFT_RESENDS_MAX : 1;
-    for (uint64_t n = first; n != 0 && n < first + numbers; n++)
+    /* Who moves is most likely about to get the votes of the last heartbeat: a copy would only cost proofs. */
+    uint64_t last = peer->stands == 0 ? self->top_before : self->top;
+    for (uint64_t n = first; n != 0 && n < first + numbers && n <= last; n++)
         (void)send_votes(self, n, to, together, true, out);
 }
 

@@ -229,6 +229,100 @@ static void votes_wait_for_their_records(void **state)
     }
 }
 
+/* ---- what a number costs ---- */
+
+static uint32_t sent[PBFT_MESSAGE_COUNT], needed[PBFT_MESSAGE_COUNT];
+
+static void count_effects(struct driver *of, struct driver_member *member, const struct effect *effect)
+{
+    (void)of;
+    (void)member;
+    if (effect->kind == EFFECT_SEND)
+        sent[effect->send.type] += effect->send.to_count;
+    if (effect->kind == EFFECT_STORE)
+        assert_int_equal(effect->store.unhurried, effect->store.type == PBFT_RECORD_REQUEST);
+}
+
+static bool lose_needless(struct driver *of, const struct driver_message *message)
+{
+    _Alignas(16) uint8_t body[MESSAGE_STRUCT_SIZE_MAX];
+    assert_true(message_decode(&pbft_messages.types[message->type], message->bytes, body));
+    const struct event_message heard = {.from = {.node = message->from}, .type = message->type, .body = body};
+    bool needless = pbft_protocol.needless(driver_member(of, message->to)->self, &heard);
+    needed[message->type] += !needless;
+    return needless;
+}
+
+static void begin_counting(uint64_t seed)
+{
+    begin(seed);
+    assert_true(driver_settle(driver));
+    memset(sent, 0, sizeof sent);
+    memset(needed, 0, sizeof needed);
+    driver->watch = count_effects;
+}
+
+/* No timer runs out here, so nothing that was dropped is made up for. */
+static void votes_beyond_the_quorum_are_needless(void **state)
+{
+    (void)state;
+    begin_counting(7);
+    driver->lose = lose_needless;
+    driver_request(driver, 3, 1, OP_ADD, span_string("a"));
+    for (uint32_t round = 0; round < 16; round++)
+        for (uint32_t node = 1; node <= MEMBERS; node++)
+            driver_turn(driver, node, 1);
+    assert_all_have(1);
+    assert_int_equal(sent[PBFT_PREPARE], 9);
+    assert_int_equal(needed[PBFT_PREPARE], 2 + 3 * 1); /* a backup has its own */
+    assert_int_equal(sent[PBFT_COMMIT], 12);
+    assert_int_equal(needed[PBFT_COMMIT], 4 * 2);
+    const struct pbft_vote later = {.view = 2, .number = 1};
+    assert_false(pbft_protocol.needless(pbft_of(3), &(struct event_message){.type = PBFT_PREPARE, .body = &later}));
+}
+
+/* In a turn the members' messages come before the clients' requests. */
+static void a_request_of_the_same_turn_is_not_fetched(void **state)
+{
+    (void)state;
+    begin_counting(8);
+    driver_client_request(driver, 1, CLIENT, 1, 1, OP_ADD, span_string("a"));
+    driver_turn(driver, 1, 8);
+    driver_turn(driver, 1, 8);
+    driver_client_request(driver, 2, CLIENT, 1, 1, OP_ADD, span_string("a"));
+    driver_turn(driver, 2, 8);
+    assert_int_equal(sent[PBFT_PREPARE], MEMBERS - 1);
+    assert_int_equal(sent[PBFT_FETCH], 0);
+    driver_turn(driver, 3, 8);
+    driver_turn(driver, 3, 8);
+    assert_int_equal(sent[PBFT_FETCH], MEMBERS - 1);
+}
+
+static bool lose_commits_of_2(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->type == PBFT_COMMIT && load_u64(message->bytes.data + 8) == 2;
+}
+
+/* A STATUS of one who has moved finds votes under way; only the next one shows that they were lost. */
+static void votes_are_repeated_when_they_are_late(void **state)
+{
+    (void)state;
+    begin_counting(9);
+    driver->lose = lose_commits_of_2;
+    for (uint64_t number = 1; number <= 2; number++) {
+        driver_request(driver, 3, number, OP_ADD, span_string("a"));
+        assert_true(driver_settle(driver));
+    }
+    driver->lose = NULL;
+    driver_advance(driver, 75 * NS_PER_MS);
+    assert_true(sent[PBFT_STATUS] > 0);
+    assert_int_equal(sent[PBFT_COMMIT], 2 * 12);
+    assert_all_have(1);
+    driver_advance(driver, 50 * NS_PER_MS);
+    assert_all_have(2);
+}
+
 /* PBFT-2, PBFT-3: whatever gets lost, members that executed as much have the same state. */
 static void random_runs_agree(void **state)
 {
@@ -268,6 +362,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_log_survives_a_restart_of_all, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nobody_asks_in_anothers_name, set_up, tear_down),
         cmocka_unit_test_setup_teardown(votes_wait_for_their_records, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(votes_beyond_the_quorum_are_needless, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_of_the_same_turn_is_not_fetched, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(votes_are_repeated_when_they_are_late, set_up, tear_down),
         cmocka_unit_test_setup_teardown(random_runs_agree, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
