@@ -312,6 +312,16 @@ uint32_t attack_twin_heard(const struct attack_scene *scene, uint32_t place)
     return twin_heard_by(scene->process, scene->draw, place);
 }
 
+void attack_stall_disks(struct attack_scene *scene, int64_t duration_ns)
+{
+    struct world *world = scene->process->world;
+    for (uint32_t i = 0; i < world->node_count && !world->healed; i++) {
+        struct world_disk_manner *manner = &world->processes[i].disk.manner;
+        if (manner->stalled_until_ns < world->now_ns + duration_ns)
+            manner->stalled_until_ns = world->now_ns + duration_ns;
+    }
+}
+
 void attack_power(struct attack_scene *scene)
 {
     struct process *process = scene->process;

@@ -83,6 +83,8 @@ void attack_execute(struct attack_scene *scene, const struct delivery *delivery)
 void attack_twin(struct attack_scene *scene);
 /* Which of the two hears a place now: 0, both; 1, the first; 2, the twin. It changes with time, by the draw. */
 uint32_t attack_twin_heard(const struct attack_scene *scene, uint32_t place);
+/* No disk completes anything that it is asked for from now on before so much time has passed. */
+void attack_stall_disks(struct attack_scene *scene, int64_t duration_ns);
 /* The power of all nodes fails as soon as this turn is over, and what is not durable is lost. */
 void attack_power(struct attack_scene *scene);
 

@@ -71,20 +71,29 @@ const struct world_attack attack_half_silent = {
 
 struct executions {
     uint64_t count;
+    int64_t stalled_ns; /* when the disks were stalled; 0: they were not, or the power has failed since */
 };
 
+/* With the disks stalled, what is executed next was agreed on by votes that none of them has, if any such are sent. */
 static void power_executes(void *state, struct attack_scene *scene, const struct delivery *delivery)
 {
     struct executions *executions = state;
     uint64_t wanted = 1 + attack_draw(scene, 0) % (UINT64_C(1) << attack_draw(scene, 1) % EXECUTIONS_DOUBLINGS);
-    if (!delivery->read && ++executions->count == wanted)
+    if (delivery->read)
+        return;
+    if (++executions->count == wanted) {
+        executions->stalled_ns = attack_now_ns(scene);
+        attack_stall_disks(scene, attack_election_ns(scene));
+    } else if (executions->stalled_ns != 0 && executions->stalled_ns < attack_now_ns(scene)) {
+        executions->stalled_ns = 0;
         attack_power(scene);
+    }
 }
 
 const struct world_attack attack_power_at_execution = {
     .name = "power-at-execution",
-    .what = "the power of all fails as soon as it has executed something",
-    .classes = WORLD_POWER,
+    .what = "the disks of all stall, and their power fails as soon as it has executed something",
+    .classes = WORLD_POWER | WORLD_DISK,
     .state_size = sizeof(struct executions),
     .executes = power_executes,
 };

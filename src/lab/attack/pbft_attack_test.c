@@ -90,6 +90,7 @@ static void each_breaks_the_rule_at_which_it_aims(void **state)
         {"false-certificates", PBFT_ABLATION_NO_CERTIFICATES},
         {"false-checkpoint", PBFT_ABLATION_CHECKPOINT_ALONE},
         {"forge-requests", PBFT_ABLATION_REQUEST_UNPROVEN},
+        {"power-at-execution", PBFT_ABLATION_NOT_STORED},
     };
     for (size_t i = 0; i < sizeof aims / sizeof aims[0]; i++)
         assert_true(first_broken(aims[i].attack, aims[i].ablation, SEEDS_MAX, true) > 0);
