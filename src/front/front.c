@@ -234,32 +234,44 @@ static void protocol_error(struct front *front, struct connection *connection)
     connection_end(connection);
 }
 
-/* Executes what is whole, of what is kept and then of `input`, until nothing is or the connection stops. */
-static void process(struct front *front, struct connection *connection, struct span input)
+/* Executes what is whole, of what is kept and then of `input`, until nothing is or the connection stops. `input` begins
+ * with the commands of so many previews; returns how many of them it took. */
+static uint32_t process(struct front *front, struct connection *connection, struct span input,
+                        const struct preview *previews, uint32_t count)
 {
+    uint32_t taken = 0;
     while (!connection->ending && connection->stall == STALL_NONE) {
         if (front->handover.leaves && connection->errand == NULL) {
             front_stall(connection, STALL_HANDOVER);
             break;
         }
-        struct resp_command command;
-        enum resp_status status = resp_parser_next(&connection->parser, &front->parse, connection->limits, &input,
-                                                   &command);
+        struct preview parsed;
+        const struct preview *preview = &parsed;
+        enum resp_status status = RESP_COMMAND;
+        if (taken < count && resp_parser_agrees(&connection->parser, connection->limits, &previews[taken].words)) {
+            preview = &previews[taken++];
+        } else {
+            count = 0;
+            status = resp_parser_next(&connection->parser, &front->parse, connection->limits, &input, &parsed.words);
+            if (status == RESP_COMMAND)
+                preview_begin(&parsed);
+        }
         if (status == RESP_MORE)
             break;
         if (status == RESP_BAD) {
             protocol_error(front, connection);
             break;
         }
-        if (status == RESP_COMMAND && front_execute(front, connection, &command) == FRONT_STALL)
+        if (status == RESP_COMMAND && front_execute(front, connection, preview) == FRONT_STALL)
             break;
         if (!connection->broken)
-            resp_parser_advance(&connection->parser, &input, command.size);
+            resp_parser_advance(&connection->parser, &input, preview->words.size);
     }
     if (connection->ending)
         resp_parser_free(&connection->parser);
     else if (input.size > 0 && !resp_parser_keep(&connection->parser, input))
         connection_break(connection);
+    return taken;
 }
 
 static void scratch_shrink(struct buffer *buffer)
@@ -268,25 +280,38 @@ static void scratch_shrink(struct buffer *buffer)
         buffer_free(buffer);
 }
 
-void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size)
+static uint32_t receive(struct front *front, struct connection *connection, struct span bytes,
+                        const struct preview *previews, uint32_t count)
 {
-    front->counters.bytes_in += size;
-    connection->bytes_in += size;
+    front->counters.bytes_in += bytes.size;
+    connection->bytes_in += bytes.size;
     connection->active_ns = front->now_ns;
     if (connection->ending)
-        return;
+        return 0;
     if (connection->stall != STALL_NONE) {
-        if (!resp_parser_keep(&connection->parser, span_of(bytes, size)))
+        if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
         limits_check_input(connection);
-        return;
+        return 0;
     }
-    process(front, connection, span_of(bytes, size));
+    uint32_t taken = process(front, connection, bytes, previews, count);
     scratch_shrink(&front->value);
     scratch_shrink(&front->text);
     scratch_shrink(&front->other);
     if (front->rights.memory.limit != 0)
         limits_check_memory(front);
+    return taken;
+}
+
+void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size)
+{
+    (void)receive(front, connection, span_of(bytes, size), NULL, 0);
+}
+
+uint32_t front_receive_previewed(struct front *front, struct connection *connection, struct span bytes,
+                                 const struct previews *previews)
+{
+    return receive(front, connection, bytes, previews->list, previews->count);
 }
 
 void connection_input_over(struct connection *connection)
@@ -339,7 +364,7 @@ void front_unstall(struct connection *connection)
 static void resume(struct front *front, struct connection *connection)
 {
     connection->stall = STALL_NONE;
-    process(front, connection, (struct span){0});
+    (void)process(front, connection, (struct span){0}, NULL, 0);
     if (connection->over && !connection->ending)
         connection_input_over(connection);
     if (connection->told_full && connection_wants_read(connection)) {

@@ -17,6 +17,8 @@
 
 /* ---- encoding ---- */
 
+enum { FLAGS_AT = 6 }; /* in a command */
+
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first)
 {
     uint64_t size = COMMAND_HEADER_SIZE;
@@ -62,9 +64,18 @@ bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments
 
 void front_set_follows(uint8_t *command, bool follows)
 {
-    enum { FLAGS_AT = 6 };
     uint16_t others = load_u16(command + FLAGS_AT) & (uint16_t)~KV_FLAG_FOLLOWS;
     store_u16(command + FLAGS_AT, follows ? others | KV_FLAG_FOLLOWS : others);
+}
+
+static bool append_laid_out(struct buffer *out, struct span laid_out, uint16_t flags)
+{
+    uint8_t *command = buffer_grow(out, laid_out.size);
+    if (command == NULL)
+        return false;
+    memcpy(command, laid_out.data, laid_out.size);
+    store_u16(command + FLAGS_AT, flags);
+    return true;
 }
 
 /* ---- to the node ---- */
@@ -174,7 +185,9 @@ static enum front_outcome submit(struct front_call *call)
     struct connection *connection = call->connection;
     bool read = call->spec->kind == COMMAND_READ;
     uint32_t group;
-    const char *error = front_route(call->connection, call->spec, &call->words, &group);
+    struct span laid_out = call->preview->laid_out;
+    const char *error = laid_out.size > 0 ? front_route_to(connection, &call->preview->owner, &group)
+                                          : front_route(connection, call->spec, &call->words, &group);
     if (error != NULL)
         return front_runs_script(call->spec) && front_crosses(call) ? tx_script(call) : reject(call, error);
     if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))
@@ -190,14 +203,15 @@ static enum front_outcome submit(struct front_call *call)
     bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
     if (!tried && !front_may_submit(connection, group, read))
         return FRONT_STALL;
-    if (front_encoded_size(&call->words, 1) > front->command_bytes_max)
+    if ((laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1)) > front->command_bytes_max)
         return too_large(call);
     if (front->options.memory_bytes_max != 0 && !growth_admit(call))
         return front_stall(connection, STALL_BARRIER);
 
     bool by_log = !(read || tried) || connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
-    if (!front_encode_call(bundle, call)) {
+    if (laid_out.size > 0 ? !append_laid_out(bundle, laid_out, front_flags(connection))
+                          : !front_encode_call(bundle, call)) {
         node_request_abandon(front->node, group, !by_log);
         return reject(call, "OOM no memory left to hold the request");
     }
@@ -441,9 +455,9 @@ static bool goes_straight(const struct front_call *call)
  * of long commands would hold them beyond the election timeout. */
 enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
 
-enum front_outcome front_execute(struct front *front, struct connection *connection,
-                                 const struct resp_command *command)
+enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
 {
+    const struct resp_command *command = &preview->words;
     if (connection->barrier && connection_unanswered(connection) > 0)
         return front_stall(connection, STALL_BARRIER);
     if (connection_unanswered(connection) >= front->options.pipeline_max)
@@ -455,14 +469,14 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     if (connection_ahead(connection) > FRONT_AHEAD_MAX)
         return front_stall(connection, STALL_OUTPUT);
 
-    struct front_call call = {.front = front, .connection = connection, .words = *command};
+    struct front_call call = {.front = front, .connection = connection, .words = *command, .preview = preview};
     bool resumed = connection->errand != NULL;
-    call.spec = resumed ? command_by_op(connection->last_op) : command_find(resp_argument(command, 0));
+    call.spec = resumed ? command_by_op(connection->last_op) : preview->spec;
     bool usual = !resumed && call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
                  connection->coordinator == NULL && connection->lacks == 0 && front->writes_paused_ns == 0 &&
                  !listener_subscribes(connection) && !front->full && command_arity_suits(call.spec, command->count) &&
                  goes_straight(&call);
-    connection->last_upper = call.spec != NULL && resp_argument(command, 0).data[0] < 'a';
+    connection->last_upper = preview->upper;
     if (usual)
         connection->last_op = call.spec->op;
     /* What is done here may take long, too. */

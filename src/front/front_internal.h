@@ -2,6 +2,7 @@
  *
  *     front.c              making one, accepting, receiving, turns, lists
  *     connection.c         slots, answers in order, output
+ *     front_preview.c      what other threads can do for a command
  *     front_resolve.c      a parsed command: table, arity, function
  *     front_execute.c      its way: order, encoding for the node
  *     front_wrapper.c      commands that wrap another: ONCE GUARD
@@ -45,6 +46,7 @@
 #include "contract/reply.h"
 #include "front/connection.h"
 #include "front/front.h"
+#include "front/front_preview.h"
 #include "front/front_tls.h"
 #include "front/handover/handover_state.h"
 #include "front/front_figures.h"
@@ -223,6 +225,7 @@ struct front_call {
     struct connection *connection;
     const struct command_spec *spec; /* of the subcommand, if there is one */
     struct resp_command words;       /* the name (and the subcommand's) included */
+    const struct preview *preview;   /* of the command as it came; NULL in a transaction */
     bool rejected;                   /* before anything was executed */
     bool collected;                  /* by a transaction, for later */
     bool untyped;                    /* a CONFIG SET below LEVEL_TYPES, with nothing to tell the groups */
@@ -255,8 +258,7 @@ front_control *front_control_of(uint16_t op);
 front_plain front_help;
 
 /* front_execute.c */
-enum front_outcome front_execute(struct front *front, struct connection *connection,
-                                 const struct resp_command *command);
+enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview);
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 /* The same for the service, with the connection's flags (front_script.c). */
@@ -361,6 +363,10 @@ enum { FRONT_AHEAD_MAX = 16 << 20 };
  * or a group that has no member here. */
 const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,
                         uint32_t *group);
+/* The same in two steps, of which the first only reads. */
+struct key_owner front_owner(const struct directory *directory, const struct command_spec *spec,
+                             const struct resp_command *words);
+const char *front_route_to(struct connection *asker, const struct key_owner *owner, uint32_t *group);
 uint32_t front_group_of_key(const struct front *front, struct span key);
 /* Has the command itself, which wraps none, keys of several groups? */
 bool front_crosses(const struct front_call *call);

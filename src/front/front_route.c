@@ -108,10 +108,15 @@ const char *front_reach(struct connection *asker, uint32_t group, struct span ke
     return front_error_text(front);
 }
 
+static uint32_t group_of_key(const struct directory *directory, struct span key)
+{
+    const struct directory_group *owner = directory_owner(directory, key);
+    return owner != NULL ? owner->number : 0;
+}
+
 uint32_t front_group_of_key(const struct front *front, struct span key)
 {
-    const struct directory_group *owner = directory_owner(node_directory(front->node), key);
-    return owner != NULL ? owner->number : 0;
+    return group_of_key(node_directory(front->node), key);
 }
 
 bool front_crosses(const struct front_call *call)
@@ -133,16 +138,13 @@ bool front_crosses(const struct front_call *call)
     return false;
 }
 
-const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,
-                        uint32_t *group)
+struct key_owner front_owner(const struct directory *directory, const struct command_spec *spec,
+                             const struct resp_command *words)
 {
-    struct front *front = asker->front;
-    const struct directory *directory = node_directory(front->node);
-    *group = 0;
+    struct key_owner owner = {0};
     if (directory->count == 0)
-        return NULL;
+        return owner;
     struct resp_command layer = *words;
-    struct span first = {0};
     do {
         struct command_keys keys = command_keys_begin(spec, layer.count - 1);
         bool keyed = command_has_keys(spec) && (spec->key_flags & KEY_NOT_KEY) == 0;
@@ -150,13 +152,30 @@ const char *front_route(struct connection *asker, const struct command_spec *spe
             struct span word = resp_argument(&layer, place);
             if (!command_keys_take(&keys, word))
                 continue;
-            uint32_t owner = front_group_of_key(front, word);
-            if (first.data == NULL)
-                first = word;
-            else if (owner != *group)
-                return front_crossing(front, *group, owner);
-            *group = owner;
+            uint32_t group = group_of_key(directory, word);
+            if (owner.key.data == NULL)
+                owner = (struct key_owner){group, group, word};
+            else if (group != owner.group)
+                return (struct key_owner){owner.group, group, owner.key};
         }
     } while (command_wraps(spec->op) && front_unwrap(&spec, &layer));
-    return front_reach(asker, *group, first);
+    return owner;
+}
+
+const char *front_route_to(struct connection *asker, const struct key_owner *owner, uint32_t *group)
+{
+    *group = owner->group;
+    return owner->other != owner->group ? front_crossing(asker->front, owner->group, owner->other)
+                                        : front_reach(asker, owner->group, owner->key);
+}
+
+const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,
+                        uint32_t *group)
+{
+    const struct directory *directory = node_directory(asker->front->node);
+    *group = 0;
+    if (directory->count == 0)
+        return NULL;
+    struct key_owner owner = front_owner(directory, spec, words);
+    return front_route_to(asker, &owner, group);
 }

@@ -392,6 +392,19 @@ enum resp_status resp_parser_next(struct resp_parser *parser, struct resp_scratc
     return parse(parser, scratch, limits, *input, out);
 }
 
+bool resp_parse_whole(struct span bytes, struct resp_piece *pieces, uint32_t capacity, struct resp_command *out)
+{
+    /* Within these limits the scratch never grows, so it needs no heap. */
+    const struct resp_limits limits = {bytes.size, bytes.size, .arguments_max = capacity};
+    struct resp_scratch scratch = {.pieces = pieces, .capacity = capacity};
+    struct resp_parser parser = {0};
+    if (bytes.size == 0 || bytes.data[0] != '*' ||
+        multibulk(&parser, &scratch, &limits, bytes.data, bytes.size) != RESP_COMMAND)
+        return false;
+    *out = (struct resp_command){bytes.data, pieces, parser.count, parser.at};
+    return true;
+}
+
 void resp_parser_advance(struct resp_parser *parser, struct span *input, size_t command_size)
 {
     if (resp_parser_kept(parser) > 0) {

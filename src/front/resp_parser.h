@@ -86,6 +86,18 @@ void resp_parser_free(struct resp_parser *parser);
 enum resp_status resp_parser_next(struct resp_parser *parser, struct resp_scratch *scratch,
                                   const struct resp_limits *limits, struct span *input, struct resp_command *out);
 
+/* The command that `bytes` begin with, if it is a whole and faultless array of at most `capacity` bulks. It touches
+ * nothing but `pieces` and `out`. */
+bool resp_parse_whole(struct span bytes, struct resp_piece *pieces, uint32_t capacity, struct resp_command *out);
+
+/* True: such a command is what resp_parser_next would give for the same bytes now, and may be taken for that. */
+static inline bool resp_parser_agrees(const struct resp_parser *parser, const struct resp_limits *limits,
+                                      const struct resp_command *whole)
+{
+    return parser->rest.size == parser->rest_at && whole->size <= limits->value_bytes_max &&
+           whole->size <= limits->query_bytes_max && whole->count <= limits->arguments_max;
+}
+
 /* The command that resp_parser_next gave is done with. */
 void resp_parser_advance(struct resp_parser *parser, struct span *input, size_t command_size);
 

@@ -13,9 +13,9 @@
 
 #include "base/error.h"
 #include "base/panic.h"
+#include "front/front_preview.h"
 #include "front/front_tls.h"
 #include "host/real/clock.h"
-#include "host/real/crew.h"
 #include "host/real/process.h"
 #include "host/real/socket.h"
 
@@ -23,6 +23,7 @@ enum {
     READ_SIZE = 64 * 1024,
     READS_PER_TURN_MAX = 16, /* of one connection, as long as each fills the buffer */
     GATHERED_MAX = 256,      /* connections that threads read, or write, in one go */
+    TRANSFERS_A_THREAD = 8,  /* for fewer, one would wake when all is done */
     IDLE_S = 300,
     GUESTS_MIN = 16, /* handshakes for which there is room when clients have all descriptors that they may */
     COMPLAINT_INTERVAL_S = 10,
@@ -45,14 +46,28 @@ struct client {
     bool gathered;
 };
 
+/* One wire_send or wire_receive. */
+struct transfer {
+    struct client *client;
+    const void *from; /* NULL: it receives */
+    void *into;
+    size_t size;
+    ssize_t count;                   /* what came of it, */
+    int error;                       /* and errno */
+    const struct previews *previews; /* of what was received; NULL: none */
+};
+
 /* With threads: the connections that are to be read after this poll, or written after this turn. */
 struct gathering {
     struct crew *crew;
     uint32_t count;
-    uint64_t helped; /* transfers that the loop did not do itself */
+    struct clients_help help;
     struct client *clients[GATHERED_MAX];
     struct transfer transfers[GATHERED_MAX];
-    uint8_t buffers[GATHERED_MAX][READ_SIZE];
+    struct reading {
+        uint8_t bytes[READ_SIZE];
+        struct previews previews;
+    } readings[GATHERED_MAX];
 };
 
 struct clients {
@@ -117,16 +132,25 @@ static void client_poll(struct client *client)
     invariant(status == 0, "an open socket can be polled");
 }
 
-/* Its `from` is NULL when there is nothing to send. */
-static struct transfer sending(const struct client *client)
+static void transfer_do(struct transfer *transfer)
 {
-    struct span output = connection_output(client->connection);
-    return (struct transfer){.fd = client->fd, .tls = client->tls, .from = output.data, .size = output.size};
+    const struct client *client = transfer->client;
+    transfer->count = transfer->from != NULL ? wire_send(client->fd, client->tls, transfer->from, transfer->size)
+                                             : wire_receive(client->fd, client->tls, transfer->into, transfer->size);
+    transfer->error = errno;
+    transfer->previews = NULL;
 }
 
-static struct transfer receiving(const struct client *client, uint8_t *buffer)
+/* Its `from` is NULL when there is nothing to send. */
+static struct transfer sending(struct client *client)
 {
-    return (struct transfer){.fd = client->fd, .tls = client->tls, .into = buffer, .size = READ_SIZE};
+    struct span output = connection_output(client->connection);
+    return (struct transfer){.client = client, .from = output.data, .size = output.size};
+}
+
+static struct transfer receiving(struct client *client, uint8_t *buffer)
+{
+    return (struct transfer){.client = client, .into = buffer, .size = READ_SIZE};
 }
 
 static bool has_failed(const struct transfer *transfer)
@@ -210,7 +234,12 @@ static bool client_take(struct client *client, const struct transfer *transfer)
     if (!client->heard && (refuse_node(client, bytes) || refuse_hello(client, bytes)))
         return false;
     client->heard = true;
-    front_receive(client->clients->front, client->connection, bytes.data, bytes.size);
+    struct front *front = client->clients->front;
+    struct gathering *gathering = client->clients->gathering;
+    if (transfer->previews != NULL)
+        gathering->help.commands += front_receive_previewed(front, client->connection, bytes, transfer->previews);
+    else
+        front_receive(front, client->connection, bytes.data, bytes.size);
     client->paused = !connection_wants_read(client->connection);
     return !client->paused && (client->tls == NULL ? bytes.size == READ_SIZE : tls_stream_has_more(client->tls));
 }
@@ -233,6 +262,19 @@ static void client_receive(struct client *client)
 
 /* ---- with threads ---- */
 
+/* The loop makes no previews for itself: they would cost it one more copy. */
+static void transfer_job(void *context, uint32_t place, bool helps)
+{
+    struct gathering *gathering = context;
+    struct transfer *transfer = &gathering->transfers[place];
+    transfer_do(transfer);
+    if (!helps || transfer->from != NULL || transfer->count <= 0)
+        return;
+    struct previews *previews = &gathering->readings[place].previews;
+    front_preview(transfer->client->connection, span_of(transfer->into, (size_t)transfer->count), previews);
+    transfer->previews = previews;
+}
+
 /* Buffers are named only now: what came for one connection may have changed the output of another. */
 static void transfer_gathered(struct gathering *gathering, bool sends)
 {
@@ -242,19 +284,19 @@ static void transfer_gathered(struct gathering *gathering, bool sends)
         client->gathered = false;
         if (client->closed)
             continue;
-        gathering->transfers[count] = sends ? sending(client) : receiving(client, gathering->buffers[count]);
+        gathering->transfers[count] = sends ? sending(client) : receiving(client, gathering->readings[count].bytes);
         if (gathering->transfers[count].size > 0)
-            gathering->clients[count++] = client;
+            count++;
         else
             client_send(client);
     }
     gathering->count = 0;
-    gathering->helped += crew_transfer(gathering->crew, gathering->transfers, count);
-    for (uint32_t i = 0; i < count; i++)
+    gathering->help.transfers += crew_run(gathering->crew, transfer_job, gathering, count, TRANSFERS_A_THREAD);
+    for (struct transfer *transfer = gathering->transfers; transfer < gathering->transfers + count; transfer++)
         if (sends)
-            client_sent(gathering->clients[i], &gathering->transfers[i]);
+            client_sent(transfer->client, transfer);
         else
-            client_received(gathering->clients[i], &gathering->transfers[i]);
+            client_received(transfer->client, transfer);
 }
 
 /* False: there are no threads. */
@@ -271,20 +313,18 @@ static bool gather(struct client *client, bool sends)
     return true;
 }
 
-int clients_start_threads(struct clients *clients, uint32_t threads, char *why, size_t why_size)
+int clients_use_crew(struct clients *clients, struct crew *crew)
 {
-    if (threads <= 1)
-        return OK;
     clients->gathering = calloc(1, sizeof *clients->gathering);
-    if (clients->gathering != NULL && (clients->gathering->crew = crew_create(threads)) != NULL)
-        return OK;
-    snprintf(why, why_size, "the system does not start %u threads; lower --threads, or raise `ulimit -u`", threads);
-    return ERROR_NO_MEMORY;
+    if (clients->gathering == NULL)
+        return ERROR_NO_MEMORY;
+    clients->gathering->crew = crew;
+    return OK;
 }
 
-uint64_t clients_helped(const struct clients *clients)
+struct clients_help clients_helped(const struct clients *clients)
 {
-    return clients != NULL && clients->gathering != NULL ? clients->gathering->helped : 0;
+    return clients != NULL && clients->gathering != NULL ? clients->gathering->help : (struct clients_help){0};
 }
 
 void clients_receive(struct clients *clients)
@@ -553,8 +593,6 @@ void clients_close(struct clients *clients)
 
 void clients_free(struct clients *clients)
 {
-    if (clients->gathering != NULL)
-        crew_free(clients->gathering->crew);
     free(clients->gathering);
     free(clients);
 }

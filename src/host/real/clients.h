@@ -2,7 +2,7 @@
  *
  * Each connection is read into one shared buffer and written once a turn. A client that sends faster than it is served
  * is not read for a while; one that does not read its answers is closed by the limits of front/. With threads (crew.h),
- * all that are ready are read in one go, and written in another. */
+ * all that are ready are read and parsed (front/front_preview.h) in one go, and written in another. */
 #ifndef LOCKSTEP_HOST_REAL_CLIENTS_H
 #define LOCKSTEP_HOST_REAL_CLIENTS_H
 
@@ -12,6 +12,7 @@
 
 #include "front/front.h"
 #include "host/real/client_ports.h"
+#include "host/real/crew.h"
 #include "host/real/report.h"
 #include "host/real/tls/tls_lobby.h"
 
@@ -30,10 +31,15 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
 /* Listens on the ports that the settings name, which are borrowed until the next ones; connections stay. After an error
  * all is as it was. */
 int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size);
-/* So many are to read and write, the loop's among them. 0, or a negative error with a sentence in `why`. */
-int clients_start_threads(struct clients *clients, uint32_t threads, char *why, size_t why_size);
-/* Reads and writes that other threads did; 0 for NULL. */
-uint64_t clients_helped(const struct clients *clients);
+/* Which is borrowed. 0, or ERROR_NO_MEMORY. */
+int clients_use_crew(struct clients *clients, struct crew *crew);
+/* What other threads than the loop's did. */
+struct clients_help {
+    uint64_t transfers; /* reads and writes */
+    uint64_t commands;  /* whose previews were of use */
+};
+/* Takes NULL. */
+struct clients_help clients_helped(const struct clients *clients);
 const struct tls_lobby *clients_lobby(const struct clients *clients);
 struct client_ports *clients_ports(struct clients *clients);
 /* The socket of a client, which is the caller's from now on; -1 for TLS, whose state cannot leave the process. */

@@ -1,8 +1,7 @@
-/* Threads for sockets (crew.h). */
+/* Threads beside the loop (crew.h). */
 #define _GNU_SOURCE /* SCHED_BATCH, pthread_setname_np */
 #include "host/real/crew.h"
 
-#include <errno.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -10,14 +9,14 @@
 #include "host/real/thread.h"
 
 enum {
-    TRANSFERS_A_THREAD = 8, /* for fewer, one would wake when all is done */
-    CALLS = 2,              /* threads that one wakes; they wake the next */
-    LAST_LOOKS = 2000,      /* for the last transfer, some microseconds, before the loop sleeps */
+    CALLS = 2,         /* threads that one wakes; they wake the next */
+    LAST_LOOKS = 2000, /* for the last job, some microseconds, before the loop sleeps */
 };
 
 struct crew {
-    /* Whoever has taken a transfer may read these: they stay until all are finished. */
-    struct transfer *list;
+    /* Whoever has taken a job may read these: they stay until all are finished. */
+    crew_job *job;
+    void *context;
     uint32_t count;
     atomic_int untaken, unfinished;
     atomic_int asleep; /* and not called yet */
@@ -27,14 +26,6 @@ struct crew {
     uint32_t thread_count;
     pthread_t threads[CREW_THREADS_MAX];
 };
-
-void transfer_do(struct transfer *transfer)
-{
-    transfer->count = transfer->from != NULL
-                          ? wire_send(transfer->fd, transfer->tls, transfer->from, transfer->size)
-                          : wire_receive(transfer->fd, transfer->tls, transfer->into, transfer->size);
-    transfer->error = errno;
-}
 
 /* Counts down, but not below 0; what it was before. */
 static int take(atomic_int *counter)
@@ -52,14 +43,14 @@ static void await(sem_t *semaphore)
 }
 
 /* How many it did; `last`: the one that finished last was among them. */
-static uint32_t work(struct crew *crew, bool *last)
+static uint32_t work(struct crew *crew, bool helps, bool *last)
 {
     uint32_t done = 0;
     for (int i = 0; i < CALLS && take(&crew->wanted) > 0 && take(&crew->asleep) > 0; i++)
         sem_post(&crew->called);
     *last = false;
     for (int left; !*last && (left = take(&crew->untaken)) > 0; done++) {
-        transfer_do(&crew->list[crew->count - (uint32_t)left]);
+        crew->job(crew->context, crew->count - (uint32_t)left, helps);
         *last = atomic_fetch_sub(&crew->unfinished, 1) == 1;
     }
     return done;
@@ -75,23 +66,24 @@ static void *run(void *context)
         await(&crew->called);
         if (atomic_load(&crew->ends))
             return NULL;
-        (void)work(crew, &last);
+        (void)work(crew, true, &last);
         if (last)
             sem_post(&crew->finished);
     }
 }
 
-uint32_t crew_transfer(struct crew *crew, struct transfer *list, uint32_t count)
+uint32_t crew_run(struct crew *crew, crew_job *job, void *context, uint32_t count, uint32_t share)
 {
     bool last;
     if (count == 0)
         return 0;
-    crew->list = list;
+    crew->job = job;
+    crew->context = context;
     crew->count = count;
     atomic_store(&crew->unfinished, (int)count);
-    atomic_store(&crew->wanted, (int)(count / TRANSFERS_A_THREAD) - 1);
+    atomic_store(&crew->wanted, (int)(count / share) - 1);
     atomic_store(&crew->untaken, (int)count);
-    uint32_t own = work(crew, &last);
+    uint32_t own = work(crew, false, &last);
     atomic_store(&crew->wanted, 0);
     for (int i = 0; i < LAST_LOOKS && !last; i++)
         last = sem_trywait(&crew->finished) == 0;

@@ -1,38 +1,26 @@
-/* Threads that read and write clients' sockets, TLS included, together with the loop.
+/* Threads that share a list of jobs with the loop.
  *
- * The loop hands over a list of transfers, works on it too, and returns when all are done. So between two lists the
- * threads touch nothing, and front and node stay as single-threaded as in the simulator. The threads are of a class
- * that takes no processor away from anybody (SCHED_BATCH): where none is free, the loop does everything and waits for
- * nobody. */
+ * The loop hands over the list, works on it too, and returns when all are done. So between two lists the threads touch
+ * nothing, and during one the loop changes nothing that they read. The threads are of a class that takes no processor
+ * away from anybody (SCHED_BATCH): where none is free, the loop does everything and waits for nobody. */
 #ifndef LOCKSTEP_HOST_REAL_CREW_H
 #define LOCKSTEP_HOST_REAL_CREW_H
 
+#include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
-
-#include "host/real/tls/tls_stream.h"
 
 enum { CREW_THREADS_MAX = 64 };
-
-/* One wire_send or wire_receive. A list names no socket twice. */
-struct transfer {
-    int fd;
-    struct tls_stream *tls;
-    const void *from; /* NULL: it receives */
-    void *into;
-    size_t size;
-    ssize_t count; /* what came of it, */
-    int error;     /* and errno */
-};
-
-void transfer_do(struct transfer *transfer);
 
 struct crew;
 
 /* Of so many threads, the caller's among them. NULL: the system has no more. */
 struct crew *crew_create(uint32_t threads);
 void crew_free(struct crew *crew);
-/* Returns how many of them other threads than the caller's did. */
-uint32_t crew_transfer(struct crew *crew, struct transfer *list, uint32_t count);
+
+/* `helps`: this is not the thread that called crew_run. */
+typedef void crew_job(void *context, uint32_t place, bool helps);
+/* Does the job once for each place below `count`, with a thread for each `share` of them. Returns how many other
+ * threads than the caller's did. */
+uint32_t crew_run(struct crew *crew, crew_job *job, void *context, uint32_t count, uint32_t share);
 
 #endif

@@ -1,49 +1,61 @@
-/* Threads for sockets, on pairs of real ones. Also built with the thread sanitizer (tests/sanitizers_test.sh). */
+/* Threads beside the loop. Also built with the thread sanitizer (tests/sanitizers_test.sh). */
 #include "host/real/crew.h"
 
-#include <errno.h>
+#include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
-#include <unistd.h>
 
 #include <cmocka.h>
 
-enum { PAIRS = 100, ROUNDS_MIN = 300 };
+enum { JOBS = 100, ROUNDS_MIN = 300 };
+
+struct list {
+    pthread_t loop;
+    uint64_t round;
+    struct {
+        uint64_t round;
+        uint32_t times;
+        bool helps, elsewhere;
+    } done[JOBS];
+};
+
+static void note(void *context, uint32_t place, bool helps)
+{
+    struct list *list = context;
+    list->done[place].round = list->round;
+    list->done[place].times++;
+    list->done[place].helps = helps;
+    list->done[place].elsewhere = !pthread_equal(pthread_self(), list->loop);
+    if (place == 0 && list->round >= ROUNDS_MIN)
+        sched_yield(); /* there may be only one processor */
+}
 
 /* Lists of every length, until the threads too have done some. */
-static void each_transfer_is_done_once_and_before_the_list_is_back(void **state)
+static void each_job_is_done_once_and_before_the_list_is_back(void **state)
 {
     (void)state;
-    int pairs[PAIRS][2];
-    uint64_t sent[PAIRS], received[PAIRS][2], helped = 0;
-    struct transfer list[PAIRS];
     struct crew *crew = crew_create(5);
     assert_non_null(crew);
-    for (uint32_t i = 0; i < PAIRS; i++)
-        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pairs[i]), 0);
-    for (uint64_t round = 0; round < ROUNDS_MIN || helped < PAIRS; round++) {
-        uint32_t count = (uint32_t)(round % PAIRS);
-        for (uint32_t i = 0; i < count; i++) {
-            sent[i] = round * PAIRS + i;
-            list[i] = (struct transfer){.fd = pairs[i][0], .from = &sent[i], .size = sizeof sent[i]};
+    for (uint64_t round = 0, helped = 0; round < ROUNDS_MIN || helped < JOBS; round++) {
+        struct list list = {.loop = pthread_self(), .round = round};
+        uint32_t count = (uint32_t)(round % JOBS), elsewhere = 0;
+        uint32_t told = crew_run(crew, note, &list, count, 1 + round % 8);
+        for (uint32_t i = 0; i < JOBS; i++) {
+            assert_int_equal(list.done[i].times, i < count);
+            assert_int_equal(list.done[i].round, i < count ? round : 0);
+            assert_int_equal(list.done[i].helps, list.done[i].elsewhere);
+            elsewhere += list.done[i].elsewhere;
         }
-        helped += crew_transfer(crew, list, count);
-        for (uint32_t i = 0; i < PAIRS; i++)
-            list[i] = (struct transfer){.fd = pairs[i][1], .into = received[i], .size = sizeof received[i]};
-        helped += crew_transfer(crew, list, PAIRS);
-        for (uint32_t i = 0; i < count; i++)
-            assert_true(list[i].count == sizeof sent[i] && received[i][0] == sent[i]);
-        for (uint32_t i = count; i < PAIRS; i++)
-            assert_true(list[i].count == -1 && list[i].error == EAGAIN);
+        assert_int_equal(told, elsewhere);
+        helped += told;
     }
     crew_free(crew);
-    for (uint32_t i = 0; i < 2 * PAIRS; i++)
-        close(pairs[i / 2][i % 2]);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_transfer_is_done_once_and_before_the_list_is_back)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(each_job_is_done_once_and_before_the_list_is_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

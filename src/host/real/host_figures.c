@@ -28,8 +28,9 @@ static void print_way(const struct real_host *host, struct buffer *out)
 {
     const struct node_counters *counters = node_counters(host->node);
     front_print(out, ",\"way\":{\"updates\":%" PRIu64 ",\"reads\":%" PRIu64 ",", counters->updates, counters->reads);
-    front_print(out, "\"threads\":%u,\"threaded_transfers\":%" PRIu64 ",", host->options.threads,
-                clients_helped(host->clients));
+    struct clients_help help = clients_helped(host->clients);
+    front_print(out, "\"threads\":%u,\"threaded_transfers\":%" PRIu64 ",\"threaded_commands\":%" PRIu64 ",",
+                host->options.threads, help.transfers, help.commands);
     stopwatch_print(&host->watch, out);
     front_print(out, "}");
 }

@@ -89,6 +89,7 @@ struct real_host {
     struct front *front;
     struct transport *transport;
     struct clients *clients;
+    struct crew *crew; /* NULL: the loop is alone */
     struct tls_settings *tls;
     uv_signal_t hangup;
     struct host_participants participants;
