@@ -17,7 +17,7 @@
 
 /* ---- encoding ---- */
 
-enum { FLAGS_AT = 6 }; /* in a command */
+enum { OP_AT = 4, FLAGS_AT = 6, COUNT_AT = 8 }; /* in a command (contract/command.h) */
 
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first)
 {
@@ -29,13 +29,16 @@ uint64_t front_encoded_size(const struct resp_command *words, uint32_t first)
 
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first)
 {
-    size_t before = out->size;
     size_t size = (size_t)front_encoded_size(words, first);
-    if (!buffer_reserve(out, size))
+    uint8_t *to = buffer_grow(out, size);
+    if (to == NULL)
         return false;
-    size_t at = command_begin(out, op, flags, words->count - first);
-    invariant(at == before, "room was reserved for the command");
-    uint8_t *to = out->data + out->size;
+    invariant(size - COMMAND_HEADER_SIZE <= UINT32_MAX, "a command's size fits 32 bits: the front bounds it");
+    store_u32(to, (uint32_t)(size - COMMAND_HEADER_SIZE));
+    store_u16(to + OP_AT, op);
+    store_u16(to + FLAGS_AT, flags);
+    store_u32(to + COUNT_AT, words->count - first);
+    to += COMMAND_HEADER_SIZE;
     for (uint32_t i = first; i < words->count; i++) {
         struct span word = resp_argument(words, i);
         store_u32(to, (uint32_t)word.size);
@@ -43,8 +46,6 @@ bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct 
             memcpy(to + ARGUMENT_HEADER_SIZE, word.data, word.size);
         to += ARGUMENT_HEADER_SIZE + word.size;
     }
-    out->size = before + size;
-    command_end(out, at);
     return true;
 }
 

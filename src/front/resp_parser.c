@@ -116,17 +116,25 @@ static enum resp_status no_memory(struct resp_scratch *scratch)
 
 /* ---- a count or a size, up to the end of its line ---- */
 
+static inline bool is_line_end(const uint8_t *two)
+{
+    return load_u16(two) == ('\r' | '\n' << 8);
+}
+
 /* The usual number: one to nine digits without a leading zero, and CR LF. Returns its size with the line end, or 0 when
  * it is anything else, whole or not. */
 static inline size_t short_number(const uint8_t *bytes, size_t size, int64_t *out)
 {
-    size_t digits = 0;
-    int64_t value = 0;
-    while (digits < 9 && digits < size && (unsigned)bytes[digits] - '0' < 10)
-        value = value * 10 + (bytes[digits++] - '0');
-    if (digits == 0 || digits + 2 > size || bytes[digits] != '\r' || bytes[digits + 1] != '\n' ||
-        (bytes[0] == '0' && digits > 1))
+    if (size < 3 || (unsigned)bytes[0] - '0' > 9)
         return 0;
+    size_t digits = 1, most = size - 2 < 9 ? size - 2 : 9;
+    int64_t value = bytes[0] - '0';
+    while (!is_line_end(bytes + digits)) {
+        unsigned digit = (unsigned)bytes[digits] - '0';
+        if (digit > 9 || value == 0 || digits++ == most)
+            return 0;
+        value = value * 10 + digit;
+    }
     *out = value;
     return digits + 2;
 }
@@ -212,6 +220,25 @@ static enum resp_status size_read(struct resp_parser *parser, struct resp_scratc
     return RESP_COMMAND;
 }
 
+/* Takes bulks while there is nothing to say of them: each is whole, within the limits, and its piece has room. */
+static inline void usual_bulks(struct resp_parser *parser, const struct resp_scratch *scratch,
+                               const struct resp_limits *limits, const uint8_t *base, size_t size)
+{
+    uint32_t count = parser->count, most = parser->expected < scratch->capacity ? parser->expected : scratch->capacity;
+    size_t at = parser->at, end = size < limits->query_bytes_max ? size : (size_t)limits->query_bytes_max;
+    while (count < most && at < end && base[at] == '$') {
+        int64_t bulk_size = 0;
+        size_t line_size = short_number(base + at + 1, end - at - 1, &bulk_size);
+        size_t from = at + 1 + line_size, to = from + (size_t)bulk_size;
+        if (line_size == 0 || (uint64_t)bulk_size > limits->value_bytes_max || to + 2 > end || !is_line_end(base + to))
+            break;
+        scratch->pieces[count++] = (struct resp_piece){(uint32_t)from, (uint32_t)bulk_size};
+        at = to + 2;
+    }
+    parser->count = count;
+    parser->at = at;
+}
+
 static enum resp_status multibulk(struct resp_parser *parser, struct resp_scratch *scratch,
                                   const struct resp_limits *limits, const uint8_t *base, size_t size)
 {
@@ -219,6 +246,7 @@ static enum resp_status multibulk(struct resp_parser *parser, struct resp_scratc
         enum resp_status status = count_read(parser, scratch, limits, base, size);
         if (status != RESP_COMMAND)
             return status;
+        usual_bulks(parser, scratch, limits, base, size);
     }
     while (parser->count < parser->expected) {
         if (!parser->bulk_known) {
@@ -231,7 +259,7 @@ static enum resp_status multibulk(struct resp_parser *parser, struct resp_scratc
         size_t end = parser->at + parser->bulk_size;
         if (end + 2 > size)
             return RESP_MORE;
-        if (base[end] != '\r' || base[end + 1] != '\n')
+        if (!is_line_end(base + end))
             return bad(scratch, "expected CRLF after bulk");
         if (!piece_add(parser, scratch, parser->at, parser->bulk_size))
             return no_memory(scratch);
