@@ -130,6 +130,9 @@ struct service {
     /* The first SERVICE_FORESEEN of these commands are likely to come next: it may fetch memory, and changes nothing.
      * May be NULL. */
     void (*foresee)(const void *self, struct span commands);
+    /* True: if that command is delivered next, and names no connection, no calls are made, and of the voice only `hold`
+     * and `listen` are used. Then it may be delivered on another thread. NULL: none may. */
+    bool (*keeps_quiet)(const void *self, const struct command *command);
     /* Of a service that speaks (contract/speech.h); else NULL. */
     void (*hear)(void *self, const struct news *news, struct service_out *out);
     /* It speaks from LEVEL_TYPES on, and has neither voice nor news before the first request that names its connection:

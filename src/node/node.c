@@ -6,7 +6,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/node_internal.h"
+#include "node/node_ahead.h"
 #include "node/node_start.h"
 #include "node/succession/succession.h"
 
@@ -51,7 +51,7 @@ struct wal_options node_wal_options(const struct node_options *options)
 size_t node_heap_size(const struct node_options *options)
 {
     struct wal_options wal = node_wal_options(options);
-    size_t size = options->working_bytes + wal_heap_size(&wal);
+    size_t size = options->working_bytes + wal_heap_size(&wal) + node_ahead_heap_size(options);
     for (uint32_t i = 0; i < options->group_count; i++)
         size += member_heap_size(options, &options->groups[i], i == 0);
     if (options->groups_max > 0)
@@ -183,6 +183,7 @@ bool node_set_tamper(struct node *node, const struct node_tamper *tamper)
 
 void node_destroy(struct node *node)
 {
+    node_ahead_free(node);
     for (uint32_t i = 0; i < node->member_count; i++) member_close_files(node->members[i]);
     for (uint32_t i = 0; i < node->leaving_count; i++) member_close_files(node->leaving[i]);
     node_lending_end(node);
@@ -254,5 +255,10 @@ const struct group_spec *node_spec(const struct node *node, uint32_t group)
 {
     return node_member_of(node, group)->spec;
 }
+bool node_is_ahead(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group)->ahead != NULL;
+}
+
 void *node_service(const struct node *node, uint32_t group) { return node_member_of(node, group)->service_self; }
 uint64_t node_next_position(const struct node *node, uint32_t group) { return wal_next_position(node->wal, group); }

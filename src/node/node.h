@@ -101,13 +101,24 @@ struct connector_door {
     void (*call)(void *context, const struct connector_call *call, struct span bytes);
 };
 
+/* Threads of the host, on which the services of different groups execute at the same time (node_ahead.h). */
+typedef void node_job(void *context, uint32_t place);
+struct crew_door {
+    void *context;
+    /* Does the job once for each place below `count`, in any order or at once, and returns when all are done. */
+    void (*run)(void *context, node_job *job, void *job_context, uint32_t count);
+    /* Asked before; false: not this time. May be NULL. */
+    bool (*pays)(void *context);
+};
+
 /* Sees every event, effect and step: traces, checkers and the event hash of the simulator. All may be NULL. */
 struct node_observer {
     void *context;
     void (*event)(void *context, uint32_t group, const struct event *event);
     void (*effect)(void *context, uint32_t group, const struct effect *effect);
     void (*stepped)(void *context, uint32_t group);
-    /* After a command of a bundle was executed (not for duplicates) by this node's service. */
+    /* After a command of a bundle was executed (not for duplicates) by this node's service. That may have gone on
+     * already: see node_is_ahead. */
     void (*applied)(void *context, uint32_t group, const struct delivery *delivery);
     /* The group's core here has ended, and a new one with that specification follows; NULL: none, the node learns. Also
      * the first core of a group of the directory. */
@@ -221,6 +232,7 @@ struct node_options {
     uint32_t succession_ablations;
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */
     struct connector_door connectors;     /* the same on all nodes; NULL: none */
+    struct crew_door crew;                /* all NULL: none */
     const struct node_observer *observer; /* NULL: none; hears of the restoring too. Copied. */
     int64_t now_ns, wall_ns;    /* at the start */
 };
@@ -481,7 +493,8 @@ const char *reject_text(enum reject reason);
 struct node_counters {
     uint64_t turns, steps, messages_in, messages_out, bytes_in, bytes_out;
     uint64_t updates, reads, duplicates, gaps_skipped, refused, indeterminate, resubmitted;
-    uint64_t refused_full; /* of `refused`: a disk had no room */
+    uint64_t refused_full;   /* of `refused`: a disk had no room */
+    uint64_t executed_ahead; /* of `updates` and `reads`: in a job of the crew */
     uint64_t checkpoints, checkpoints_failed, adoptions;
     uint64_t rejected[REJECT_COUNT];
     int64_t last_sync_ns; /* latency of the last durable write */
@@ -504,6 +517,8 @@ void *node_service(const struct node *node, uint32_t group);
 uint64_t node_group_seed(uint64_t seed, uint32_t group);
 /* The position that the member's next record gets. */
 uint64_t node_next_position(const struct node *node, uint32_t group);
+/* Has the service executed commands that the session table does not know yet? Only within a turn. */
+bool node_is_ahead(const struct node *node, uint32_t group);
 /* Digest of session table and service; cost grows with the state. */
 uint64_t node_digest(struct node *node, uint32_t group);
 

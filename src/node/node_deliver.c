@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "contract/reply.h"
-#include "node/node_internal.h"
+#include "node/node_ahead.h"
 #include "node/succession/succession.h"
 
 static const char out_of_memory[] = "INDETERMINATE this node has no memory left for the data, and stops";
@@ -92,7 +92,10 @@ void member_execute(struct member *member, const struct delivery *delivery)
         invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
         return;
     }
-    member->service->deliver(member->service_self, delivery, &out);
+    if (member->ahead != NULL)
+        member_ahead_take(member, false, delivery->index, &out);
+    else
+        member->service->deliver(member->service_self, delivery, &out);
     if (heap_refused(member->service_heap) > member->refused_to_reads && starves(member))
         stop_starved(member);
     else if (out.notices.list.size > 0 || out.notices.missed)
@@ -107,7 +110,8 @@ void member_execute(struct member *member, const struct delivery *delivery)
                   member->spec->name, ERROR_CORRUPT);
     tamper_answer(member, delivery, &member->reply, 0);
     member->tick_at_ns = out.tick_at_ns;
-    queue_calls(member, &out);
+    if (out.call_count > 0)
+        queue_calls(member, &out);
 }
 
 void member_start_service(struct member *member)
@@ -148,14 +152,7 @@ static void answer_own(struct member *member, uint64_t number, uint64_t index, s
 static void execute_update(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,
                            const struct command *command, uint64_t index)
 {
-    struct delivery delivery = {.read = deliver->kind == DELIVER_READ,
-                                .index = index,
-                                .time_ns = deliver->time_ns,
-                                .origin = bundle->node,
-                                .level = member_level(member),
-                                .admitted = member->admits && bundle->level >= LEVEL_LIVES,
-                                .asked_here = own(member, bundle),
-                                .command = *command};
+    struct delivery delivery = delivery_of_update(member, deliver, bundle, command, index);
     member->asked_number = delivery.asked_here && !delivery.read ? bundle->first_number + (index - deliver->index) : 0;
     if (!member_hears(member) && command->op >= OP_SERVICE_FIRST)
         member_execute(member, &delivery);
@@ -232,13 +229,6 @@ static void overtaken(struct member *member, uint32_t self)
               "start it again: %s (%s)", "the number of starts is corrected now", error);
 }
 
-/* Before the command at that place of its bundle, behind which `rest` follows. */
-static void foresee(const struct member *member, uint64_t place, struct span rest)
-{
-    if (place % SERVICE_FORESEEN == 0 && rest.size > 0 && member->service->foresee != NULL)
-        member->service->foresee(member->service_self, rest);
-}
-
 void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
 {
     struct bundle bundle;
@@ -259,7 +249,8 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     struct span rest = bundle.commands;
     struct command command;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
-        foresee(member, place, rest);
+        if (member->ahead == NULL)
+            member_foresee(member, place, rest);
         if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place);
         else deliver_plain(member, deliver, &bundle, &command, place);
     }
@@ -274,16 +265,12 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
         member_plan_fulfil(member, deliver->time_ns);
 }
 
-bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
-                 struct buffer *reply)
+/* `ahead`: the service has executed it already. */
+static bool serve_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
+                       struct buffer *reply, bool ahead)
 {
-    struct delivery delivery = {.read = true,
-                                .index = member_executed_index(member),
-                                .time_ns = time_ns,
-                                .random = random_u64(&member->random),
-                                .origin = origin,
-                                .level = member_level(member),
-                                .asked_here = origin == member->node->options->id};
+    struct delivery delivery = delivery_of_read(member, member_executed_index(member), time_ns, origin,
+                                                &member->random);
     if (!command_open(command_bytes, &delivery.command)) return false;
     struct service_out out = {.reply = reply,
                               .log = &member->node->options->service_log,
@@ -291,7 +278,10 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
                               .tick_at_ns = member->tick_at_ns,
                               .notices_wanted = member->node->notices_wanted};
     size_t from = reply->size, refused = heap_refused(member->service_heap);
-    member->service->deliver(member->service_self, &delivery, &out);
+    if (ahead)
+        member_ahead_take(member, true, member->asked_number, &out);
+    else
+        member->service->deliver(member->service_self, &delivery, &out);
     member->refused_to_reads += heap_refused(member->service_heap) - refused;
     if (out.notices.list.size > 0 || out.notices.missed)
         member_notices_tell(member, &delivery, &out.notices);
@@ -299,6 +289,12 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
     member->upkeep.reports |= out.reports;
     member->node->counters.reads++;
     return true;
+}
+
+bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
+                 struct buffer *reply)
+{
+    return serve_read(member, command_bytes, time_ns, origin, reply, false);
 }
 
 /* Reads by number: the commands lie in the bundles of the own reads' lane. */
@@ -320,11 +316,13 @@ static void deliver_reads(struct member *member, const struct effect_deliver *de
         /* The answer that completes the bundle frees it: its last number may have been answered before. */
         uint64_t complete = outgoing->first + outgoing->count;
         for (; number < last && lane->first_incomplete < complete && command_next(&rest, &command); number++) {
-            foresee(member, number - outgoing->first, rest);
+            if (member->ahead == NULL)
+                member_foresee(member, number - outgoing->first, rest);
             if (!lane_waiting(lane, number)) continue;
             buffer_clear(&member->reply);
             member->asked_number = number;
-            member_read(member, command.whole, deliver->time_ns, member->node->options->id, &member->reply);
+            serve_read(member, command.whole, deliver->time_ns, member->node->options->id, &member->reply,
+                       member->ahead != NULL);
             member->asked_number = 0;
             struct answer answer = {.kind = ANSWER_VALUE,
                                     .bytes = {member->reply.data, member->reply.size},

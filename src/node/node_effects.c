@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/companion/companion.h"
+#include "node/node_ahead.h"
 #include "node/succession/succession.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
@@ -330,13 +331,19 @@ static void interpret_suspect(struct member *member, const struct effect_suspect
 }
 
 /* A core counts from the STOP before its instance, and has nothing to do with what lies before its BEGIN. */
+struct effect_deliver member_deliver_of(const struct member *member, struct effect_deliver deliver)
+{
+    deliver.index += member->spec->before;
+    if (member->spec->instance > 0 && deliver.time_ns < member->succession.plan.roster.time_ns)
+        deliver.time_ns = member->succession.plan.roster.time_ns;
+    return deliver;
+}
+
 static void interpret_deliver(struct member *member, struct effect_deliver deliver)
 {
     if (member->succession.stopped && !node_lacks(member->node, SUCCESSION_BEHIND_STOP))
         return;
-    deliver.index += member->spec->before;
-    if (member->spec->instance > 0 && deliver.time_ns < member->succession.plan.roster.time_ns)
-        deliver.time_ns = member->succession.plan.roster.time_ns;
+    deliver = member_deliver_of(member, deliver);
     member_deliver(member, &deliver);
 }
 

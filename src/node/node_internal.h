@@ -9,6 +9,7 @@
  *     node_rest.c        idle groups, which a turn leaves out
  *     node_effects.c     interpreting effects
  *     node_deliver.c     commands to services, answers from them
+ *     node_ahead.c       the same for several groups at once, on the host's threads
  *     node_request.c     this node's own requests: bundles, deadlines, handing in again
  *     node_defer.c       their order, when the service has deferred one
  *     node_notice.c      notices of a service, to the fronts

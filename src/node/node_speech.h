@@ -79,6 +79,8 @@ void member_execute_within(struct member *member, struct span command);
 
 /* node_view.c */
 void member_view_enter(struct member *member, uint32_t node, uint64_t incarnation);
+/* Would that do nothing? */
+bool member_view_has(const struct member *member, uint32_t node, uint64_t incarnation);
 void member_view_gone(struct member *member, const struct word *word);
 /* For good. */
 void member_view_leave(struct member *member, uint32_t node);

@@ -27,6 +27,7 @@ enum {
     NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
     LOOKS_MAX = 256,                              /* bundles of reads of clients that a member keeps */
     LOOKS_OF_CLIENT_MAX = 64,                     /* of one client */
+    NODE_AHEAD_MAX = 32,                          /* members that execute at the same time */
     STRANGERS_MAX = 4,
     REASON_SIZE = 256,
     NODE_FINDINGS_MAX = 24,
@@ -281,6 +282,7 @@ struct member {
         int64_t proposed_ns;
     } upkeep;
     struct buffer reply;
+    struct ahead *ahead; /* NULL unless its service has executed what is delivered next (node_ahead.h) */
     struct random random;
 
     uint64_t view_number;
@@ -477,6 +479,7 @@ struct node {
     uint32_t peer_count, peer_capacity;
     struct input *inputs;
     uint32_t input_count, input_capacity;
+    struct ahead *aheads[NODE_AHEAD_MAX]; /* NULL until it is needed */
     struct buffer pool[POOL_BUFFERS];
     uint32_t pool_count;
     struct buffer message; /* scratch for one outgoing message */

@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "node/companion/companion.h"
+#include "node/node_ahead.h"
 #include "node/succession/succession.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
@@ -30,7 +31,7 @@ struct member *node_member_of(const struct node *node, uint32_t group)
 
 static void step_peers(struct member *member);
 
-static void step_once(struct member *member, struct event *event)
+static inline void step_begin(struct member *member, struct event *event)
 {
     struct node *node = member->node;
     invariant(!member->stepping, "interpreting effects never steps a member");
@@ -46,12 +47,29 @@ static void step_once(struct member *member, struct event *event)
     /* While the directory is opened there is no log yet, and nothing may be stored. */
     member->effects.next_position = node->wal != NULL ? wal_next_position(node->wal, member->spec->group) : 0;
     node->counters.steps++;
+}
+
+static inline void step_observe(const struct member *member, const struct event *event)
+{
+    const struct node *node = member->node;
     if (node->observer.event != NULL) node->observer.event(node->observer.context, member->spec->group, event);
-    member->protocol->step(member->self, event, &member->effects);
+}
+
+static inline void step_end(struct member *member, const struct event *event)
+{
+    struct node *node = member->node;
     member_interpret(member);
     member->stepping = false;
     if (event->kind != EVENT_TURN) member->touched = true;
     if (node->observer.stepped != NULL) node->observer.stepped(node->observer.context, member->spec->group);
+}
+
+static void step_once(struct member *member, struct event *event)
+{
+    step_begin(member, event);
+    step_observe(member, event);
+    member->protocol->step(member->self, event, &member->effects);
+    step_end(member, event);
 }
 
 /* Without these a member could not even be wrong: it would not exist, or never store again. */
@@ -368,6 +386,83 @@ static void step_turn(struct member *member)
     member_step(member, &event);
 }
 
+static void after_turn(struct member *member)
+{
+    member_succession_turn(member);
+    member_checkpoint_drive(member);
+    member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
+    member_adopt_drive(member);
+    member_answer_clients(member);
+    member_note_calm(member);
+}
+
+/* Else member_step has more to do than one step. */
+static bool steps_plainly(const struct member *member)
+{
+    return member->rest.state == REST_AWAKE && !member_learns(member);
+}
+
+/* step_turn and after_turn of several, whose services may execute at the same time (node_ahead.h). An observer still
+ * sees one whole step after the other. */
+static void turn_together(struct node *node, struct member *const *members, uint32_t count)
+{
+    struct member *stepped[NODE_AHEAD_MAX] = {0};
+    struct event events[NODE_AHEAD_MAX];
+    uint32_t steps = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!steps_plainly(members[i]))
+            step_turn(members[i]);
+    for (uint32_t i = 0; i < count && !node->failed; i++) {
+        struct member *member = members[i];
+        if (!steps_plainly(member) || (!member->touched && !member->again))
+            continue;
+        member->touched = member->again = member->rest.calm = false;
+        events[steps] = (struct event){.kind = EVENT_TURN};
+        step_begin(member, &events[steps]);
+        member->protocol->step(member->self, &events[steps], &member->effects);
+        stepped[steps++] = member;
+    }
+    node_execute_ahead(node, stepped, steps);
+    for (uint32_t i = 0; i < steps; i++) {
+        step_observe(stepped[i], &events[i]);
+        step_end(stepped[i], &events[i]);
+    }
+    node_ahead_end(node);
+    for (uint32_t i = 0; i < count; i++)
+        after_turn(members[i]);
+}
+
+/* What follows the messages. */
+static void turn_of_members(struct node *node)
+{
+    struct member *gathered[NODE_AHEAD_MAX];
+    uint32_t count = 0;
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
+        if (member_stays_calm(member))
+            continue;
+        tick_if_due(member);
+        member_level_turn(member);
+        member_upkeep_turn(member);
+        member_speech_turn(member);
+        member_requests_expire(member);
+        member_requests_turn(member);
+        member_clients_turn(member);
+        step_timeouts(member);
+        if (node->options->crew.run == NULL || node->awake->rest.next == NULL) {
+            step_turn(member);
+            after_turn(member);
+            continue;
+        }
+        gathered[count++] = member;
+        if (count == NODE_AHEAD_MAX) {
+            turn_together(node, gathered, count);
+            count = 0;
+        }
+    }
+    if (count > 0)
+        turn_together(node, gathered, count);
+}
+
 /* Nothing but what nodes say of themselves is heard, and requests wait. */
 static void turn_of_stranger(struct node *node)
 {
@@ -453,25 +548,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     node_inputs_drop(node);
     node_detector_turn(node);
     node_rest_turn(node);
-    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
-        if (member_stays_calm(member))
-            continue;
-        tick_if_due(member);
-        member_level_turn(member);
-        member_upkeep_turn(member);
-        member_speech_turn(member);
-        member_requests_expire(member);
-        member_requests_turn(member);
-        member_clients_turn(member);
-        step_timeouts(member);
-        step_turn(member);
-        member_succession_turn(member);
-        member_checkpoint_drive(member);
-        member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
-        member_adopt_drive(member);
-        member_answer_clients(member);
-        member_note_calm(member);
-    }
+    turn_of_members(node);
     node_topics_turn(node);
     node->markers_next_ns = node_markers_turn(node);
     if (node->lending.reader != NULL && node->lending.until_ns <= node->now_ns)

@@ -27,11 +27,17 @@ void member_view_tell(struct member *member)
     heap_free(member->node->heap, members);
 }
 
+bool member_view_has(const struct member *member, uint32_t node, uint64_t incarnation)
+{
+    const struct row *row = row_of(member, node);
+    return row != NULL && row->index != 0 && row->value == incarnation;
+}
+
 void member_view_enter(struct member *member, uint32_t node, uint64_t incarnation)
 {
-    struct row *row = ledger_open(&member->speech.ledger, ROW_MEMBER, node, 0);
-    if (row->index != 0 && row->value == incarnation)
+    if (member_view_has(member, node, incarnation))
         return;
+    struct row *row = ledger_open(&member->speech.ledger, ROW_MEMBER, node, 0);
     bool restarted = row->value != 0 && row->value != incarnation;
     if (row->value != incarnation && !member_lacks(member, ABLATION_FORMER_START_STAYS))
         member_askers_leave(member, node, true);

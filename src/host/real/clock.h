@@ -23,4 +23,12 @@ static inline int64_t clock_wall_ns(void)
     return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec;
 }
 
+/* CLOCK_THREAD_CPUTIME_ID or CLOCK_PROCESS_CPUTIME_ID. */
+static inline int64_t clock_processor_ns(clockid_t whose)
+{
+    struct timespec used;
+    clock_gettime(whose, &used);
+    return (int64_t)used.tv_sec * NS_PER_S + used.tv_nsec;
+}
+
 #endif

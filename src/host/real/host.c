@@ -336,16 +336,6 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
     return transport_create(&host->transport, &options, why, why_size);
 }
 
-static int make_crew(struct real_host *host, char *why, size_t why_size)
-{
-    host->crew = crew_create(host->options.threads);
-    if (host->crew != NULL)
-        return OK;
-    snprintf(why, why_size, "the system does not start %u threads; lower --threads, or raise `ulimit -u`",
-             host->options.threads);
-    return ERROR_NO_MEMORY;
-}
-
 static int make_parts(struct real_host *host, char *why, size_t why_size)
 {
     int status = real_host_joins(&host->options) ? open_disk(host, why, why_size) : OK;
@@ -363,8 +353,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = open_disk(host, why, why_size);
     if (status == OK && host->options.gateway)
         host_recall_members(host);
-    if (status == OK && host->options.threads > 1)
-        status = make_crew(host, why, why_size);
+    if (status == OK)
+        status = host_crew_open(host, why, why_size);
     if (status == OK)
         status = host_make_node(host, why, why_size);
     if (status == OK)
@@ -376,8 +366,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK && host->options.listen != NULL)
         status = clients_create(&host->clients, &host->loop, host->node, host->front, &host->report,
                                 host->options.listen, host->options.protected_mode, why, why_size);
-    if (status == OK && host->clients != NULL && host->crew != NULL)
-        status = clients_use_crew(host->clients, host->crew);
+    if (status == OK && host->clients != NULL && host->crew.threads != NULL)
+        status = clients_use_crew(host->clients, host->crew.threads);
     if (status == OK && host->clients != NULL) {
         clients_ports(host->clients)->parcel = host->options.parcel;
         status = clients_listen(host->clients, host->tls, why, why_size);
@@ -467,7 +457,7 @@ void real_host_destroy(struct real_host *host)
     tls_settings_free(host->tls);
     if (host->clients != NULL)
         clients_free(host->clients);
-    crew_free(host->crew);
+    crew_free(host->crew.threads);
     if (host->transport != NULL)
         transport_free(host->transport);
     if (host->disk != NULL)

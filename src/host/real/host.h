@@ -79,7 +79,7 @@ struct host_options {
     uint64_t disk_inline_bytes_max;
     int64_t disk_slow_ns;
     uint32_t clients_max;
-    uint32_t threads;      /* for clients' sockets, the loop's among them */
+    uint32_t threads;      /* for clients' sockets, parsing and groups, the loop's among them */
     uint32_t http_port;    /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
     const char *http_host; /* NULL: that of `listen`; borrowed */
     const struct front_parameter *parameters; /* for CONFIG GET; borrowed */

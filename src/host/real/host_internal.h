@@ -7,6 +7,7 @@
 #include "contract/spec.h"
 #include "front/front_tls.h"
 #include "host/real/adversary.h"
+#include "host/real/crew.h"
 #include "host/real/demand.h"
 #include "host/real/descriptor.h"
 #include "host/real/disk.h"
@@ -46,6 +47,12 @@ struct host_participants {
     struct outside_door door;
     struct participant_thread *threads[OUTSIDERS_MAX]; /* NULL: it is not served here */
     uv_async_t wake;
+};
+
+struct host_crew {
+    struct crew *threads;     /* NULL: the loop is alone */
+    uint32_t rest, rest_left; /* chances for groups that are left out: after the last try, and from now on */
+    uint64_t jobs_helped;     /* of groups, that the loop did not do itself */
 };
 
 struct real_host {
@@ -89,7 +96,7 @@ struct real_host {
     struct front *front;
     struct transport *transport;
     struct clients *clients;
-    struct crew *crew; /* NULL: the loop is alone */
+    struct host_crew crew;
     struct tls_settings *tls;
     uv_signal_t hangup;
     struct host_participants participants;
@@ -124,6 +131,12 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size);
 int host_choose_peer_listen(struct real_host *host, char *why, size_t why_size);
 /* Must clients of other machines give one? */
 bool host_has_password(const struct host_options *options);
+
+/* host_crew.c */
+/* 0, or a negative error with a sentence. */
+int host_crew_open(struct real_host *host, char *why, size_t why_size);
+/* Once the node's options bound its memory. */
+struct crew_door host_crew_door(struct real_host *host);
 
 /* host_users.c */
 extern const struct front_users_host host_users_door;

@@ -373,6 +373,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->group_spare_bytes = HOST_GROUP_SPARE_BYTES;
     node->region_free = heap_destroy_system;
     bound_memory(node);
+    node->crew = host_crew_door(host);
     node->now_ns = host->progress_told_ns = clock_monotone_ns();
     node->wall_ns = clock_wall_ns();
 }

@@ -209,7 +209,7 @@ static void on_applied(void *context, uint32_t group, const struct delivery *del
     time_applied(process, delivery);
     if (world->desk != NULL)
         desk_applied(process);
-    if (!delivery->read && delivery->index % DIGEST_EVERY == 0 && !world->raw)
+    if (!delivery->read && delivery->index % DIGEST_EVERY == 0 && !world->raw && !node_is_ahead(process->node, group))
         check_digest(process, delivery->index);
     if (world->options.watch.applied == NULL)
         return;

@@ -178,6 +178,14 @@ static void add_callees(struct process *process)
     process->options.connectors = (struct connector_door){process, desk_call_outside};
 }
 
+/* No result may depend on the order of a crew's jobs. */
+static void run_backwards(void *context, node_job *job, void *job_context, uint32_t count)
+{
+    (void)context;
+    while (count > 0)
+        job(job_context, --count);
+}
+
 static void options_fill(struct process *process)
 {
     struct world *world = process->world;
@@ -211,6 +219,8 @@ static void options_fill(struct process *process)
     process->options.groups = process->specs;
     process->options.group_count = 1;
     process->options.groups_max = world->options.groups_max;
+    if (world->options.groups_max > 0 && process->id % 2 == 1) /* so members are compared with and without */
+        process->options.crew.run = run_backwards;
     process->options.group_spare_bytes = NODE_WORKING_BYTES;
     process->options.disk = &process->disk.door;
     process->options.wal_segment_bytes = 64 << 10;

@@ -389,6 +389,11 @@ static void groups_foresee(const void *service, struct span commands)
     kv_service.foresee(((const struct kv_groups *)service)->kv, commands);
 }
 
+static bool groups_keeps_quiet(const void *service, const struct command *command)
+{
+    return kv_service.keeps_quiet(((const struct kv_groups *)service)->kv, command);
+}
+
 static bool groups_evicts(const void *service)
 {
     return kv_service.evicts(((const struct kv_groups *)service)->kv);
@@ -417,6 +422,7 @@ const struct service kv_groups_service = {
     .create = groups_create,
     .deliver = groups_deliver,
     .foresee = groups_foresee,
+    .keeps_quiet = groups_keeps_quiet,
     .hear = groups_hear,
     .speaks_on_demand = true,
     .checkpoint_begin = groups_checkpoint_begin,

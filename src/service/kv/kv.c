@@ -260,6 +260,13 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     out->needs_voice |= kv->lease_due_ns != SERVICE_NO_TICK && kv->voice != NULL; /* leases end with their nodes */
 }
 
+/* The voice is for waiters, and for the letters of transactions, whose commands are refused inside another. */
+static bool kv_keeps_quiet(const void *self, const struct command *command)
+{
+    const struct kv *kv = self;
+    return kv->waiting.count == 0 && !kv->tx.busy && !tx_concerns(kv, command->op);
+}
+
 enum { FORESEEN_KEYS_MAX = 4 * SERVICE_FORESEEN };
 
 /* A guess: most commands begin with their key. Returns the new count. */
@@ -386,6 +393,7 @@ const struct service kv_service = {
     .create = kv_create,
     .deliver = kv_deliver,
     .foresee = kv_foresee,
+    .keeps_quiet = kv_keeps_quiet,
     .hear = kv_hear,
     .speaks_on_demand = true,
     .checkpoint_begin = kv_checkpoint_begin,
