@@ -146,8 +146,8 @@ const struct option config_options[] = {
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
      .help = "of clients at the same time"},
     {"threads", 0, OPTION_NUMBER, "N", AT(threads), 1, CREW_THREADS_MAX, .also = "io-threads",
-     .help = "that read and write clients' sockets, TLS included; 1: only the one that orders. Up to one for each core "
-             "that is free"},
+     .help = "that read, parse and answer clients' requests, TLS included, and execute different groups at the same time; "
+             "1: only the one that orders. Up to one for each core that is free"},
     {"logfile", 0, OPTION_TEXT, "FILE", AT(log_file),
      .help = "gets the messages that go to standard error too; it may be moved away at any time, and is made again"},
     {"record", 0, OPTION_TEXT, "DIR", AT(record),

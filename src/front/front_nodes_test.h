@@ -92,7 +92,7 @@ static void join_third(void)
     pass(2000);
 }
 
-static void start_all(void)
+static inline void start_all(void)
 {
     bench = bench_create(NODES, protocol_find("raft"), &kv_service);
     heap = heap_create_system(16 << 20);

@@ -1,0 +1,258 @@
+/* With and without threads: three whole nodes of four groups get the same awkward streams, and must say the same bytes
+ * and come to the same state. Also built with the thread sanitizer (tests/sanitizers_test.sh). */
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "base/random.h"
+#include "base/test_seed.h"
+#include "front/front_nodes_test.h"
+#include "service/directory/kv_groups.h"
+
+enum { CLIENTS = 9, ROUNDS = 100, THREADS = 2, GROUPS = 4, LONG_SIZE = 70000 };
+
+/* ---- threads that do all jobs ---- */
+
+static struct {
+    pthread_t threads[THREADS];
+    pthread_barrier_t barrier;
+    node_job *job; /* NULL: they end */
+    void *context;
+    uint32_t count;
+} crew;
+
+static void *work(void *first)
+{
+    for (pthread_barrier_wait(&crew.barrier); crew.job != NULL; pthread_barrier_wait(&crew.barrier)) {
+        for (uint32_t place = (uint32_t)(uintptr_t)first; place < crew.count; place += THREADS)
+            crew.job(crew.context, place);
+        pthread_barrier_wait(&crew.barrier);
+    }
+    return NULL;
+}
+
+static void run_jobs(void *context, node_job *job, void *job_context, uint32_t count)
+{
+    (void)context;
+    crew.job = job;
+    crew.context = job_context;
+    crew.count = count;
+    pthread_barrier_wait(&crew.barrier);
+    if (job != NULL)
+        pthread_barrier_wait(&crew.barrier);
+}
+
+/* ---- streams ---- */
+
+/* Commands are separated by semicolons, words by spaces. A word may begin with % for the prefix of the client's group
+ * of the moment, or with & for that of any; ^ is a long word, and ~ a space. */
+static const char *const usual[] = {
+    "SET %s v", "set %s w PX 30", "GET %s", "INCR %n", "GET %n", "APPEND %s x", "DEL %s %l", "MSET %s 1 %t 2",
+    "RPUSH %l a b c", "LPOP %l", "LRANGE %l 0 -1", "SADD %set a b c d e", "SPOP %set", "SRANDMEMBER %set", "HSET %h f v",
+    "HGETALL %h", "LPUSH %s wrong", "GET", "SET %s", "NOSUCH %s", "PING", "OBJECT ENCODING %s", "PUBLISH news hello",
+    "EVAL redis.log(redis.LOG_WARNING,KEYS[1])~redis.pcall('lpop',KEYS[1])~return~redis.call('incr',KEYS[1]) 1 %n",
+    "EVAL_RO return~redis.call('get',KEYS[1]) 1 %n", "MULTI;INCR %n;GET %n;EXEC",
+};
+static const char *const rare[] = {
+    "SELECT 1", "SELECT 0", "SELECT 99;GET %s;SELECT 0", "HELLO 3", "HELLO 2", "RESET", "MULTI;SET %s m;NOSUCH;EXEC",
+    "WATCH %n;MULTI;INCR %n;DISCARD", "AUTH few word", "AUTH few wrong", "AUTH default any", "CLIENT PAUSE 15 WRITE",
+    "CLIENT REPLY SKIP", "CLIENT NO-TOUCH on", "HELLO 3;CLIENT TRACKING on", "READONLY", "READWRITE", "SET %big ^;GET %big",
+    "AUTH few word;SET %s ^", "MGET %s &s", "MULTI;INCR %n;INCR &n;EXEC", "BLPOP %l 0.02", "ONCE token INCR %n",
+    "HELLO 3;PSUBSCRIBE __key*", "CLIENT KILL USER few", "QUIT", "WAIT 1 10",
+};
+static const char *const prefixes[GROUPS] = {"", "a:", "b:", "c:"};
+
+struct client {
+    struct connection *connection;
+    struct buffer unsent, heard;
+    struct span sent; /* in this round */
+    struct previews previews;
+};
+
+struct run {
+    struct random random;
+    struct client clients[CLIENTS];
+    struct buffer logged;
+    uint64_t digests[NODES][GROUPS], calls[NODES], errors[NODES], previewed, ahead;
+};
+
+static void add_word(struct run *run, struct buffer *out, struct span word, uint64_t group)
+{
+    bool keyed = word.data[0] == '%' || word.data[0] == '&', is_long = word.data[0] == '^';
+    const char *prefix = !keyed ? "" : prefixes[word.data[0] == '%' ? group : random_below(&run->random, GROUPS)];
+    size_t size = is_long ? 1 + random_below(&run->random, LONG_SIZE) : word.size - keyed;
+    front_print(out, "$%zu\r\n%s", strlen(prefix) + size, prefix);
+    uint8_t *to = buffer_grow(out, size);
+    for (size_t i = 0; i < size; i++)
+        to[i] = is_long ? '*' : word.data[i] == '~' ? ' ' : word.data[i + keyed];
+    front_print(out, "\r\n");
+}
+
+static void add_commands(struct run *run, struct buffer *out, const char *text, uint64_t group)
+{
+    for (const char *end; *text != '\0'; text = end + (*end == ';')) {
+        uint32_t count = 1;
+        for (end = text; *end != '\0' && *end != ';'; end++)
+            count += *end == ' ';
+        front_print(out, "*%u\r\n", count);
+        for (; count > 0; count--, text += strcspn(text, " ;") + 1)
+            add_word(run, out, span_of(text, strcspn(text, " ;")), group);
+    }
+}
+
+static void add_pipeline(struct run *run, struct buffer *out)
+{
+    static const char *const odd[] = {"GET a:s\r\n", "\r\n", "*0\r\n", "*1\r\n$0\r\n\r\n", "*2\r\n$3\r\nGET\r\n$x\r\n"};
+    struct random *random = &run->random;
+    uint64_t group = random_below(random, GROUPS);
+    if (random_chance(random, 1, 200))
+        for (int i = 0; i < PREVIEWS_MAX + 10; i++)
+            add_commands(run, out, "INCR %n", group);
+    for (uint64_t left = random_below(random, 10); left > 0; left--)
+        if (random_chance(random, 1, 60))
+            front_print(out, "%s", odd[random_below(random, sizeof odd / sizeof *odd)]);
+        else if (random_chance(random, 1, 12))
+            add_commands(run, out, rare[random_below(random, sizeof rare / sizeof *rare)], group);
+        else
+            add_commands(run, out, usual[random_below(random, sizeof usual / sizeof *usual)], group);
+}
+
+/* ---- a run ---- */
+
+static void log_line(void *run, struct span line)
+{
+    assert_true(buffer_append(&((struct run *)run)->logged, line.data, line.size));
+}
+
+static void begin(struct run *run, bool threads)
+{
+    bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
+    heap = heap_create_system(64 << 20);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        struct node_options *options = &bench_machine(bench, id)->options;
+        options->groups_max = GROUPS - 1;
+        options->window = 1024;
+        options->crew.run = threads ? run_jobs : NULL;
+        if (id == 1)
+            options->service_log = (struct service_log){run, log_line};
+        start(id, true);
+    }
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *admin = connect_to(1);
+    ask(admin, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    ask(admin, "GROUP.CREATE b PROTOCOL paxos PREFIX b:", "+OK");
+    ask(admin, "GROUP.CREATE c PROTOCOL raft PREFIX c:", "+OK");
+    pass(2000);
+    ask(admin, "ACL SETUSER few on >word ~a:* ~b:* +@all -lpop maxrequest=2000;CONFIG SET notify-keyspace-events KEA",
+        "+OK +OK");
+}
+
+static void preview_job(void *run, uint32_t place)
+{
+    struct client *client = &((struct run *)run)->clients[place];
+    front_preview(client->connection, client->sent, &client->previews);
+}
+
+static void listen_to_all(struct run *run)
+{
+    for (struct client *client = run->clients; client < run->clients + CLIENTS; client++) {
+        struct span output = connection_output(client->connection);
+        assert_true(buffer_append(&client->heard, output.data, output.size));
+        connection_output_sent(client->connection, output.size);
+    }
+}
+
+static void round_run(struct run *run, bool threads)
+{
+    for (uint32_t place = 0; place < CLIENTS; place++) {
+        struct client *client = &run->clients[place];
+        if (client->connection != NULL && connection_closing(client->connection)) {
+            front_disconnected(client->connection->front, client->connection);
+            client->connection = NULL;
+            buffer_clear(&client->unsent);
+        }
+        if (client->connection == NULL)
+            client->connection = connect_to(place < CLIENTS - 2 ? 1 : CLIENTS + 1 - place);
+        add_pipeline(run, &client->unsent);
+        client->sent = buffer_span(&client->unsent);
+        if (random_chance(&run->random, 1, 8))
+            client->sent.size = random_below(&run->random, client->sent.size + 1);
+    }
+    if (threads)
+        run_jobs(NULL, preview_job, run, CLIENTS);
+    for (struct client *client = run->clients; client < run->clients + CLIENTS; client++) {
+        struct front *front = client->connection->front;
+        if (threads)
+            run->previewed += front_receive_previewed(front, client->connection, client->sent, &client->previews);
+        else
+            front_receive(front, client->connection, client->sent.data, client->sent.size);
+        buffer_consume(&client->unsent, client->sent.size);
+    }
+    pass(10);
+    listen_to_all(run);
+}
+
+static struct run *run_of(struct heap *memory, uint64_t seed, bool threads)
+{
+    struct run *run = heap_alloc_zero(memory, sizeof *run);
+    random_seed(&run->random, seed);
+    run->logged.heap = memory;
+    for (struct client *client = run->clients; client < run->clients + CLIENTS; client++)
+        client->unsent.heap = client->heard.heap = memory;
+    begin(run, threads);
+    for (int round = 0; round < ROUNDS; round++)
+        round_run(run, threads);
+    pass(200);
+    listen_to_all(run);
+    for (uint32_t place = 0; place < NODES; place++) {
+        struct node *node = bench->machines[place].node;
+        assert_null(node_failure(node));
+        for (uint32_t group = 0; group < GROUPS; group++)
+            run->digests[place][group] = node_digest(node, group);
+        run->calls[place] = fronts[place + 1]->counters.commands;
+        run->errors[place] = fronts[place + 1]->errors;
+        run->ahead += node_counters(node)->executed_ahead;
+    }
+    (void)tear_down(NULL);
+    return run;
+}
+
+static void assert_same(const struct buffer *one, const struct buffer *other)
+{
+    assert_true(one->size > 0);
+    assert_int_equal(one->size, other->size);
+    assert_memory_equal(one->data, other->data, one->size);
+}
+
+static void threads_change_nothing(void **state)
+{
+    (void)state;
+    uint64_t seed = test_seed("front_threads_test");
+    struct heap *memory = heap_create_system((size_t)1 << 30);
+    const struct run *alone = run_of(memory, seed, false), *helped = run_of(memory, seed, true);
+    for (int place = 0; place < CLIENTS; place++)
+        assert_same(&alone->clients[place].heard, &helped->clients[place].heard);
+    assert_same(&alone->logged, &helped->logged);
+    assert_memory_equal(alone->digests, helped->digests, sizeof alone->digests);
+    assert_memory_equal(alone->calls, helped->calls, sizeof alone->calls);
+    assert_memory_equal(alone->errors, helped->errors, sizeof alone->errors);
+    print_message("%llu commands, %llu previewed; %llu executions ahead\n",
+                  (unsigned long long)(helped->calls[0] + helped->calls[1] + helped->calls[2]),
+                  (unsigned long long)helped->previewed, (unsigned long long)helped->ahead);
+    assert_true(alone->ahead == 0 && helped->ahead > 500 && helped->previewed > 500);
+    heap_destroy_system(memory);
+}
+
+int main(void)
+{
+    pthread_barrier_init(&crew.barrier, NULL, THREADS + 1);
+    for (uintptr_t place = 0; place < THREADS; place++)
+        if (pthread_create(&crew.threads[place], NULL, work, (void *)place) != 0)
+            return 1;
+    const struct CMUnitTest tests[] = {cmocka_unit_test(threads_change_nothing)};
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    run_jobs(NULL, NULL, NULL, 0);
+    for (int place = 0; place < THREADS; place++)
+        pthread_join(crew.threads[place], NULL);
+    return failed;
+}
