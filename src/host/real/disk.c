@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
@@ -44,7 +45,8 @@ struct real_disk {
     struct file *files;
     uint32_t file_count; /* places in use so far */
     struct disk_worker *log_worker, *worker;
-    uv_async_t wake;
+    uv_poll_t wake;
+    int bell; /* an eventfd, which the threads ring */
     struct disk_job *free_jobs;
     uint32_t pending, log_pending;
     bool spares_loop;
@@ -322,32 +324,45 @@ static void finish_all(struct real_disk *disk, struct disk_worker *worker, bool 
     }
 }
 
-static void on_wake(uv_async_t *wake)
+static void on_wake(uv_poll_t *wake, int status, int events)
 {
     struct real_disk *disk = wake->data;
+    eventfd_t rings;
+    (void)status;
+    (void)events;
+    (void)eventfd_read(disk->bell, &rings);
     finish_all(disk, disk->log_worker, true);
     finish_all(disk, disk->worker, true);
 }
 
+/* Not uv_async_send: a loop that it wakes on the sender's own processor spins until the sender has run again. */
 static void notify(void *context)
 {
-    uv_async_send(context);
+    const struct real_disk *disk = context;
+    (void)eventfd_write(disk->bell, 1);
 }
 
 /* ---- opening and closing ---- */
 
 static int start_workers(struct real_disk *disk, uv_loop_t *loop)
 {
-    disk->wake.data = disk;
-    int status = disk_worker_start(&disk->log_worker, notify, &disk->wake);
+    disk->bell = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (disk->bell < 0)
+        return ERROR_NO_MEMORY;
+    int status = disk_worker_start(&disk->log_worker, notify, disk);
     if (status == OK)
-        status = disk_worker_start(&disk->worker, notify, &disk->wake);
+        status = disk_worker_start(&disk->worker, notify, disk);
     /* The threads wake the loop only once they have been given something. */
-    if (status == OK && uv_async_init(loop, &disk->wake, on_wake) != 0)
+    if (status == OK && uv_poll_init(loop, &disk->wake, disk->bell) != 0)
         status = ERROR_NO_MEMORY;
-    if (status != OK)
+    if (status != OK) {
         real_disk_stop(disk);
-    return status;
+        close(disk->bell);
+        return status;
+    }
+    disk->wake.data = disk;
+    (void)uv_poll_start(&disk->wake, UV_READABLE, on_wake);
+    return OK;
 }
 
 static const struct disk door = {
@@ -444,6 +459,7 @@ void real_disk_close(struct real_disk *disk)
 {
     real_disk_stop(disk);
     uv_close((uv_handle_t *)&disk->wake, NULL);
+    close(disk->bell);
     for (uint32_t i = 0; i < disk->file_count; i++)
         if (disk->files[i].fd >= 0)
             close(disk->files[i].fd);

@@ -70,8 +70,12 @@ static void *work(void *argument)
             rest_after(job);
         pthread_mutex_lock(&worker->lock);
         queue_put(job->remains ? &worker->waiting : &worker->done, job);
-        if (!job->remains)
-            worker->notify(worker->context);
+        if (job->remains)
+            continue;
+        /* Without the lock, which whoever wakes wants at once. */
+        pthread_mutex_unlock(&worker->lock);
+        worker->notify(worker->context);
+        pthread_mutex_lock(&worker->lock);
     }
     while (worker->waiting.first != NULL) {
         struct disk_job *job = queue_take(&worker->waiting);
@@ -121,8 +125,8 @@ void disk_worker_give(struct disk_worker *worker, struct disk_job *job)
 {
     pthread_mutex_lock(&worker->lock);
     queue_put(&worker->waiting, job);
-    pthread_cond_signal(&worker->wake);
     pthread_mutex_unlock(&worker->lock);
+    pthread_cond_signal(&worker->wake);
 }
 
 struct disk_job *disk_worker_take(struct disk_worker *worker)
