@@ -22,7 +22,8 @@
 enum {
     READ_SIZE = 64 * 1024,
     READS_PER_TURN_MAX = 16, /* of one connection, as long as each fills the buffer */
-    GATHERED_MAX = 256,      /* connections that threads read, or write, in one go */
+    GATHERED_MAX = 256,      /* connections that threads read, or write, in one go; */
+    GATHERED_ALONE_MAX = 32, /* and the loop without them */
     TRANSFERS_A_THREAD = 8,  /* for fewer, one would wake when all is done */
     IDLE_S = 300,
     GUESTS_MIN = 16, /* handshakes for which there is room when clients have all descriptors that they may */
@@ -57,9 +58,10 @@ struct transfer {
     const struct previews *previews; /* of what was received; NULL: none */
 };
 
-/* With threads: the connections that are to be read after this poll, or written after this turn. */
+/* The connections that are to be read after this poll, or written after this turn. Without threads too: the kernel's
+ * code and the front's push each other out of the processor's caches when they take turns. */
 struct gathering {
-    struct crew *crew;
+    struct crew *crew; /* NULL: there are no threads */
     uint32_t count;
     struct clients_help help;
     struct client *clients[GATHERED_MAX];
@@ -67,7 +69,8 @@ struct gathering {
     struct reading {
         uint8_t bytes[READ_SIZE];
         struct previews previews;
-    } readings[GATHERED_MAX];
+    } * readings;                                   /* of threads: one for each transfer */
+    uint8_t packed[GATHERED_ALONE_MAX * READ_SIZE]; /* of the loop alone: one read right behind the other */
 };
 
 struct clients {
@@ -79,9 +82,9 @@ struct clients {
     const struct node *node;
     struct report *report;
     struct client *first;
-    struct gathering *gathering; /* NULL: there are no threads */
     int64_t complained_ns, node_complained_ns;
-    uint8_t buffer[READ_SIZE];
+    struct gathering gathering;
+    uint8_t buffer[READ_SIZE]; /* of a connection's further reads in a turn */
 };
 
 static struct client *client_of(struct client_door *door)
@@ -148,9 +151,9 @@ static struct transfer sending(struct client *client)
     return (struct transfer){.client = client, .from = output.data, .size = output.size};
 }
 
-static struct transfer receiving(struct client *client, uint8_t *buffer)
+static struct transfer receiving(struct client *client)
 {
-    return (struct transfer){.client = client, .into = buffer, .size = READ_SIZE};
+    return (struct transfer){.client = client, .into = client->clients->buffer, .size = READ_SIZE};
 }
 
 static bool has_failed(const struct transfer *transfer)
@@ -235,7 +238,7 @@ static bool client_take(struct client *client, const struct transfer *transfer)
         return false;
     client->heard = true;
     struct front *front = client->clients->front;
-    struct gathering *gathering = client->clients->gathering;
+    struct gathering *gathering = &client->clients->gathering;
     if (transfer->previews != NULL)
         gathering->help.commands += front_receive_previewed(front, client->connection, bytes, transfer->previews);
     else
@@ -247,26 +250,32 @@ static bool client_take(struct client *client, const struct transfer *transfer)
 /* Goes on from the first read of this turn. */
 static void client_received(struct client *client, struct transfer *transfer)
 {
-    for (int reads = 1; client_take(client, transfer) && reads < READS_PER_TURN_MAX; reads++)
+    for (int reads = 1; client_take(client, transfer) && reads < READS_PER_TURN_MAX; reads++) {
+        *transfer = receiving(client);
         transfer_do(transfer);
+    }
     if (!client->closed)
         client_poll(client);
 }
 
-static void client_receive(struct client *client)
-{
-    struct transfer transfer = receiving(client, client->clients->buffer);
-    transfer_do(&transfer);
-    client_received(client, &transfer);
-}
+/* ---- many at a time ---- */
 
-/* ---- with threads ---- */
+static void transfer_alone(struct gathering *gathering, uint32_t count)
+{
+    uint8_t *room = gathering->packed;
+    for (struct transfer *transfer = gathering->transfers; transfer < gathering->transfers + count; transfer++) {
+        transfer->into = room;
+        transfer_do(transfer);
+        room += transfer->from == NULL && transfer->count > 0 ? transfer->count : 0;
+    }
+}
 
 /* The loop makes no previews for itself: they would cost it one more copy. */
 static void transfer_job(void *context, uint32_t place, bool helps)
 {
     struct gathering *gathering = context;
     struct transfer *transfer = &gathering->transfers[place];
+    transfer->into = gathering->readings[place].bytes;
     transfer_do(transfer);
     if (!helps || transfer->from != NULL || transfer->count <= 0)
         return;
@@ -284,14 +293,17 @@ static void transfer_gathered(struct gathering *gathering, bool sends)
         client->gathered = false;
         if (client->closed)
             continue;
-        gathering->transfers[count] = sends ? sending(client) : receiving(client, gathering->readings[count].bytes);
+        gathering->transfers[count] = sends ? sending(client) : receiving(client);
         if (gathering->transfers[count].size > 0)
             count++;
         else
             client_send(client);
     }
     gathering->count = 0;
-    gathering->help.transfers += crew_run(gathering->crew, transfer_job, gathering, count, TRANSFERS_A_THREAD);
+    if (gathering->crew != NULL)
+        gathering->help.transfers += crew_run(gathering->crew, transfer_job, gathering, count, TRANSFERS_A_THREAD);
+    else
+        transfer_alone(gathering, count);
     for (struct transfer *transfer = gathering->transfers; transfer < gathering->transfers + count; transfer++)
         if (sends)
             client_sent(transfer->client, transfer);
@@ -299,38 +311,34 @@ static void transfer_gathered(struct gathering *gathering, bool sends)
             client_received(transfer->client, transfer);
 }
 
-/* False: there are no threads. */
-static bool gather(struct client *client, bool sends)
+static void gather(struct client *client, bool sends)
 {
-    struct gathering *gathering = client->clients->gathering;
-    if (gathering == NULL)
-        return false;
+    struct gathering *gathering = &client->clients->gathering;
     if (!client->gathered)
         gathering->clients[gathering->count++] = client;
     client->gathered = true;
-    if (gathering->count == GATHERED_MAX)
+    if (gathering->count == (gathering->crew != NULL ? GATHERED_MAX : GATHERED_ALONE_MAX))
         transfer_gathered(gathering, sends);
-    return true;
 }
 
 int clients_use_crew(struct clients *clients, struct crew *crew)
 {
-    clients->gathering = calloc(1, sizeof *clients->gathering);
-    if (clients->gathering == NULL)
+    clients->gathering.readings = calloc(GATHERED_MAX, sizeof *clients->gathering.readings);
+    if (clients->gathering.readings == NULL)
         return ERROR_NO_MEMORY;
-    clients->gathering->crew = crew;
+    clients->gathering.crew = crew;
     return OK;
 }
 
 struct clients_help clients_helped(const struct clients *clients)
 {
-    return clients != NULL && clients->gathering != NULL ? clients->gathering->help : (struct clients_help){0};
+    return clients != NULL ? clients->gathering.help : (struct clients_help){0};
 }
 
 void clients_receive(struct clients *clients)
 {
-    if (clients != NULL && clients->gathering != NULL)
-        transfer_gathered(clients->gathering, false);
+    if (clients != NULL && clients->gathering.count > 0)
+        transfer_gathered(&clients->gathering, false);
 }
 
 /* ---- what the poll and the front tell ---- */
@@ -347,16 +355,16 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     }
     if ((events & UV_WRITABLE) != 0)
         client_send(client);
-    if ((events & UV_READABLE) != 0 && !client->closed && !gather(client, false))
-        client_receive(client);
+    if ((events & UV_READABLE) != 0 && !client->closed)
+        gather(client, false);
 }
 
 static void client_ready(struct client_door *door)
 {
     struct client *client = client_of(door);
     /* While the socket is blocked, becoming writable takes the rest along; but who never reads must be closed too. */
-    if (!client->closed && (!client->blocked || connection_closing(client->connection)) && !gather(client, true))
-        client_send(client);
+    if (!client->closed && (!client->blocked || connection_closing(client->connection)))
+        gather(client, true);
 }
 
 static void client_resumed(struct client_door *door)
@@ -381,9 +389,9 @@ uint32_t clients_flush(struct clients *clients, struct front *front)
             struct client_door *door = connection_host_data(connection);
             door->ready(door);
         }
-        if (clients == NULL || clients->gathering == NULL || clients->gathering->count == 0)
+        if (clients == NULL || clients->gathering.count == 0)
             return count;
-        transfer_gathered(clients->gathering, true);
+        transfer_gathered(&clients->gathering, true);
     }
 }
 
@@ -593,6 +601,6 @@ void clients_close(struct clients *clients)
 
 void clients_free(struct clients *clients)
 {
-    free(clients->gathering);
+    free(clients->gathering.readings);
     free(clients);
 }

@@ -46,7 +46,7 @@ struct client_ports *clients_ports(struct clients *clients);
 int clients_give(struct connection *connection);
 /* Takes a plain socket that another process has accepted. NULL: it is closed, as this one would not let it in. */
 struct connection *clients_adopt(struct clients *clients, int fd);
-/* After the poll: reads those that were left for the threads. These two take NULL for a node without ports. */
+/* After the poll: reads those that it has found ready. These two take NULL for a node without ports. */
 void clients_receive(struct clients *clients);
 /* Sends what is ready and reads again what was refused: once a turn. Returns how many connections were ready. */
 uint32_t clients_flush(struct clients *clients, struct front *front);
