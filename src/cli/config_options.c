@@ -148,6 +148,9 @@ const struct option config_options[] = {
     {"threads", 0, OPTION_NUMBER, "N", AT(threads), 1, CREW_THREADS_MAX, .also = "io-threads",
      .help = "that read, parse and answer clients' requests, TLS included, and execute different groups at the same time; "
              "1: only the one that orders. Up to one for each core that is free"},
+    {"poll-time", 0, OPTION_TIME, "TIME", AT(poll_ns), 0, NS_PER_MS,
+     .help = "for which a node that serves few clients looks for input before it sleeps, as long as input comes that soon; "
+             "0: it sleeps at once"},
     {"logfile", 0, OPTION_TEXT, "FILE", AT(log_file),
      .help = "gets the messages that go to standard error too; it may be moved away at any time, and is made again"},
     {"record", 0, OPTION_TEXT, "DIR", AT(record),

@@ -44,6 +44,7 @@ void host_options_default(struct host_options *out)
         .memory_bytes_max = tuning.service_bytes_max,
         .disk_inline_bytes_max = REAL_DISK_INLINE_BYTES_MAX,
         .disk_slow_ns = REAL_DISK_SLOW_NS,
+        .poll_ns = VIGIL_USUAL_NS,
         .clients_max = front.clients_max,
         .threads = 1,
     };

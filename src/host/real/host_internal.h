@@ -17,6 +17,7 @@
 #include "host/real/record_file.h"
 #include "host/real/stopwatch.h"
 #include "host/real/transport.h"
+#include "host/real/vigil.h"
 
 enum {
     HOST_TEXTS = 15,
@@ -115,6 +116,7 @@ struct real_host {
 
     struct stopwatch watch;
     struct demand demand;
+    struct vigil vigil;
     uint64_t writes_seen; /* durable ones, at the last round */
     int64_t timer_at_ns; /* what `timer` is set to; INT64_MAX: it is not running */
     int64_t stop_by_ns;

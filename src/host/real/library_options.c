@@ -84,6 +84,7 @@ int library_options_apply(struct host_options *out, const struct lockstep_option
 {
     host_options_default(out);
     out->word = library_options_name;
+    out->poll_ns = 0; /* the processor is the program's */
     out->data = options->data;
     out->id = options->id;
     out->peers = options->peers;

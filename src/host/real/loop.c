@@ -6,8 +6,10 @@
  * Invariants: the clocks are read after the inputs were gathered, so a pause of the process cannot make an old request
  * look younger than a lease. Peers are written first, so that the followers' disks work at the same time as this one's.
  * A log write that goes to the thread begins before clients are answered, one that blocks the loop (demand.h) after
- * that. The loop never sleeps while there is something to do, and never spins: it polls without sleeping only in a pass
- * after which node/ says that it wants a turn. */
+ * that. The loop never sleeps while there is something to do, and with nothing to do stays awake only for a vigil. */
+#include <poll.h>
+#include <sched.h>
+
 #include "base/error.h"
 #include "host/real/clients.h"
 #include "host/real/clock.h"
@@ -80,8 +82,10 @@ static int write_log(struct real_host *host)
 
 static void answer_clients(struct real_host *host)
 {
-    host->demand.answers += clients_flush(host->clients, host->front);
+    uint32_t answers = clients_flush(host->clients, host->front);
+    host->demand.answers += answers;
     stopwatch_lap(&host->watch, WAY_ANSWER);
+    vigil_answered(&host->vigil, answers, host->watch.lap_ns);
 }
 
 /* Returns true when there is more to do at once. */
@@ -159,9 +163,31 @@ static void set_timer(struct real_host *host)
     uv_timer_start(&host->timer, on_timer, wait_ms, 0);
 }
 
+static bool has_input(const struct real_host *host)
+{
+    struct pollfd sockets = {.fd = uv_backend_fd(&host->loop), .events = POLLIN};
+    return poll(&sockets, 1, 0) != 0;
+}
+
+static void keep_vigil(struct real_host *host)
+{
+    if (host->options.poll_ns == 0 || uv_backend_timeout(&host->loop) == 0 ||
+        !vigil_is_due(&host->vigil, host->watch.lap_ns) || has_input(host))
+        return;
+    int64_t until_ns = host->watch.lap_ns + host->options.poll_ns;
+    bool found;
+    do {
+        (void)sched_yield();
+        found = has_input(host);
+    } while (!found && clock_monotone_ns() < until_ns);
+    stopwatch_lap(&host->watch, WAY_POLL);
+    vigil_ended(&host->vigil, found, until_ns, host->watch.lap_ns);
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
     set_timer(prepare->data);
+    keep_vigil(prepare->data);
 }
 
 static void on_limit(uv_timer_t *limit)

@@ -31,7 +31,7 @@ void stopwatch_pass(struct stopwatch *watch)
 
 void stopwatch_print(const struct stopwatch *watch, struct buffer *out)
 {
-    static const char *const names[WAY_STEPS] = {"receive", "turn", "send", "answer", "write"};
+    static const char *const names[WAY_STEPS] = {"poll", "receive", "turn", "send", "answer", "write"};
     front_print(out, "\"passes\":%" PRIu64 ",\"cpu_us\":%" PRId64, watch->passes,
                 clock_processor_ns(CLOCK_PROCESS_CPUTIME_ID) / NS_PER_US);
     for (int step = 0; step < WAY_STEPS; step++)

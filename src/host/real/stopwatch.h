@@ -15,6 +15,7 @@
 enum { STOPWATCH_SAMPLED = 16 };
 
 enum way_step {
+    WAY_POLL,    /* looking for input without sleeping */
     WAY_RECEIVE, /* sleeping, reading sockets, parsing commands */
     WAY_TURN,    /* ordering and executing them */
     WAY_SEND,    /* to other nodes */
