@@ -114,6 +114,7 @@ struct event_stored {
     uint64_t cut;        /* not 0: the log takes too much of the disk, so a CHECKPOINT is due, one that keeps no record
                             before this position if it can. Told again when none came, or none was written */
     int64_t latency_ns;  /* of the write that made it durable */
+    uint64_t spacing; /* not 0: the data is large, so a checkpoint is worth its work only after so many bytes of log */
 };
 
 struct event_result {

@@ -2,8 +2,8 @@
  *
  * Its content is the protocol's own part, ledger and sessions, and the service's pieces; all but these are taken at the
  * CHECKPOINT effect, the service's state is frozen then (checkpoint_begin) and written one piece a turn, at most one a
- * millisecond, so that no command waits for more than one piece. When the file is durable and verified the member
- * learns it as STATE, and the log before the position that it named may go.
+ * millisecond while there is no hurry, so that no command waits for more than one piece. When the file is durable and
+ * verified the member learns it as STATE, and the log before the position that it named may go.
  *
  * Members ask for one after so much of their own doing; how much of the disk that takes only the log knows. So they are
  * told when it is too much, or when the disk is full: then a checkpoint is the way to get room, if it finds some
@@ -25,6 +25,7 @@ enum {
     FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
     CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
     LOOK_MS = 1000,
+    SPACING_LOGS_MAX = 4, /* each segment is an open file */
     CROWDED_OPEN_MAX = 4,
     HURRY_BYTES_A_NUMBER = 4096,
     CUT_AGAIN_MS = 10000, /* the same in any case; or when the log could not be cut as far as was wished */
@@ -49,6 +50,14 @@ int64_t member_checkpoint_next_ns(const struct member *member)
 }
 
 /* ---- the log's size ---- */
+
+/* Half of the data: then checkpoints write twice as much as the log, and a restart executes half as much as it loads.
+ */
+uint64_t member_checkpoint_spacing(const struct member *member)
+{
+    uint64_t size = member->node->options->log_bytes, half = member->service->bytes_used(member->service_self) / 2;
+    return half <= size / 4 ? 0 : half < SPACING_LOGS_MAX * size ? half : SPACING_LOGS_MAX * size;
+}
 
 /* Is it time to say it again? */
 static bool may_tell(const struct member *member, uint64_t cut)
@@ -264,6 +273,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .keep_from = effect->keep_from,
                                              .sealed = spec_proven(member->spec),
                                              .part_size = effect->part.size}};
+    state->began_position = wal_next_position(node->wal, member->spec->group);
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
     good = good && member_tables_write(member, &state->piece);
@@ -287,6 +297,14 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     state->service_open = true;
 }
 
+/* A member keeps only so many entries behind its last checkpoint, and asks for the next at half of that. It would take
+ * no more writes if this one went on at its leisure. */
+static bool is_behind(const struct member *member)
+{
+    uint64_t records = wal_next_position(member->node->wal, member->spec->group) - member->checkpointing.began_position;
+    return records > member->spec->tuning.log_entries_max / 8;
+}
+
 /* Hands the writer what is laid out, in bounded pieces; true when nothing is left. */
 static bool add_piece(struct member *member, int *error)
 {
@@ -308,7 +326,7 @@ void member_checkpoint_drive(struct member *member)
     if (!member_checkpoint_busy(member))
         return;
     int result = 0;
-    state->next_piece_ns = member->node->now_ns + PIECE_INTERVAL_US * NS_PER_US;
+    state->next_piece_ns = member->node->now_ns + (is_behind(member) ? 0 : PIECE_INTERVAL_US * NS_PER_US);
     if (state->finishing) {
         result = checkpoint_step(state->writer);
     } else {

@@ -226,6 +226,8 @@ bool member_checkpoint_busy(const struct member *member);
 int64_t member_checkpoint_next_ns(const struct member *member);
 /* Position for EVENT_STORED's `cut`; 0: the member need not be told now. */
 uint64_t member_log_cut(struct member *member);
+/* For event_stored.spacing. */
+uint64_t member_checkpoint_spacing(const struct member *member);
 /* A checkpoint found no room: the log is to leave it some, and the second time it gets that of the older one of two. */
 void member_make_room(struct member *member);
 /* Tells the log what room the largest checkpoint needs, if it has to leave any. */

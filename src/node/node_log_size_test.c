@@ -15,15 +15,17 @@
 
 enum { SEGMENT = 1 << 16, LOG = 16 * SEGMENT, MUCH = 12 * SEGMENT };
 
-static bool obedient;             /* the members write the checkpoints that they are asked for */
-static uint64_t asked, cut, room; /* as told last */
+static bool obedient;                      /* the members write the checkpoints that they are asked for */
+static uint64_t asked, cut, room, spacing; /* as told last */
 
 static void hears(struct puppet *puppet, const struct event *event, struct effects *out)
 {
     (void)puppet;
-    if (event->kind == EVENT_STORED)
-        room = event->stored.room_bytes;
-    if (event->kind != EVENT_STORED || event->stored.cut == 0)
+    if (event->kind != EVENT_STORED)
+        return;
+    room = event->stored.room_bytes;
+    spacing = event->stored.spacing;
+    if (event->stored.cut == 0)
         return;
     asked++;
     cut = event->stored.cut;
@@ -136,6 +138,41 @@ static void much_data_has_a_longer_log(void **state)
     for (int i = 0; i < 60; i++)
         assert_true(add(machine));
     assert_int_equal(asked, 1);
+}
+
+static void much_data_has_rarer_checkpoints(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    static const uint64_t data[] = {LOG / 4, LOG, 12 * LOG}, wanted[] = {0, LOG / 2, 4 * LOG};
+    for (size_t i = 0; i < 3; i++) {
+        grow(machine, (int64_t)data[i]);
+        assert_true(add(machine));
+        assert_in_range(spacing, wanted[i], wanted[i] + wanted[i] / 100);
+    }
+}
+
+static bool checkpoints(const struct machine *machine)
+{
+    struct node_group_status status;
+    assert_true(node_group_status(machine->node, BENCH_GROUP, &status));
+    return status.checkpointing;
+}
+
+/* Of 128 pieces, with a write in each millisecond. */
+static void a_checkpoint_hurries_before_its_member_has_too_many_entries(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    grow(machine, 8 * LOG);
+    for (uint32_t entries_max = 4096; entries_max >= 64; entries_max /= 64) {
+        machine->spec.tuning.log_entries_max = entries_max;
+        node_checkpoint_ask(machine->node, BENCH_GROUP);
+        uint32_t entries = 0;
+        do {
+            assert_true(add(machine));
+            entries++;
+        } while (checkpoints(machine));
+        assert_in_range(entries, entries_max == 64 ? 8 : 128, entries_max / 2);
+    }
 }
 
 /* The disk is as full as before; what the log gives up is room enough. */
@@ -313,6 +350,8 @@ int main(void)
         TEST(small_writes_keep_to_the_logs_size),
         TEST(a_member_is_not_pestered),
         TEST(much_data_has_a_longer_log),
+        TEST(much_data_has_rarer_checkpoints),
+        TEST(a_checkpoint_hurries_before_its_member_has_too_many_entries),
         TEST(a_full_disk_is_made_room_on),
         TEST(a_checkpoint_without_room_is_tried_again),
         TEST(a_checkpoint_takes_the_place_of_an_old_one),

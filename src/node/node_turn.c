@@ -132,8 +132,11 @@ void member_step_stored(struct member *member)
     if (stored == member->succession.stop_position && stored > member->start.position)
         stored--; /* that record is not the core's */
     struct event event = {.kind = EVENT_STORED};
-    event.stored = (struct event_stored){
-        .position = stored, .room_bytes = room, .cut = cut, .latency_ns = node->counters.last_sync_ns};
+    event.stored = (struct event_stored){.position = stored,
+                                         .room_bytes = room,
+                                         .cut = cut,
+                                         .latency_ns = node->counters.last_sync_ns,
+                                         .spacing = member_checkpoint_spacing(member)};
     member_step(member, &event);
 }
 

@@ -202,8 +202,10 @@ static void put_event(struct recorder *recorder, const struct protocol *protocol
         put_u64(recorder, event->stored.position);
         put_u64(recorder, event->stored.room_bytes);
         put_i64(recorder, event->stored.latency_ns);
-        if (event->stored.cut != 0)
+        if (event->stored.cut != 0 || event->stored.spacing != 0)
             put_u64(recorder, event->stored.cut);
+        if (event->stored.spacing != 0)
+            put_u64(recorder, event->stored.spacing);
         break;
     case EVENT_RESULT:
         put_u64(recorder, event->result.tag);

@@ -242,6 +242,8 @@ static bool take_event(struct reader *reader, struct recording_step *out)
         event->stored.latency_ns = take_i64(reader);
         if (reader->rest.size > RECORDING_STEP_END)
             event->stored.cut = take_u64(reader);
+        if (reader->rest.size > RECORDING_STEP_END)
+            event->stored.spacing = take_u64(reader);
         return true;
     case EVENT_RESULT:
         event->result.tag = take_u64(reader);

@@ -219,7 +219,8 @@ void member_learner_turn(struct member *member, const struct roster *known)
     take_batches(member, known);
     if (member->orderer != 0 && member->view_number < known->instance && member->spec->instance == known->instance)
         member_view_changed(member, known->instance, known->first);
-    if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes)
+    if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes &&
+        state->learnt_bytes >= member_checkpoint_spacing(member))
         write_checkpoint(member);
     if (state->ask_ns > member->node->now_ns)
         return;

@@ -23,10 +23,12 @@ static inline bool checkpoints_busy(const struct checkpoints *checkpoints)
 }
 
 /* Enough was delivered for another one. */
-static inline bool checkpoints_ripe(const struct checkpoints *checkpoints, const struct tuning *tuning)
+static inline bool checkpoints_ripe(const struct checkpoints *checkpoints, const struct tuning *tuning,
+                                    const struct own_disk *disk)
 {
     bool many = checkpoints->entries > 0 && checkpoints->entries >= tuning->log_entries_max / 2;
-    return many || (tuning->checkpoint_log_bytes > 0 && checkpoints->bytes >= tuning->checkpoint_log_bytes);
+    bool much = tuning->checkpoint_log_bytes > 0 && checkpoints->bytes >= tuning->checkpoint_log_bytes;
+    return many || (much && checkpoints->bytes >= disk->spacing);
 }
 
 /* The table of entries is nearly full, and another one would make room. */

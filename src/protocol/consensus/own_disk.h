@@ -17,7 +17,8 @@ struct own_disk {
     bool full;        /* no room for new work */
     uint64_t room;    /* … and bytes that there is room for; 0 without being full: as many as one likes */
     int64_t full_since_ns;
-    uint64_t cut; /* a checkpoint is wanted that keeps no record before this position; 0: none is */
+    uint64_t cut;     /* a checkpoint is wanted that keeps no record before this position; 0: none is */
+    uint64_t spacing; /* bytes of log between two checkpoints, at least */
 };
 
 /* A restarted member: everything up to `position` is on disk. */
@@ -42,6 +43,7 @@ static inline bool own_disk_stored(struct own_disk *disk, const struct event_sto
         disk->full_since_ns = now_ns;
     disk->full = stored->room_bytes == 0;
     disk->room = stored->room_bytes;
+    disk->spacing = stored->spacing;
     if (stored->cut != 0)
         disk->cut = stored->cut;
     if (stored->position <= disk->stored)

@@ -1,4 +1,5 @@
 /* What is on the own disk (own_disk.h). */
+#include "protocol/consensus/checkpoints.h"
 #include "protocol/consensus/own_disk.h"
 
 #include <setjmp.h>
@@ -79,6 +80,19 @@ static void the_wish_to_cut_the_log_stays_until_it_is_met(void **state)
     assert_int_equal(disk.cut, 7);
 }
 
+static void large_data_spaces_checkpoints_as_far_as_the_table_allows(void **state)
+{
+    (void)state;
+    const struct tuning tuning = {.log_entries_max = 100, .checkpoint_log_bytes = 1000};
+    struct checkpoints checkpoints = {.entries = 10, .bytes = 1000};
+    struct own_disk disk = {0};
+    assert_true(checkpoints_ripe(&checkpoints, &tuning, &disk));
+    (void)own_disk_stored(&disk, &(struct event_stored){.room_bytes = 1 << 30, .spacing = 5000}, 0);
+    assert_false(checkpoints_ripe(&checkpoints, &tuning, &disk));
+    assert_true(checkpoints_ripe(&(struct checkpoints){.entries = 10, .bytes = 5000}, &tuning, &disk));
+    assert_true(checkpoints_ripe(&(struct checkpoints){.entries = 50, .bytes = 1000}, &tuning, &disk));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +101,7 @@ int main(void)
         cmocka_unit_test(a_full_disk_says_so_even_without_progress),
         cmocka_unit_test(what_does_not_fit_fills_the_disk),
         cmocka_unit_test(the_wish_to_cut_the_log_stays_until_it_is_met),
+        cmocka_unit_test(large_data_spaces_checkpoints_as_far_as_the_table_allows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

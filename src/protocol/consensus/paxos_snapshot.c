@@ -50,7 +50,7 @@ static bool applied_stored(const struct paxos *self)
 
 static bool checkpoint_due(const struct paxos *self)
 {
-    bool ripe = checkpoints_ripe(&self->checkpoints, &self->spec->tuning);
+    bool ripe = checkpoints_ripe(&self->checkpoints, &self->spec->tuning, &self->disk);
     bool tight = checkpoints_tight(&self->checkpoints, self->window.mask + 1, paxos_window_room(&self->window));
     bool wanted = self->role == PAXOS_LEADER && self->checkpoint_slot < self->checkpoint_wanted &&
                   self->applied >= self->checkpoint_wanted;

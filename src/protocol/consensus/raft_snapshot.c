@@ -46,7 +46,7 @@ static bool checkpoint_due(const struct raft *self)
 {
     bool tight = checkpoints_tight(&self->checkpoints, self->log.mask + 1, raft_log_room(&self->log));
     bool wanted = self->disk.cut != 0 && self->applied > 0;
-    return checkpoints_ripe(&self->checkpoints, &self->spec->tuning) || tight || wanted;
+    return checkpoints_ripe(&self->checkpoints, &self->spec->tuning, &self->disk) || tight || wanted;
 }
 
 /* The first entry to keep for laggards. */
