@@ -29,6 +29,7 @@ enum {
     GUESTS_MIN = 16, /* handshakes for which there is room when clients have all descriptors that they may */
     COMPLAINT_INTERVAL_S = 10,
 };
+_Static_assert(2 * TRANSFERS_A_THREAD <= GATHERED_ALONE_MAX, "the loop does alone what is too little for threads");
 
 struct client {
     uv_poll_t poll; /* first: libuv's callbacks get a pointer to it */
@@ -62,8 +63,10 @@ struct transfer {
  * code and the front's push each other out of the processor's caches when they take turns. */
 struct gathering {
     struct crew *crew; /* NULL: there are no threads */
+    bool shared;       /* they are to help with these */
     uint32_t count;
-    struct clients_help help;
+    struct crew_account accounts[2]; /* of reading, of writing */
+    uint64_t previewed;
     struct client *clients[GATHERED_MAX];
     struct transfer transfers[GATHERED_MAX];
     struct reading {
@@ -240,7 +243,7 @@ static bool client_take(struct client *client, const struct transfer *transfer)
     struct front *front = client->clients->front;
     struct gathering *gathering = &client->clients->gathering;
     if (transfer->previews != NULL)
-        gathering->help.commands += front_receive_previewed(front, client->connection, bytes, transfer->previews);
+        gathering->previewed += front_receive_previewed(front, client->connection, bytes, transfer->previews);
     else
         front_receive(front, client->connection, bytes.data, bytes.size);
     client->paused = !connection_wants_read(client->connection);
@@ -300,8 +303,8 @@ static void transfer_gathered(struct gathering *gathering, bool sends)
             client_send(client);
     }
     gathering->count = 0;
-    if (gathering->crew != NULL)
-        gathering->help.transfers += crew_run(gathering->crew, transfer_job, gathering, count, TRANSFERS_A_THREAD);
+    if (gathering->shared && count >= 2 * TRANSFERS_A_THREAD)
+        crew_run(gathering->crew, &gathering->accounts[sends], transfer_job, gathering, count, TRANSFERS_A_THREAD);
     else
         transfer_alone(gathering, count);
     for (struct transfer *transfer = gathering->transfers; transfer < gathering->transfers + count; transfer++)
@@ -314,10 +317,12 @@ static void transfer_gathered(struct gathering *gathering, bool sends)
 static void gather(struct client *client, bool sends)
 {
     struct gathering *gathering = &client->clients->gathering;
+    if (gathering->count == 0)
+        gathering->shared = gathering->crew != NULL && crew_pays(&gathering->accounts[sends]);
     if (!client->gathered)
         gathering->clients[gathering->count++] = client;
     client->gathered = true;
-    if (gathering->count == (gathering->crew != NULL ? GATHERED_MAX : GATHERED_ALONE_MAX))
+    if (gathering->count == (gathering->shared ? GATHERED_MAX : GATHERED_ALONE_MAX))
         transfer_gathered(gathering, sends);
 }
 
@@ -332,7 +337,10 @@ int clients_use_crew(struct clients *clients, struct crew *crew)
 
 struct clients_help clients_helped(const struct clients *clients)
 {
-    return clients != NULL ? clients->gathering.help : (struct clients_help){0};
+    if (clients == NULL)
+        return (struct clients_help){0};
+    const struct gathering *gathering = &clients->gathering;
+    return (struct clients_help){gathering->accounts[0].helped + gathering->accounts[1].helped, gathering->previewed};
 }
 
 void clients_receive(struct clients *clients)

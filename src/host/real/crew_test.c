@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "host/real/clock.h"
+
 enum { JOBS = 100, ROUNDS_MIN = 300 };
 
 struct list {
@@ -41,21 +43,46 @@ static void each_job_is_done_once_and_before_the_list_is_back(void **state)
     for (uint64_t round = 0, helped = 0; round < ROUNDS_MIN || helped < JOBS; round++) {
         struct list list = {.loop = pthread_self(), .round = round};
         uint32_t count = (uint32_t)(round % JOBS), elsewhere = 0;
-        uint32_t told = crew_run(crew, note, &list, count, 1 + round % 8);
+        struct crew_account account = {0};
+        crew_run(crew, &account, note, &list, count, 1 + round % 8);
         for (uint32_t i = 0; i < JOBS; i++) {
             assert_int_equal(list.done[i].times, i < count);
             assert_int_equal(list.done[i].round, i < count ? round : 0);
             assert_int_equal(list.done[i].helps, list.done[i].elsewhere);
             elsewhere += list.done[i].elsewhere;
         }
-        assert_int_equal(told, elsewhere);
-        helped += told;
+        assert_int_equal(account.helped, elsewhere);
+        helped += elsewhere;
     }
     crew_free(crew);
 }
 
+static void what_does_not_pay_is_tried_less_and_less(void **state)
+{
+    (void)state;
+    const int64_t later_ns = clock_monotone_ns() + 3600 * NS_PER_S, took_ns = NS_PER_MS;
+    struct crew_account account = {0};
+    crew_account_note(&account, later_ns, took_ns, 2 * took_ns);
+    assert_true(crew_pays(&account));
+    crew_account_note(&account, later_ns, took_ns, took_ns);
+    assert_int_equal(account.until_ns, later_ns); /* once is chance */
+    for (int i = 0; i < 20; i++)
+        crew_account_note(&account, later_ns, took_ns, took_ns + took_ns / 5);
+    assert_int_equal(account.until_ns, later_ns + CREW_REST_MS_MAX * NS_PER_MS);
+    assert_false(crew_pays(&account));
+
+    account.until_ns = clock_monotone_ns();
+    assert_true(crew_pays(&account));
+    for (int i = 0; i < 30; i++)
+        crew_account_note(&account, later_ns, took_ns, 2 * took_ns);
+    assert_true(crew_pays(&account) && account.rest_ns == 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_job_is_done_once_and_before_the_list_is_back)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_job_is_done_once_and_before_the_list_is_back),
+        cmocka_unit_test(what_does_not_pay_is_tried_less_and_less),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,7 +31,7 @@ static void print_way(const struct real_host *host, struct buffer *out)
     struct clients_help help = clients_helped(host->clients);
     front_print(out, "\"threads\":%u,\"threaded_transfers\":%" PRIu64 ",\"threaded_commands\":%" PRIu64 ",",
                 host->options.threads, help.transfers, help.commands);
-    front_print(out, "\"threaded_groups\":%" PRIu64 ",", host->crew.jobs_helped);
+    front_print(out, "\"threaded_groups\":%" PRIu64 ",", host->crew.groups.helped);
     stopwatch_print(&host->watch, out);
     front_print(out, "}");
 }

@@ -51,9 +51,8 @@ struct host_participants {
 };
 
 struct host_crew {
-    struct crew *threads;     /* NULL: the loop is alone */
-    uint32_t rest, rest_left; /* chances for groups that are left out: after the last try, and from now on */
-    uint64_t jobs_helped;     /* of groups, that the loop did not do itself */
+    struct crew *threads; /* NULL: the loop is alone */
+    struct crew_account groups;
 };
 
 struct real_host {
