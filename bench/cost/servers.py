@@ -19,6 +19,7 @@ class Failure(Exception):
 class System(Protocol):
     name: str
     ports: list[int]
+    reach: list[str]  # options that its clients need
 
     def port(self) -> int:
         """Of the server that takes writes."""
