@@ -1,4 +1,5 @@
 /* Threads beside the loop. Also built with the thread sanitizer (tests/sanitizers_test.sh). */
+#define _GNU_SOURCE /* pthread_getattr_np, pthread_setattr_default_np */
 #include "host/real/crew.h"
 
 #include <pthread.h>
@@ -57,6 +58,38 @@ static void each_job_is_done_once_and_before_the_list_is_back(void **state)
     crew_free(crew);
 }
 
+static void note_stack(void *size, uint32_t place, bool helps)
+{
+    (void)place;
+    pthread_attr_t own;
+    size_t bytes;
+    if (!helps)
+        sched_yield(); /* there may be only one processor */
+    if (!helps || pthread_getattr_np(pthread_self(), &own) != 0)
+        return;
+    if (pthread_attr_getstacksize(&own, &bytes) == 0)
+        *(size_t *)size = bytes;
+    pthread_attr_destroy(&own);
+}
+
+/* 2 MiB is what a thread gets under `ulimit -s unlimited`. It runs first: stacks are used again. */
+static void threads_have_the_stack_that_scripts_need(void **state)
+{
+    (void)state;
+    pthread_attr_t usual;
+    pthread_attr_init(&usual);
+    pthread_attr_setstacksize(&usual, 2 << 20);
+    assert_int_equal(pthread_setattr_default_np(&usual), 0);
+    pthread_attr_destroy(&usual);
+    struct crew *crew = crew_create(2);
+    assert_non_null(crew);
+    size_t size = 0;
+    while (size == 0)
+        crew_run(crew, &(struct crew_account){0}, note_stack, &size, 2, 1);
+    crew_free(crew);
+    assert_true(size >= 4 << 20);
+}
+
 static void what_does_not_pay_is_tried_less_and_less(void **state)
 {
     (void)state;
@@ -81,6 +114,7 @@ static void what_does_not_pay_is_tried_less_and_less(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(threads_have_the_stack_that_scripts_need),
         cmocka_unit_test(each_job_is_done_once_and_before_the_list_is_back),
         cmocka_unit_test(what_does_not_pay_is_tried_less_and_less),
     };
