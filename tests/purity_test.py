@@ -31,8 +31,8 @@ ALLOWED = {
     "__udivmodti4", "__udivti3", "__umodti3", "__divti3", "__modti3", "__multi3", "__popcountdi2",
 }
 
-# What only the named object may need: pure functions of ISA-L and LibLZF.
-ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi"}, "rdb.c.o": {"crc64_jones_refl", "lzf_decompress"}}
+# What only the named object may need: pure functions of ISA-L and LibLZF, and which instructions the processor has.
+ALLOWED_FOR = {"crc32c.c.o": {"crc32_iscsi", "__cpu_model"}, "rdb.c.o": {"crc64_jones_refl", "lzf_decompress"}}
 
 # The machine of scripts (service/kv/script/script_machine.h) has memory and a locale of its own, one for each thread.
 # Its Lua needs no allocator, clock or random numbers, and of libm only what is exact or computed with integers.

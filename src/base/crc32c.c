@@ -1,12 +1,35 @@
-/* CRC32C by ISA-L. */
+/* CRC32C by ISA-L; of a few bytes, such as a header, by the instruction itself. */
 #include "base/crc32c.h"
 
 #include <isa-l/crc.h>
 
+#include "base/bytes.h"
+
 /* ISA-L takes an int. */
 #define STEP_SIZE_MAX ((size_t)1 << 30)
 
-uint32_t crc32c(uint32_t seed, const void *data, size_t size)
+#ifdef __x86_64__
+/* Up to here one chain of instructions is done before ISA-L has set up its many. */
+#define SHORT_SIZE_MAX 256
+
+__attribute__((target("sse4.2"))) static uint32_t of_short(uint32_t seed, const uint8_t *at, size_t size)
+{
+    unsigned long long wide = ~seed;
+    for (; size >= 8; size -= 8, at += 8)
+        wide = __builtin_ia32_crc32di(wide, load_u64(at));
+    uint32_t crc = (uint32_t)wide;
+    if (size & 4)
+        crc = __builtin_ia32_crc32si(crc, load_u32(at));
+    if (size & 2)
+        crc = __builtin_ia32_crc32hi(crc, load_u16(at + (size & 4)));
+    if (size & 1)
+        crc = __builtin_ia32_crc32qi(crc, at[size & 6]);
+    return ~crc;
+}
+#endif
+
+/* Not inlined, so that short ones need not save its registers. */
+__attribute__((noinline)) static uint32_t of_any(uint32_t seed, const void *data, size_t size)
 {
     /* ISA-L leaves both xors to its caller, and its parameter lacks a const. */
     unsigned char *at = (unsigned char *)(uintptr_t)data;
@@ -18,4 +41,13 @@ uint32_t crc32c(uint32_t seed, const void *data, size_t size)
         size -= step;
     }
     return ~crc;
+}
+
+uint32_t crc32c(uint32_t seed, const void *data, size_t size)
+{
+#ifdef __x86_64__
+    if (size <= SHORT_SIZE_MAX && __builtin_cpu_supports("sse4.2"))
+        return of_short(seed, data, size);
+#endif
+    return of_any(seed, data, size);
 }

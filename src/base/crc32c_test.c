@@ -53,6 +53,8 @@ static void random_pieces_agree_with_the_model(void **state)
     uint8_t data[3000];
     for (size_t index = 0; index < sizeof data; index++)
         data[index] = (uint8_t)random_u64(&random);
+    for (size_t size = 0; size < 300; size++) /* short ones go another way */
+        assert_int_equal(crc32c(data[0], data + size % 11, size), model(data[0], data + size % 11, size));
     for (unsigned round = 0; round < 500; round++) {
         size_t start = random_below(&random, 64);
         size_t size = random_below(&random, sizeof data - start);

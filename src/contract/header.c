@@ -60,8 +60,9 @@ void header_decode(const uint8_t in[HEADER_SIZE], struct header *out)
 
 uint32_t header_crc(uint32_t seed, const uint8_t encoded[HEADER_SIZE], struct span head, struct span tail)
 {
-    uint32_t crc = crc32c(seed, encoded + AT_LENGTH, HEADER_SIZE - AT_LENGTH);
-    if (head.size > 0)
+    size_t adjoining = head.data == encoded + HEADER_SIZE ? head.size : 0; /* as in a message: then in one go */
+    uint32_t crc = crc32c(seed, encoded + AT_LENGTH, HEADER_SIZE - AT_LENGTH + adjoining);
+    if (head.size > adjoining)
         crc = crc32c(crc, head.data, head.size);
     if (tail.size > 0)
         crc = crc32c(crc, tail.data, tail.size);
