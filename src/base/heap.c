@@ -35,8 +35,8 @@ struct __attribute__((may_alias)) run {
     uint32_t count;  /* blocks that the run has room for */
     uint32_t carved; /* blocks handed out at least once */
     uint32_t live;   /* blocks in use */
-    uint32_t free;   /* index + 1 of the first freed block, 0 when none */
-    uint32_t unused;
+    uint32_t free;   /* distance of the first freed block, 0 when none */
+    uint32_t stride; /* of its class */
 };
 
 _Static_assert(sizeof(struct run) == 40, "the first block after struct run must be 16-aligned");
@@ -67,12 +67,12 @@ static struct run *run_at(const struct heap *heap, uint64_t offset)
     return (struct run *)(void *)heap_at(heap, offset);
 }
 
-static uint64_t run_block(uint64_t run, unsigned class, uint32_t index)
+static uint64_t run_distance(const struct run *run, uint32_t index)
 {
-    return run + sizeof(struct run) + index * class_stride(class);
+    return sizeof *run + (uint64_t)index * run->stride;
 }
 
-/* The index of the next freed block is kept in a freed block's first bytes. */
+/* The distance of the next freed block is kept in a freed block's first bytes. */
 static uint32_t freed_next(const struct heap *heap, uint64_t block)
 {
     uint32_t next;
@@ -91,7 +91,7 @@ static void run_list_add(struct heap *heap, uint64_t offset)
     class->partial = offset;
 }
 
-static void run_list_remove(struct heap *heap, uint64_t offset)
+static inline void run_list_remove(struct heap *heap, uint64_t offset)
 {
     struct run *run = run_at(heap, offset);
     if (run->next != 0)
@@ -129,7 +129,8 @@ static uint64_t run_create(struct heap *heap, unsigned class)
         return 0;
     heap_word_set(heap, chunk, heap_word(heap, chunk) | WORD_RUN);
     uint64_t offset = chunk + WORD_SIZE;
-    *run_at(heap, offset) = (struct run){.class = class, .count = (uint32_t)count};
+    uint32_t stride = (uint32_t)class_stride(class);
+    *run_at(heap, offset) = (struct run){.class = class, .count = (uint32_t)count, .stride = stride};
     run_list_add(heap, offset);
     return offset;
 }
@@ -140,31 +141,24 @@ static void *refuse(struct heap *heap)
     return NULL;
 }
 
-static void *block_take(struct heap *heap, unsigned class)
+/* From a run that has a free block. */
+static inline void *block_take(struct heap *heap, uint64_t offset)
 {
-    uint64_t offset = heap->classes[class].partial;
-    if (offset == 0)
-        offset = run_create(heap, class);
-    if (offset == 0)
-        return refuse(heap);
-
     struct run *run = run_at(heap, offset);
-    uint64_t block;
-    if (run->free != 0) {
-        block = run_block(offset, class, run->free - 1);
-        run->free = freed_next(heap, block);
-    } else {
-        block = run_block(offset, class, run->carved++);
-    }
+    uint64_t distance = run->free, class = run->class;
+    if (distance != 0)
+        run->free = freed_next(heap, offset + distance);
+    else
+        distance = run_distance(run, run->carved++);
     run->live++;
     if (run->live == run->count)
         run_list_remove(heap, offset);
     heap->classes[class].live++;
-    heap->used += class_stride(class);
-    heap_word_set(heap, block,
-                  WORD_MARK | (block - offset) << BLOCK_DISTANCE_SHIFT | (uint64_t)class << BLOCK_CLASS_SHIFT |
-                      WORD_IN_RUN | WORD_IN_USE);
-    return heap_at(heap, block + WORD_SIZE);
+    heap->used += run->stride;
+    heap_word_set(heap, offset + distance,
+                  WORD_MARK | distance << BLOCK_DISTANCE_SHIFT | class << BLOCK_CLASS_SHIFT | WORD_IN_RUN |
+                      WORD_IN_USE);
+    return heap_at(heap, offset + distance + WORD_SIZE);
 }
 
 static unsigned block_class(uint64_t word)
@@ -187,7 +181,7 @@ static void block_give(struct heap *heap, uint64_t block)
     struct run *run = run_at(heap, offset);
     invariant(run->class == class && run->live > 0, "a freed block's run is intact");
 
-    heap->used -= class_stride(class);
+    heap->used -= run->stride;
     heap->classes[class].live--;
     heap_word_set(heap, block, word & ~WORD_IN_USE);
     bool was_full = run->live == run->count;
@@ -199,7 +193,7 @@ static void block_give(struct heap *heap, uint64_t block)
         return;
     }
     memcpy(heap_at(heap, block + WORD_SIZE), &run->free, sizeof run->free);
-    run->free = ((uint32_t)distance - (uint32_t)sizeof(struct run)) / (uint32_t)class_stride(class) + 1;
+    run->free = (uint32_t)distance;
     if (was_full)
         run_list_add(heap, offset);
 }
@@ -216,7 +210,7 @@ static bool is_small(uint64_t size)
 }
 
 /* The offset of a live block's word. */
-static uint64_t live_word(const struct heap *heap, const void *block)
+static inline uint64_t live_word(const struct heap *heap, const void *block)
 {
     uint64_t offset = (uint64_t)((uintptr_t)block - (uintptr_t)heap) - WORD_SIZE;
     invariant(offset >= heap->first && offset < heap->top && offset % HEAP_ALIGNMENT == WORD_SIZE,
@@ -239,10 +233,13 @@ struct heap *heap_init(void *memory, size_t size)
     return heap;
 }
 
-void *heap_alloc(struct heap *heap, size_t size)
+/* What takes a chunk. Not inlined, so that the others need not save its registers. */
+__attribute__((noinline)) static void *alloc_anew(struct heap *heap, size_t size)
 {
-    if (is_small(size))
-        return block_take(heap, class_of(size + WORD_SIZE));
+    if (is_small(size)) {
+        uint64_t run = run_create(heap, class_of(size + WORD_SIZE));
+        return run != 0 ? block_take(heap, run) : refuse(heap);
+    }
     if (size >= heap->size)
         return refuse(heap);
     uint64_t chunk = chunk_take(heap, large_need(size));
@@ -250,6 +247,12 @@ void *heap_alloc(struct heap *heap, size_t size)
         return refuse(heap);
     heap->used += chunk_size(heap_word(heap, chunk));
     return heap_at(heap, chunk + WORD_SIZE);
+}
+
+void *heap_alloc(struct heap *heap, size_t size)
+{
+    uint64_t run = is_small(size) ? heap->classes[class_of(size + WORD_SIZE)].partial : 0;
+    return run != 0 ? block_take(heap, run) : alloc_anew(heap, size);
 }
 
 void *heap_alloc_zero(struct heap *heap, size_t size)
@@ -348,12 +351,13 @@ static uint64_t check_run(const struct heap *heap, uint64_t offset, uint64_t liv
     invariant(run->class < CLASS_COUNT, "a run has a class");
     invariant(run->live > 0 && run->live <= run->carved && run->carved <= run->count, "a run's counts fit together");
     uint64_t stride = class_stride(run->class);
+    invariant(run->stride == stride, "a run has the stride of its class");
     uint64_t chunk = chunk_size(heap_word(heap, offset - WORD_SIZE));
     invariant(WORD_SIZE + sizeof *run + run->count * stride <= chunk, "a run's blocks lie inside it");
 
     uint32_t blocks_live = 0;
     for (uint32_t index = 0; index < run->carved; index++) {
-        uint64_t block = run_block(offset, run->class, index);
+        uint64_t block = offset + run_distance(run, index);
         uint64_t word = heap_word(heap, block);
         invariant((word & WORD_MARK_MASK) == WORD_MARK && (word & WORD_IN_RUN) != 0 && block_class(word) == run->class &&
                       block_distance(word) == block - offset,
@@ -362,8 +366,9 @@ static uint64_t check_run(const struct heap *heap, uint64_t offset, uint64_t liv
     }
     invariant(blocks_live == run->live, "a run counts its live blocks");
     uint32_t freed = 0;
-    for (uint32_t link = run->free; link != 0; link = freed_next(heap, run_block(offset, run->class, link - 1))) {
-        invariant(link <= run->carved && freed < run->carved, "a run's list of freed blocks ends");
+    for (uint32_t link = run->free; link != 0; link = freed_next(heap, offset + link)) {
+        invariant(link < run_distance(run, run->carved) && freed < run->carved, "a run's list of freed blocks ends");
+        invariant(link >= sizeof *run && (link - sizeof *run) % stride == 0, "a run lists only blocks");
         freed++;
     }
     invariant(freed == run->carved - run->live, "a run lists its freed blocks");
