@@ -131,7 +131,8 @@ static void look_at_clocks(struct member *member)
     for (uint32_t i = 0; i < member->spec->member_count; i++) {
         int64_t clock_ns, other_ns;
         uint32_t later = 0, earlier = 0;
-        for (uint32_t j = 0; clock_of(member, i, &clock_ns) && j < member->spec->member_count; j++) {
+        bool tells = clock_of(member, i, &clock_ns);
+        for (uint32_t j = 0; tells && j < member->spec->member_count; j++) {
             bool known = clock_of(member, j, &other_ns);
             later += known && other_ns >= clock_ns;
             earlier += known && other_ns <= clock_ns;

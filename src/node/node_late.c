@@ -28,6 +28,8 @@ static struct node_delay *least(struct node *node)
 int64_t node_late_ns(const struct node *node)
 {
     int64_t late_ns = INT64_MAX;
+    if (node->delays[NODE_DELAYS - 1].late_ns == 0) /* it is the last to be taken */
+        return 0;
     for (uint32_t i = 0; i < NODE_DELAYS; i++) {
         int64_t left = left_ns(node, &node->delays[i]);
         if (left < late_ns)

@@ -352,7 +352,7 @@ static void learn_life(struct node *node, struct peer *of, uint64_t since)
     if (since <= of->since || node_doubts(node))
         return;
     of->since = since;
-    of->anew = true;
+    of->anew = node->lives_anew = true;
     digest_lives(node);
     note_lives(node);
     for (uint32_t i = 0; i < node->peer_count; i++)

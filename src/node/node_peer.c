@@ -34,6 +34,9 @@ void node_reject(struct node *node, enum reject reason)
 
 struct peer *node_peer_of(const struct node *node, uint32_t id)
 {
+    uint32_t likely = id - 1 - (id > node->options->id); /* where nodes are numbered from 1 */
+    if (likely < node->peer_count && node->peers[likely].id == id)
+        return &node->peers[likely];
     for (uint32_t i = 0; i < node->peer_count && id != 0; i++)
         if (node->peers[i].id == id) return &node->peers[i];
     return NULL;
@@ -280,15 +283,23 @@ static void add_fragment(struct node *node, struct peer *peer)
     heap_free(node->heap, large);
 }
 
-struct span node_output(struct node *node, uint32_t id)
+/* Not inlined: hosts ask for the output of each peer in each turn, and mostly there is none. */
+__attribute__((noinline)) static void add_fragments(struct node *node, struct peer *peer)
 {
-    struct peer *peer = node_peer_of(node, id);
-    if (peer == NULL) return (struct span){0};
     while (peer->large_first != NULL && peer->out.size - peer->out_sent < REFILL_BYTES) {
         size_t before = peer->out.size;
         add_fragment(node, peer);
         if (peer->out.size == before) break;
     }
+}
+
+struct span node_output(struct node *node, uint32_t id)
+{
+    struct peer *peer = node_peer_of(node, id);
+    if (peer == NULL)
+        return (struct span){0};
+    if (peer->large_first != NULL)
+        add_fragments(node, peer);
     if (peer->out.size == 0) return (struct span){0};
     return (struct span){peer->out.data + peer->out_sent, peer->out.size - peer->out_sent};
 }

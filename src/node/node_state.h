@@ -351,9 +351,12 @@ struct peer {
     bool enrolled; /* by the directory, not by the options */
     bool stranger; /* a node of the cluster that is not in its roster: a client that only tells and is told rosters */
     bool keyed;    /* the door of proofs knows its key */
-    uint8_t key[DIRECTORY_KEY_SIZE]; /* of who is enrolled */
     bool connected;
-    bool heard; /* since it was connected */
+    bool heard;                             /* since it was connected */
+    struct large *large_first, *large_last; /* these and `out` lie beside the id, as each turn looks at them */
+    struct buffer out;
+    size_t out_sent, large_bytes;
+    uint8_t key[DIRECTORY_KEY_SIZE]; /* of who is enrolled */
     uint64_t incarnation;
     struct node_card card;  /* as it greeted */
     bool anew;              /* its new life is to be told to the members */
@@ -371,10 +374,6 @@ struct peer {
     bool plain_closed;
     int64_t last_heard_ns; /* or connected */
     int64_t lost_ns;       /* when its connection was lost, or this node began without one */
-    struct buffer out;
-    size_t out_sent;
-    struct large *large_first, *large_last;
-    size_t large_bytes;
     uint64_t next_stream;
     uint8_t *assembling; /* a fragmented message coming in */
     uint64_t assembling_stream, assembling_have, assembling_size;
@@ -416,6 +415,7 @@ struct node {
     int64_t level_again_ns; /* to note a level that could not be written */
     int64_t lives_again_ns; /* to note a life */
     bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
+    bool lives_anew;        /* some peer is `anew` */
     uint64_t lives_digest;  /* of the lives that this node knows */
     bool begins_anew, removed, began_torn;
     bool torn;        /* the log's last write could not be read, and no member has started since */

@@ -169,6 +169,9 @@ static void step_state(struct member *member)
 /* Before anything else that comes from whoever told it. */
 static void step_lives(struct node *node)
 {
+    if (!node->lives_anew)
+        return;
+    node->lives_anew = false;
     for (uint32_t p = 0; p < node->peer_count; p++) {
         struct peer *peer = &node->peers[p];
         if (!peer->anew)
@@ -342,6 +345,8 @@ static void step_inputs(struct node *node, bool clients)
 
 static void step_messages_to_self(struct member *member)
 {
+    if (member->to_self.size == 0)
+        return;
     /* What these steps send to the own member again comes in the next turn. */
     struct buffer batch = member->to_self;
     member->to_self = node_buffer_take(member->node);
