@@ -73,7 +73,7 @@ void image_write(struct heap *heap, struct image *image, uint64_t offset, const 
         if (*sector == NULL && memcmp(data + at, zeros, piece) == 0)
             continue;
         if (*sector == NULL)
-            *sector = heap_alloc_zero(heap, WORLD_SECTOR_SIZE);
+            *sector = (piece < WORLD_SECTOR_SIZE ? heap_alloc_zero : heap_alloc)(heap, WORLD_SECTOR_SIZE);
         invariant(*sector != NULL, "the world's region has room for a file's contents");
         memcpy(*sector + (offset + at) % WORLD_SECTOR_SIZE, data + at, piece);
     }
@@ -81,9 +81,13 @@ void image_write(struct heap *heap, struct image *image, uint64_t offset, const 
 
 void image_copy(struct heap *heap, struct image *to, const struct image *from, uint64_t offset, size_t size)
 {
+    if (size > 0)
+        image_grow(heap, to, (size_t)(offset + size));
     for (size_t at = 0, piece; at < size; at += piece) {
+        size_t sector = (offset + at) / WORLD_SECTOR_SIZE;
         piece = first_piece(offset + at, size - at);
-        image_write(heap, to, offset + at, image_at(from, offset + at), piece);
+        if (from->sectors[sector] != NULL || to->sectors[sector] != NULL)
+            image_write(heap, to, offset + at, image_at(from, offset + at), piece);
     }
 }
 

@@ -32,9 +32,15 @@ enum world_purpose {
     KEY_OUTSIDE,       /* fate of a connector's answer (place, number) */
 };
 
+/* For who draws often: hash_mix() of this and an ordinal is world_key(). */
+static inline uint64_t world_owner_key(uint64_t seed, enum world_purpose purpose, uint64_t owner)
+{
+    return hash_mix(seed, (uint64_t)purpose << 56 ^ owner);
+}
+
 static inline uint64_t world_key(uint64_t seed, enum world_purpose purpose, uint64_t owner, uint64_t ordinal)
 {
-    return hash_mix(hash_mix(seed, (uint64_t)purpose << 56 ^ owner), ordinal);
+    return hash_mix(world_owner_key(seed, purpose, owner), ordinal);
 }
 
 /* A generator for a handful of draws under one key. */

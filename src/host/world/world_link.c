@@ -3,6 +3,9 @@
  * A connection is a pair of beliefs. After a crash the other side hears of the loss within milliseconds, or, now and
  * then, only when the next connection comes up; in a partition nobody is told anything. What was sent on an old
  * connection is lost with it. A pair whose link is cut cannot connect and tries again. */
+#include <string.h>
+
+#include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "contract/header.h"
@@ -23,16 +26,24 @@ static void *take(struct world *world, size_t size)
     return block;
 }
 
-static struct peer_news *news_add(struct process *process, enum peer_news_kind kind, uint32_t place,
-                                  struct packet *packet)
+static void news_add(struct process *process, struct peer_news news)
 {
-    struct peer_news *news = take(process->world, sizeof *news);
-    *news = (struct peer_news){.kind = kind, .place = place, .packet = packet};
-    *process->news_last = news;
-    process->news_last = &news->next;
-    process->news_count++;
+    bool room = array_append(process->world->heap, &process->news, &process->news_count, &process->news_capacity, news);
+    invariant(room, "the world's region has room for what waits for a process");
     process_wake(process, process->world->now_ns);
-    return news;
+}
+
+static void news_add_packet(struct process *process, struct packet *packet)
+{
+    news_add(process, (struct peer_news){.kind = PEER_NEWS_PACKET, .place = packet->from, .packet = packet});
+}
+
+static void news_add_greeting(struct process *process, const struct process *other)
+{
+    struct greeting *greeting = take(process->world, sizeof *greeting);
+    *greeting = (struct greeting){0};
+    node_greeting_of(other->node, greeting);
+    news_add(process, (struct peer_news){.kind = PEER_NEWS_CONNECTED, .place = other->place, .greeting = greeting});
 }
 
 /* ---- connections ---- */
@@ -111,8 +122,8 @@ void link_connect(struct world *world, uint32_t first, uint32_t second)
     a->peer_life[second] = b->life;
     b->connected |= bit(first);
     b->peer_life[first] = a->life;
-    node_greeting_of(b->node, &news_add(a, PEER_NEWS_CONNECTED, second, NULL)->greeting);
-    node_greeting_of(a->node, &news_add(b, PEER_NEWS_CONNECTED, first, NULL)->greeting);
+    news_add_greeting(a, b);
+    news_add_greeting(b, a);
 }
 
 void link_gone(struct world *world, uint32_t first, uint32_t second, uint64_t life)
@@ -121,7 +132,7 @@ void link_gone(struct world *world, uint32_t first, uint32_t second, uint64_t li
     if (!process->up || (process->connected & bit(second)) == 0 || process->peer_life[second] != life)
         return;
     process->connected &= ~bit(second);
-    (void)news_add(process, PEER_NEWS_LOST, second, NULL);
+    news_add(process, (struct peer_news){.kind = PEER_NEWS_LOST, .place = second});
 }
 
 void link_crash(struct process *process)
@@ -156,7 +167,7 @@ void link_reset(struct world *world, uint32_t first, uint32_t second)
 
 void link_follow(struct process *process)
 {
-    for (uint32_t place = 0; place < process->world->node_count && process->news_first == NULL; place++)
+    for (uint32_t place = 0; place < process->world->node_count && process->news_count == 0; place++)
         if ((process->connected & bit(place)) != 0 && !node_peer_welcome(process->node, place + 1))
             link_reset(process->world, process->place, place);
 }
@@ -182,13 +193,13 @@ void link_packet(struct world *world, struct packet *packet)
     if (lost)
         packet_free(&world->network, packet);
     else
-        (void)news_add(process, PEER_NEWS_PACKET, packet->from, packet);
+        news_add_packet(process, packet);
 }
 
 void link_give(struct process *process, struct packet *packet)
 {
     if (process->news_count < NEWS_WAITING_MAX)
-        (void)news_add(process, PEER_NEWS_PACKET, packet->from, packet);
+        news_add_packet(process, packet);
     else
         packet_free(&process->world->network, packet);
 }
@@ -283,28 +294,36 @@ static void feed_packet(struct process *process, const struct packet *packet)
         link_reset(world, process->place, packet->from);
 }
 
-static void feed_news(struct process *process, const struct peer_news *news)
+/* By value: it may add to the news, which then move. */
+static void feed_news(struct process *process, struct peer_news news)
 {
-    struct process *other = &process->world->processes[news->place];
-    switch (news->kind) {
+    switch (news.kind) {
     case PEER_NEWS_PACKET:
-        feed_packet(process, news->packet);
+        feed_packet(process, news.packet);
         break;
     case PEER_NEWS_CONNECTED:
-        node_peer_connected(process->node, &news->greeting);
-        past_note(process, news->place, news->greeting.incarnation);
+        node_peer_connected(process->node, news.greeting);
+        past_note(process, news.place, news.greeting->incarnation);
         break;
     case PEER_NEWS_LOST:
-        node_peer_lost(process->node, other->id);
+        node_peer_lost(process->node, process->world->processes[news.place].id);
         break;
     }
 }
 
-static void news_free(struct world *world, struct peer_news *news)
+/* The first so many, among them all that were fed. */
+static void news_drop(struct process *process, uint32_t count)
 {
-    if (news->packet != NULL)
-        packet_free(&world->network, news->packet);
-    heap_free(world->heap, news);
+    for (uint32_t i = 0; i < count; i++) {
+        if (process->news[i].kind == PEER_NEWS_PACKET)
+            packet_free(&process->world->network, process->news[i].packet);
+        else if (process->news[i].kind == PEER_NEWS_CONNECTED)
+            heap_free(process->world->heap, process->news[i].greeting);
+    }
+    process->news_count -= count;
+    process->news_fed = 0;
+    if (process->news_count > 0)
+        memmove(process->news, process->news + count, process->news_count * sizeof *process->news);
 }
 
 void link_feed(struct process *process)
@@ -313,24 +332,14 @@ void link_feed(struct process *process)
     if (process->twin_of != NULL)
         twin_feed(process);
     process->news_fed = 0;
-    for (struct peer_news *news = process->news_first; news != NULL && process->news_fed < NEWS_A_RUN_MAX;
-         news = news->next) {
-        process->news_fed++;
-        feed_news(process, news);
-    }
+    while (process->news_fed < process->news_count && process->news_fed < NEWS_A_RUN_MAX)
+        feed_news(process, process->news[process->news_fed++]);
 }
 
 /* The turn is over: the bytes that went in may go. */
 void link_fed(struct process *process)
 {
-    for (; process->news_first != NULL && process->news_fed > 0; process->news_fed--) {
-        struct peer_news *news = process->news_first;
-        process->news_first = news->next;
-        process->news_count--;
-        news_free(process->world, news);
-    }
-    if (process->news_first == NULL)
-        process->news_last = &process->news_first;
+    news_drop(process, process->news_fed);
 }
 
 void link_disk_done(struct process *process, struct world_disk_operation *operation)
@@ -355,11 +364,7 @@ void link_drop_inputs(struct process *process)
         process->disk_first = done->next;
         heap_free(world->heap, done);
     }
-    while (process->news_first != NULL) {
-        struct peer_news *news = process->news_first;
-        process->news_first = news->next;
-        news_free(world, news);
-    }
+    news_drop(process, process->news_count);
     while (process->letters_first != NULL) {
         struct letter *letter = process->letters_first;
         process->letters_first = letter->next;

@@ -257,11 +257,8 @@ static void inputs_init(struct process *process)
 {
     process->disk_first = NULL;
     process->disk_last = &process->disk_first;
-    process->news_first = NULL;
-    process->news_last = &process->news_first;
     process->letters_first = NULL;
     process->letters_last = &process->letters_first;
-    process->news_count = 0;
 }
 
 static void make(struct process *process, struct world *world, uint32_t place, struct process *twin_of)
@@ -271,6 +268,7 @@ static void make(struct process *process, struct world *world, uint32_t place, s
         .twin_of = twin_of,
         .place = place,
         .id = place + 1,
+        .turn_key = world_owner_key(world->options.seed, KEY_TURN, place),
         .slow_factor = 1,
         .wake_at_ns = INT64_MAX,
         .timer_at_ns = INT64_MAX,
@@ -524,7 +522,8 @@ static void die_in_turn(struct process *process)
 static bool turn(struct process *process)
 {
     int64_t at_ns = turn_time(process);
-    int64_t mono_ns = process_mono_ns(process, at_ns), wall_ns = process_wall_ns(process, at_ns);
+    int64_t mono_ns = process_mono_ns(process, at_ns);
+    int64_t wall_ns = mono_ns - process->clock.mono_base_ns + process->clock.wall_base_ns;
     node_turn(process->node, mono_ns, wall_ns);
     if (process->doom_turns > 0 && --process->doom_turns == 0) {
         die_in_turn(process);
@@ -567,9 +566,8 @@ static void set_timer(struct process *process)
 /* So that nodes do not keep step with each other. */
 static int64_t turn_jitter_ns(struct process *process)
 {
-    const struct world_options *options = &process->world->options;
-    uint64_t key = world_key(options->seed, KEY_TURN, process->place, ++process->runs);
-    return options->calm ? 0 : (int64_t)(key & 1023);
+    uint64_t key = hash_mix(process->turn_key, ++process->runs);
+    return process->world->options.calm ? 0 : (int64_t)(key & 1023);
 }
 
 void process_run(struct process *process)
@@ -598,7 +596,7 @@ void process_run(struct process *process)
     if (process->up) {
         process->busy_until_ns =
             turn_time(process) + TURN_COST_NS * (int64_t)process->slow_factor + turn_jitter_ns(process);
-        if (more || process->news_first != NULL)
+        if (more || process->news_count > 0)
             process_wake(process, process->busy_until_ns);
         set_timer(process);
     }

@@ -1,4 +1,4 @@
-/* What is to happen, in order of virtual time: a binary heap whose ties are broken by rank, then by the order of
+/* What is to happen, in order of virtual time: a queue whose ties are broken by rank, then by the order of
  * pushing, so that the same pushes come out in the same order on every machine. */
 #ifndef LOCKSTEP_HOST_WORLD_SCHEDULE_H
 #define LOCKSTEP_HOST_WORLD_SCHEDULE_H
@@ -21,8 +21,12 @@ struct schedule_entry {
     void *object;      /* the owner's; not looked at */
 };
 
+enum { SCHEDULE_SOON_MAX = 16 };
+
 struct schedule {
-    struct schedule_entry *entries;
+    struct schedule_entry soon[SCHEDULE_SOON_MAX]; /* earlier than all in the heap; the earliest comes last */
+    size_t soon_count;
+    struct schedule_entry *entries; /* the heap */
     size_t count;
     uint32_t capacity;
     uint64_t next_sequence;
@@ -42,6 +46,8 @@ bool schedule_pop(struct schedule *schedule, struct schedule_entry *out);
 /* Time of the earliest entry; INT64_MAX when there is none. */
 static inline int64_t schedule_next_ns(const struct schedule *schedule)
 {
+    if (schedule->soon_count > 0)
+        return schedule->soon[schedule->soon_count - 1].at_ns;
     return schedule->count > 0 ? schedule->entries[0].at_ns : INT64_MAX;
 }
 

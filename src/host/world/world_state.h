@@ -97,11 +97,12 @@ enum peer_news_kind { PEER_NEWS_PACKET, PEER_NEWS_CONNECTED, PEER_NEWS_LOST };
 
 /* Packets and news of connections, in the order in which they came. */
 struct peer_news {
-    struct peer_news *next;
     enum peer_news_kind kind;
-    uint32_t place;        /* of the other */
-    struct greeting greeting; /* PEER_NEWS_CONNECTED: its */
-    struct packet *packet;    /* PEER_NEWS_PACKET */
+    uint32_t place; /* of the other */
+    union {
+        struct packet *packet;     /* PEER_NEWS_PACKET */
+        struct greeting *greeting; /* PEER_NEWS_CONNECTED: its */
+    };
 };
 
 /* local = base + time * (1 + drift); wall = monotone, from another base. */
@@ -142,6 +143,7 @@ struct process {
     struct clock clock;
     uint64_t life; /* counts starts */
     uint64_t boots, connects, runs; /* ordinals of draws: starts that were tried, connections, runs */
+    uint64_t turn_key;              /* of the draws of its runs */
     int64_t comes_at_ns;            /* it does not start before */
     bool up;
     bool amnesiac;     /* its disk was replaced: it must not call itself new */
@@ -177,9 +179,10 @@ struct process {
     uint64_t connected;  /* bit place: it was told that it is connected, */
     uint64_t peer_life[WORLD_NODES_MAX]; /* to that life of the other */
     struct disk_done *disk_first, **disk_last;
-    struct peer_news *news_first, **news_last;
     struct letter *letters_first, **letters_last;
-    uint32_t news_count, news_fed; /* waiting; of those, in the node's hands for this turn */
+    struct peer_news *news;
+    uint32_t news_count, news_capacity;
+    uint32_t news_fed;     /* the first of them, which are in the node's hands for this turn */
     uint64_t orderer_seen; /* number of the view in which it was seen to order */
     uint64_t digest_index; /* of the last digest taken */
 };

@@ -31,12 +31,14 @@ static int64_t believed_ns(const struct world *world, uint32_t place)
 /* The latest time that a majority's clocks have reached. */
 static int64_t reached_ns(const struct world *world)
 {
-    int64_t reached = INT64_MIN;
+    int64_t reached = INT64_MIN, clocks_ns[WORLD_NODES_MAX];
+    for (uint32_t i = 0; i < world->member_count; i++)
+        clocks_ns[i] = believed_ns(world, i);
     for (uint32_t i = 0; i < world->member_count; i++) {
-        int64_t clock_ns = believed_ns(world, i);
+        int64_t clock_ns = clocks_ns[i];
         uint32_t later = 0;
         for (uint32_t j = 0; j < world->member_count; j++)
-            later += believed_ns(world, j) >= clock_ns;
+            later += clocks_ns[j] >= clock_ns;
         if (2 * later > world_founders(&world->options) && clock_ns > reached)
             reached = clock_ns;
     }

@@ -6,6 +6,7 @@
 
 #include "base/number.h"
 #include "base/panic.h"
+#include "contract/text.h"
 #include "host/world/world_state.h"
 
 enum {
@@ -67,13 +68,19 @@ static void ask_one(struct world *world, struct client *client, uint32_t node, b
     enum world_op op = draw_op(client, counter);
     if (write && op == WORLD_OP_GET)
         op = counter ? WORLD_OP_INCR : WORLD_OP_SET;
-    char text[TEXT_SIZE];
-    char own = world->processes[node - 1].turned ? 't' : 'k';
-    int length = snprintf(text, sizeof text, "%s %c%c", world_op_name(op), own, (char)('a' + key));
-    if (world_op_writes_value(op))
-        snprintf(text + length, sizeof text - (size_t)length, " %u.%s%llu;", client->number, world->healed ? "h" : "",
-                 (unsigned long long)++client->value_number);
-    workload_say(world, client, node, text);
+    char words[TEXT_SIZE];
+    const char name[] = {' ', world->processes[node - 1].turned ? 't' : 'k', (char)('a' + key)};
+    struct text text = text_begin(words, sizeof words);
+    text_add(&text, world_op_name(op));
+    text_add_bytes(&text, name, sizeof name);
+    if (world_op_writes_value(op)) {
+        text_add(&text, " ");
+        text_add_u64(&text, client->number);
+        text_add(&text, world->healed ? ".h" : ".");
+        text_add_u64(&text, ++client->value_number);
+        text_add(&text, ";");
+    }
+    workload_say(world, client, node, words);
 }
 
 void workload_ask(struct world *world, struct client *client, uint32_t node)
