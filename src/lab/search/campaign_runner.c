@@ -16,7 +16,7 @@
 #include "lab/judge/judge_agreement.h"
 #include "lab/judge/judge_history.h"
 #include "lab/search/liveness_watch.h"
-#include "lab/judge/watch_pair.h"
+#include "lab/judge/watch_list.h"
 
 enum { JUDGE_HEAP_MIB = 1024, RUN_CPU_SECONDS_MAX = 120 };
 
@@ -32,7 +32,7 @@ struct campaign_runner {
     struct world *made;            /* by the run under way */
     struct liveness_watch liveness;
     struct judge_agreement agreement;
-    struct watch_pair pairs[4];
+    struct watch_list watches;
 };
 
 /* Where a broken run jumps to; process-wide, as signals and the panic hook are. */
@@ -169,15 +169,27 @@ static void run_guarded(struct campaign_runner *runner, const struct world_optio
         result->undecided = !judge_history_check(runner->history, runner->made, history_tag(runner, options));
 }
 
-/* What every protocol that orders totally is judged by, beside its own judge. */
-static void watch_order(struct campaign_runner *runner, struct world_options *options)
+/* Begins all that judge a run. */
+static struct world_watch watch_all(struct campaign_runner *runner, const struct world_options *options)
 {
-    struct world_watch own = options->watch;
-    struct world_watch agreement = judge_agreement_begin(&runner->agreement);
-    struct world_watch liveness =
-        liveness_watch_begin(&runner->liveness, &runner->made, options->node_count, options->client_count);
-    struct world_watch order = watch_pair(&runner->pairs[0], &agreement, &liveness);
-    options->watch = watch_pair(&runner->pairs[1], &own, &order);
+    struct watch_list *list = &runner->watches;
+    list->count = 0;
+    watch_list_add(list, runner->facts != NULL ? facts_run_begin(runner->facts) : options->watch);
+    if (runner->judge != NULL) {
+        struct world_watch judge = runner->exhibit->judge.watch;
+        if (runner->exhibit->judge.clear != NULL)
+            runner->exhibit->judge.clear(runner->judge);
+        judge.context = runner->judge;
+        watch_list_add(list, judge);
+    }
+    if (runner->history != NULL)
+        watch_list_add(list, judge_history_begin(runner->history));
+    if (options->protocol->order == ORDER_TOTAL) { /* else nothing is promised of what clients ask */
+        watch_list_add(list, judge_agreement_begin(&runner->agreement));
+        watch_list_add(
+            list, liveness_watch_begin(&runner->liveness, &runner->made, options->node_count, options->client_count));
+    }
+    return list->count > 1 ? watch_list_all(list) : list->watches[0];
 }
 
 const struct world *campaign_runner_world(const struct campaign_runner *runner)
@@ -191,22 +203,7 @@ void campaign_runner_run(struct campaign_runner *runner, const struct world_opti
     struct world_options judged = *options;
     judged.attacks = options->founders > 0 ? NULL : exhibit_find(options->protocol->name)->attacks;
     *result = (struct campaign_result){.seed = options->seed};
-    if (runner->facts != NULL)
-        judged.watch = facts_run_begin(runner->facts);
-    if (runner->judge != NULL) {
-        struct world_watch facts = judged.watch, judge = runner->exhibit->judge.watch;
-        if (runner->exhibit->judge.clear != NULL)
-            runner->exhibit->judge.clear(runner->judge);
-        judge.context = runner->judge;
-        judged.watch = watch_pair(&runner->pairs[3], &facts, &judge);
-    }
-    struct world_watch own = judged.watch, spoilt;
-    if (runner->history != NULL) {
-        spoilt = judge_history_begin(runner->history);
-        judged.watch = watch_pair(&runner->pairs[2], &own, &spoilt);
-    }
-    if (options->protocol->order == ORDER_TOTAL) /* else nothing is promised of what clients ask */
-        watch_order(runner, &judged);
+    judged.watch = watch_all(runner, options);
     limit_time(RUN_CPU_SECONDS_MAX);
     run_guarded(runner, &judged, result);
     limit_time(0);

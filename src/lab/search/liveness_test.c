@@ -14,7 +14,7 @@
 #include "base/time.h"
 #include "lab/search/campaign.h"
 #include "lab/search/liveness_watch.h"
-#include "lab/judge/watch_pair.h"
+#include "lab/judge/watch_list.h"
 #include "lab/search/mutants.h"
 #include "protocol/registry.h"
 
@@ -121,10 +121,10 @@ static void without_a_world_nothing_is_counted(void **state)
     struct liveness_watch watch;
     struct world *none = NULL;
     uint32_t heard = 0;
-    struct watch_pair pair;
-    struct world_watch other = {.context = &heard, .stepped = never_broken};
-    struct world_watch counting = liveness_watch_begin(&watch, &none, 5, 5);
-    struct world_watch outer = watch_pair(&pair, &counting, &other);
+    struct watch_list list = {0};
+    watch_list_add(&list, liveness_watch_begin(&watch, &none, 5, 5));
+    watch_list_add(&list, (struct world_watch){.context = &heard, .stepped = never_broken});
+    struct world_watch outer = watch_list_all(&list);
     struct event event = {.kind = EVENT_TURN};
     for (uint32_t i = 0; i < 2 * 5 * LIVENESS_STEPS_A_NODE_MAX; i++)
         assert_null(outer.stepped(outer.context, 0, &event));
