@@ -88,31 +88,36 @@ static void permutations_make(struct explorer *x)
     }
 }
 
+static bool tables_open(struct explorer *x)
+{
+    struct table *to_numbers[] = {&x->node_table, &x->message_table, &x->record_table, &x->facts_table, &x->ghost_table,
+                                  &x->cut_table,  &x->name_table,    &x->silent_table, &x->lie_table};
+    for (size_t i = 0; i < sizeof to_numbers / sizeof to_numbers[0]; i++)
+        if (!table_open(to_numbers[i], 1024, sizeof(uint32_t)))
+            return false;
+    return table_open(&x->outcome_table, 1024, sizeof(struct outcome)) &&
+           table_open(&x->state_table, 1 << 16, x->config.progress || x->config.reduction ? sizeof(uint32_t) : 0);
+}
+
 static bool memory_open(struct explorer *x)
 {
     return pool_open(&x->nodes, 16 * GIB) && pool_open(&x->images, 256 * GIB) && pool_open(&x->messages, 8 * GIB) &&
            pool_open(&x->records, 4 * GIB) && pool_open(&x->bytes, 16 * GIB) && pool_open(&x->hashes, 64 * GIB) &&
-           pool_open(&x->outcomes, 32 * GIB) && pool_open(&x->sent_pool, 16 * GIB) &&
-           pool_open(&x->facts, 16 * GIB) && pool_open(&x->ghosts, 8 * GIB) && pool_open(&x->states, 256 * GIB) &&
-           pool_open(&x->parents, 64 * GIB) && pool_open(&x->edges, 256 * GIB) && pool_open(&x->alternates, GIB) &&
-           pool_open(&x->alternate_counts, 16 * GIB) && pool_open(&x->ghost_hashes, GIB) &&
-           pool_open(&x->lies, 4 * GIB) && table_open(&x->silent_table, 1024) && table_open(&x->lie_table, 1024) &&
-           pool_open(&x->search->stack_pool, 64 * GIB) && table_open(&x->node_table, 1024) &&
-           table_open(&x->message_table, 1024) && table_open(&x->record_table, 1024) &&
-           table_open(&x->outcome_table, 1024) && table_open(&x->facts_table, 1024) &&
-           table_open(&x->ghost_table, 1024) && table_open(&x->cut_table, 1024) && table_open(&x->name_table, 1024) &&
-           pool_open(&x->names, 4 * GIB) && pool_open(&x->covers, 32 * GIB) &&
-           (x->config.progress || x->config.reduction ? table_open : table_open_set)(&x->state_table, 1 << 16);
+           pool_open(&x->sent_pool, 16 * GIB) && pool_open(&x->facts, 16 * GIB) && pool_open(&x->ghosts, 8 * GIB) &&
+           pool_open(&x->states, 256 * GIB) && pool_open(&x->parents, 64 * GIB) && pool_open(&x->edges, 256 * GIB) &&
+           pool_open(&x->alternates, GIB) && pool_open(&x->alternate_counts, 16 * GIB) &&
+           pool_open(&x->ghost_hashes, GIB) && pool_open(&x->lies, 4 * GIB) &&
+           pool_open(&x->search->stack_pool, 64 * GIB) && pool_open(&x->names, 4 * GIB) &&
+           pool_open(&x->covers, 32 * GIB) && tables_open(x);
 }
 
 void explore_destroy(struct explorer *x)
 {
     if (x == NULL)
         return;
-    struct pool *pools[] = {&x->nodes,  &x->images,     &x->messages,         &x->records,      &x->bytes, &x->hashes,
-                            &x->facts,  &x->outcomes,   &x->sent_pool,        &x->ghosts,       &x->states, &x->parents,
-                            &x->edges,  &x->alternates, &x->alternate_counts, &x->ghost_hashes,
-                            &x->lies,   &x->names,      &x->covers};
+    struct pool *pools[] = {&x->nodes, &x->images,       &x->messages,   &x->records, &x->bytes,  &x->hashes,
+                            &x->facts, &x->sent_pool,    &x->ghosts,     &x->states,  &x->edges,  &x->parents,
+                            &x->lies,  &x->ghost_hashes, &x->alternates, &x->names,   &x->covers, &x->alternate_counts};
     struct table *tables[] = {&x->node_table,  &x->message_table, &x->record_table, &x->outcome_table,
                               &x->facts_table, &x->ghost_table,   &x->cut_table,    &x->state_table,
                               &x->name_table,  &x->silent_table,  &x->lie_table};

@@ -84,7 +84,7 @@ static bool agrees(struct explorer *x, const struct alternate *alternate, uint32
     if (refused || outcome->refused)
         return refused == outcome->refused;
     return (broken == NULL) == (outcome->broken == NULL) && same_messages(x, outcome) &&
-           fingerprint_equal(explore_node_fingerprint(x, 0), kept_node(x, outcome->node)->key);
+           fingerprint_equal(explore_node_fingerprint(x, 0), *hashes_at(x, kept_node(x, outcome->node)->hashes));
 }
 
 static int by_node(const void *a, const void *b)
@@ -119,10 +119,11 @@ static void each_step(struct explorer *x, struct explore_result *result,
     uint64_t count = x->alternate_count;
     qsort(list, count, sizeof *list, by_node);
     for (uint64_t i = 0; i <= table->mask && x->failed == NULL; i++) {
-        if ((table->keys[i].low | table->keys[i].high) == 0)
+        const struct fingerprint key = table_key(table_slot(table, i));
+        if ((key.low | key.high) == 0)
             continue;
-        uint32_t node = (uint32_t)(table->keys[i].high >> 32), input = (uint32_t)table->keys[i].high;
-        const struct outcome outcome = *kept_outcome(x, table->values[i]);
+        uint32_t node = (uint32_t)(key.high >> 32), input = (uint32_t)key.high;
+        const struct outcome outcome = *(const struct outcome *)table_get(table, key);
         for (uint64_t at = first_of(list, count, node); at < count && list[at].node == node; at++)
             each(x, result, &list[at], input, &outcome);
     }

@@ -6,11 +6,13 @@
 
 #include "host/explore/explore_internal.h"
 
-/* What is under way in a state. */
+enum { PREFETCHED_BYTES = 256 };
+
+/* What is under way in a state. Most explorations have few names, and then the bits say it all. */
 struct cover {
-    uint64_t signature; /* a bit for each of 64 classes of names */
-    uint64_t names;     /* offset in the pool of covers; they rise */
-    uint32_t count;
+    uint64_t low, high;   /* a bit for each of the first 128 names: one such message is */
+    uint32_t signature;   /* of the rest: a bit for each of 32 classes of names */
+    uint32_t rest, count; /* the place of their names, which rise */
     uint32_t state;
 };
 
@@ -39,20 +41,44 @@ static bool name_messages(struct explorer *x)
     return true;
 }
 
-/* What is under way, under the renaming, as rising names. Returns their signature. */
-static uint64_t names_of(const struct explorer *x, const struct state *state, uint32_t permutation, uint32_t *names)
+/* What is under way, under the renaming. */
+static struct cover cover_of(const struct explorer *x, const struct state *state, uint32_t permutation, uint32_t *rest)
 {
     const uint32_t *all = (const uint32_t *)(const void *)x->names.bytes + permutation;
     size_t stride = pool_rounded(x->permutation_count * sizeof *all) / sizeof *all;
-    uint64_t signature = 0;
+    struct cover cover = {0};
     for (uint32_t i = 0; i < state->flying_count; i++) {
-        uint32_t name = all[state->flying[i] * stride], at = i;
-        for (; at > 0 && names[at - 1] > name; at--)
-            names[at] = names[at - 1];
-        names[at] = name;
-        signature |= UINT64_C(1) << (name & 63);
+        uint32_t name = all[state->flying[i] * stride];
+        uint64_t low = (uint64_t)(name / 64 == 0) << name % 64, high = (uint64_t)(name / 64 == 1) << name % 64;
+        if (((low & ~cover.low) | (high & ~cover.high)) != 0) {
+            cover.low |= low;
+            cover.high |= high;
+            continue;
+        }
+        uint32_t at = cover.count++;
+        for (; at > 0 && rest[at - 1] > name; at--)
+            rest[at] = rest[at - 1];
+        rest[at] = name;
+        cover.signature |= 1u << name % 32;
     }
-    return signature;
+    return cover;
+}
+
+/* False: the first has something that the second has not. */
+static bool may_be_within(const struct cover *some, const struct cover *all)
+{
+    return ((some->low & ~all->low) | (some->high & ~all->high) | (some->signature & ~all->signature)) == 0;
+}
+
+/* Places in the pool of covers are counted in words. The table of states has those of the covers. */
+static void *at_place(const struct explorer *x, uint32_t place)
+{
+    return x->covers.bytes + (size_t)place * sizeof(uint64_t);
+}
+
+static uint32_t place_of(const struct explorer *x, const void *taken)
+{
+    return (uint32_t)((size_t)((const uint8_t *)taken - x->covers.bytes) / sizeof(uint64_t));
 }
 
 /* True when each of `some` is in `all`, as often. */
@@ -65,25 +91,18 @@ static bool within(const uint32_t *some, uint32_t some_count, const uint32_t *al
 }
 
 /* True: one of them covers the new one. Else those that it covers are taken out. */
-static bool is_covered(struct explorer *x, struct covers *covers, const struct cover *new, const uint32_t *names)
+static bool is_covered(struct explorer *x, struct covers *covers, const struct cover *new, const uint32_t *rest)
 {
     for (uint32_t i = covers->count; i-- > 0;) {
         struct cover *other = &covers->list[i];
-        const uint32_t *others = (const uint32_t *)(const void *)(x->covers.bytes + other->names);
-        if ((new->signature & ~other->signature) == 0 && within(names, new->count, others, other->count))
+        if (may_be_within(new, other) && within(rest, new->count, at_place(x, other->rest), other->count))
             return true;
-        if ((other->signature & ~new->signature) == 0 && within(others, other->count, names, new->count)) {
+        if (may_be_within(other, new) && within(at_place(x, other->rest), other->count, rest, new->count)) {
             kept_step(x, other->state)->covered = true;
             *other = covers->list[--covers->count];
         }
     }
     return false;
-}
-
-/* The table of states has places in the pool of covers, in words. */
-static struct covers *covers_at(const struct explorer *x, uint32_t place)
-{
-    return (struct covers *)(void *)(x->covers.bytes + (size_t)place * sizeof(uint64_t));
 }
 
 /* Moves the covers at `*place`, if there are any, to where there is room for twice as many. NULL: no memory. */
@@ -96,7 +115,7 @@ static struct covers *widen(struct explorer *x, const struct covers *old, uint32
     if (old != NULL)
         memcpy(covers, old, sizeof *old + old->count * sizeof old->list[0]);
     covers->capacity = capacity;
-    *place = (uint32_t)((size_t)((uint8_t *)covers - x->covers.bytes) / sizeof(uint64_t));
+    *place = place_of(x, covers);
     return covers;
 }
 
@@ -104,21 +123,28 @@ enum covering explore_cover(struct explorer *x, const struct state *state, struc
                             uint32_t permutation, uint32_t number)
 {
     bool is_new;
-    uint32_t names[EXPLORE_FLYING_MAX], *place = table_put(&x->state_table, joint, &is_new);
+    uint32_t rest[EXPLORE_FLYING_MAX], *place = table_put(&x->state_table, joint, &is_new);
     if (place == NULL || !name_messages(x))
         return COVERING_NO_MEMORY;
-    struct cover cover = {
-        .signature = names_of(x, state, permutation, names), .count = state->flying_count, .state = number};
-    struct covers *covers = is_new ? NULL : covers_at(x, *place);
-    if (covers != NULL && is_covered(x, covers, &cover, names))
+    struct cover cover = cover_of(x, state, permutation, rest);
+    struct covers *covers = is_new ? NULL : at_place(x, *place);
+    if (covers != NULL && is_covered(x, covers, &cover, rest))
         return COVERING_COVERED;
     if (covers == NULL || covers->count == covers->capacity)
         covers = widen(x, covers, place);
-    uint8_t *kept = pool_take(&x->covers, cover.count * sizeof *names);
+    uint8_t *kept = pool_take(&x->covers, cover.count * sizeof *rest);
     if (covers == NULL || kept == NULL)
         return COVERING_NO_MEMORY;
-    memcpy(kept, names, cover.count * sizeof *names);
-    cover.names = (uint64_t)(kept - x->covers.bytes);
+    memcpy(kept, rest, cover.count * sizeof *rest);
+    cover.rest = place_of(x, kept);
+    cover.state = number;
     covers->list[covers->count++] = cover;
     return is_new ? COVERING_FIRST : COVERING_NEW;
+}
+
+void explore_cover_prefetch(const struct explorer *x, struct fingerprint joint)
+{
+    const uint32_t *place = table_get(&x->state_table, joint);
+    for (size_t at = 0; place != NULL && at < PREFETCHED_BYTES; at += 64)
+        __builtin_prefetch((const uint8_t *)at_place(x, *place) + at);
 }

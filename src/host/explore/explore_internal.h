@@ -9,6 +9,7 @@
  *   explore_rounds.c     the same over a synchronous network
  *   explore_lies.c       what traitors may say
  *   explore_facts.c      properties: by facts, or by functions of their own
+ *   explore_orbit.c      fingerprints of global states, whatever the members are called
  *   explore_search.c     which states were reached, in which order
  *   explore_cover.c      the reduction: which states need not be explored
  *   explore_progress.c   from which states is a goal reachable?
@@ -16,6 +17,8 @@
  *   explore_trace.c      a trace again, step by step */
 #ifndef LOCKSTEP_HOST_EXPLORE_EXPLORE_INTERNAL_H
 #define LOCKSTEP_HOST_EXPLORE_EXPLORE_INTERNAL_H
+
+#include <string.h>
 
 #include "base/heap.h"
 #include "host/explore/explore.h"
@@ -80,29 +83,40 @@ void *pool_take(struct pool *pool, size_t size);
 /* Nobody needs what lies before that offset: the machine gets it back, in huge pages. */
 void pool_release(struct pool *pool, size_t offset);
 
-/* Fingerprints to numbers. Open addressing, linear probing, at most two thirds full. */
+/* Fingerprints to values of one size, which may be 0. Open addressing, linear probing, at most two thirds full. */
 struct table {
-    struct fingerprint *keys; /* all zero: empty */
-    uint32_t *values;         /* NULL: the table is a set */
+    uint8_t *slots; /* a key, all zero where there is none, and its value beside it: one miss of the cache */
+    size_t slot_size;
     uint64_t mask, count;
 };
 
-bool table_open(struct table *table, uint64_t slots);
-bool table_open_set(struct table *table, uint64_t slots);
+bool table_open(struct table *table, uint64_t slots, size_t value_size);
 void table_close(struct table *table);
-/* The value's place; `*is_new` when it was not there before (the value is 0 then). NULL when there is no memory. */
-uint32_t *table_put(struct table *table, struct fingerprint key, bool *is_new);
-/* The same for a set. False when there is no memory. */
-bool table_add(struct table *table, struct fingerprint key, bool *is_new);
+/* The value's place until the next key is put; `*is_new` when it was not there before (the value is zeros then). NULL
+ * when there is no memory. */
+void *table_put(struct table *table, struct fingerprint key, bool *is_new);
+/* NULL: it is not there. */
+const void *table_get(const struct table *table, struct fingerprint key);
 size_t table_bytes(const struct table *table);
+
+static inline uint8_t *table_slot(const struct table *table, uint64_t at)
+{
+    return table->slots + (at & table->mask) * table->slot_size;
+}
+
+static inline struct fingerprint table_key(const uint8_t *slot)
+{
+    struct fingerprint key;
+    memcpy(&key, slot, sizeof key);
+    return key;
+}
 
 /* Begins to fetch what table_put() of that key will look at. Unless it is inlined, gcc takes it for a function without
  * effect, and drops the call. */
 __attribute__((always_inline)) static inline void table_prefetch(const struct table *table, struct fingerprint key)
 {
-    __builtin_prefetch(&table->keys[key.low & table->mask]);
-    if (table->values != NULL)
-        __builtin_prefetch(&table->values[key.low & table->mask]);
+    __builtin_prefetch(table_slot(table, key.low), 0, 0);
+    __builtin_prefetch(table_slot(table, key.low + 2), 0, 0);
 }
 
 struct fingerprint fingerprint_of(const void *bytes, size_t size);
@@ -133,21 +147,23 @@ struct node {
     uint64_t incarnation;
     int64_t now_ns;
     uint32_t written, told, durable; /* told: reported as stored; durable: survives */
-    uint32_t batch_count;
+    uint32_t batch_count, armed_count, result_count, held_count;
+    struct armed armed[EXPLORE_ARMED_MAX];
     uint32_t batches[EXPLORE_RECORDS_MAX]; /* last positions of the writes that are out, oldest first */
     uint32_t records[EXPLORE_RECORDS_MAX];
-    uint32_t armed_count, result_count, held_count;
-    struct armed armed[EXPLORE_ARMED_MAX];
     uint64_t results[EXPLORE_RESULTS_MAX]; /* tags of deliveries whose answer has not been given */
     struct held held[EXPLORE_HELD_MAX];
     uint32_t extent; /* bytes of the heap in use */
 };
 
-/* A node state as it is kept. */
+/* A node state as it is kept; with what each global state asks of it, as images lie far apart. */
 struct kept_node {
-    struct fingerprint key;
     uint8_t place;
     bool up;
+    bool listens;       /* it may take a message now */
+    bool busy;          /* its disk or its service may answer */
+    uint32_t timers;    /* a bit for each kind that is armed */
+    int64_t due_ns;     /* until the first of them, INT64_MAX without one; only if it is up */
     uint32_t facts;     /* number of its facts */
     uint64_t image;     /* offset in the pool of images: struct node, then the blocks that differ */
     uint64_t hashes;    /* offset in the pool of hashes: one for each renaming */
@@ -295,11 +311,11 @@ struct explorer {
     uint8_t *canon_bytes;
     const struct explore_tracer *tracer;
 
-    struct pool nodes, images, messages, records, bytes, hashes, outcomes, sent_pool, facts, ghosts, states, parents;
+    struct pool nodes, images, messages, records, bytes, hashes, sent_pool, facts, ghosts, states, parents;
     struct pool lies, names, covers;
     struct table node_table, message_table, record_table, outcome_table, facts_table, ghost_table, cut_table,
         state_table, name_table, silent_table, lie_table;
-    uint32_t node_count, message_count, record_count, outcome_count, facts_count, ghost_count, name_count;
+    uint32_t node_count, message_count, record_count, facts_count, ghost_count, name_count;
     uint32_t named_count; /* messages */
     uint64_t steps;
 
@@ -307,6 +323,13 @@ struct explorer {
     struct search *search;
     struct pool edges, alternates, alternate_counts, ghost_hashes;
     uint64_t alternate_count;
+    /* Of state.done under each renaming; of 0 they are zeros. */
+    struct fingerprint done_hashes[1 << EXPLORE_NODES_MAX][EXPLORE_PERMUTATIONS_MAX];
+    struct fingerprint behind_factors[EXPLORE_FLYING_MAX]; /* of a message's, by how many are in front of it */
+    uint64_t used_word;                                    /* the budgets that were hashed last, */
+    struct fingerprint used_hash;                          /* and what that gave */
+    struct state asked;                         /* the last of which it was asked whether its members are apart, */
+    bool asked_apart;                           /* and the answer */
     struct passed passed[EXPLORE_PASSED_SLOTS]; /* by the hash of the key: the latest */
     uint64_t seed;
 };
@@ -332,11 +355,6 @@ static inline struct kept_record *kept_record(const struct explorer *x, uint32_t
     return &((struct kept_record *)(void *)x->records.bytes)[id];
 }
 
-static inline struct outcome *kept_outcome(const struct explorer *x, uint32_t id)
-{
-    return &((struct outcome *)(void *)x->outcomes.bytes)[id];
-}
-
 static inline const struct fingerprint *hashes_at(const struct explorer *x, uint64_t offset)
 {
     return (const struct fingerprint *)(const void *)(x->hashes.bytes + offset);
@@ -359,7 +377,7 @@ const char *explore_node_step(struct explorer *x, uint32_t input);
 /* explore_node.c */
 /* The node that is loaded as a number; the same for canonically equal ones. */
 uint32_t explore_node_keep(struct explorer *x, const char *broken);
-/* What becomes of an input to a node state, executed or remembered. */
+/* What becomes of an input to a node state, executed or remembered; valid until the next is asked for. */
 const struct outcome *explore_outcome(struct explorer *x, uint32_t node, uint32_t input);
 uint32_t explore_node_first(struct explorer *x, uint32_t place, bool mortal);
 
@@ -414,11 +432,25 @@ const char *property_check(const struct explore_property *property, const void *
 void property_canonical(const struct explore_property *property, const struct ghost *ghost, struct canon *out);
 bool property_goal(const struct explore_property *property, const void *const *facts, uint32_t count);
 
+/* explore_orbit.c */
+/* The renaming that makes a state smallest: its members first, then what is under way. */
+struct orbit {
+    struct fingerprint joint, whole;
+    uint32_t permutation;
+    uint32_t size; /* states that this one stands for */
+};
+void explore_orbits_begin(struct explorer *x);
+/* Under the reduction only `joint` and `permutation` are certain to be set. */
+void explore_orbit(struct explorer *x, const struct state *state, struct orbit *orbit);
+
 /* explore_cover.c: compares a state with those whose members have the same fingerprint, `joint` under that renaming.
  * Unless it is covered it is noted under its number, and the steps of those that it covers are marked. */
 enum covering { COVERING_COVERED, COVERING_NEW, COVERING_FIRST /* with these members */, COVERING_NO_MEMORY };
 enum covering explore_cover(struct explorer *x, const struct state *state, struct fingerprint joint,
                             uint32_t permutation, uint32_t number);
+
+/* Begins to fetch those that a state will be compared with. */
+void explore_cover_prefetch(const struct explorer *x, struct fingerprint joint);
 
 /* explore_progress.c: the first state from which the goal cannot be reached, or UINT32_MAX. */
 uint32_t explore_stuck(struct explorer *x);

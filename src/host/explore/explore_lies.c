@@ -85,7 +85,7 @@ static struct lies *list(struct explorer *x, const struct known *known, uint32_t
     return kept;
 }
 
-const struct lies *explore_lies(struct explorer *x, const struct state *state, uint32_t node, uint32_t from)
+struct lies *explore_lies(struct explorer *x, const struct state *state, uint32_t node, uint32_t from)
 {
     struct known known;
     bool is_new;
@@ -103,5 +103,5 @@ const struct lies *explore_lies(struct explorer *x, const struct state *state, u
             return NULL;
         *value = (uint32_t)((uint64_t)((const uint8_t *)kept - x->lies.bytes) / 8);
     }
-    return (const struct lies *)(const void *)(x->lies.bytes + (uint64_t)*value * 8);
+    return (struct lies *)(void *)(x->lies.bytes + (uint64_t)*value * 8);
 }

@@ -201,6 +201,20 @@ static uint32_t facts_keep(struct explorer *x)
     return *value = x->facts_count++;
 }
 
+static void sum_up(const struct explorer *x, struct kept_node *kept)
+{
+    const struct node *node = &x->node;
+    bool waits = node->batch_count > 0 || node->result_count > 0;
+    kept->listens = node->up && !(x->config.synchronous && waits);
+    kept->busy = node->up && (waits || node->checkpointing);
+    kept->due_ns = INT64_MAX;
+    for (uint32_t i = 0; node->up && i < node->armed_count; i++) {
+        int64_t rest_ns = node->armed[i].at_ns - node->now_ns;
+        kept->due_ns = rest_ns < kept->due_ns ? rest_ns : kept->due_ns;
+        kept->timers |= 1u << node->armed[i].kind;
+    }
+}
+
 static void keep_new(struct explorer *x, uint32_t id, struct fingerprint key, const char *broken)
 {
     struct kept_node *kept = pool_take(&x->nodes, sizeof *kept);
@@ -213,12 +227,12 @@ static void keep_new(struct explorer *x, uint32_t id, struct fingerprint key, co
     hashes[0] = key;
     for (uint32_t i = 1; i < x->permutation_count; i++)
         hashes[i] = explore_node_fingerprint(x, i);
-    *kept = (struct kept_node){.key = key,
-                               .place = (uint8_t)x->node.place,
+    *kept = (struct kept_node){.place = (uint8_t)x->node.place,
                                .up = x->node.up,
                                .image = image,
                                .hashes = (uint64_t)((uint8_t *)hashes - x->hashes.bytes),
                                .broken = broken};
+    sum_up(x, kept);
     kept->facts = facts_keep(x);
     x->node_count = id + 1;
 }
@@ -253,25 +267,21 @@ uint32_t explore_node_first(struct explorer *x, uint32_t place, bool mortal)
     return explore_node_keep(x, x->config.protocol->check(x->selves[place]));
 }
 
-const struct outcome *explore_outcome(struct explorer *x, uint32_t node, uint32_t input)
+/* Not inlined: nearly all are remembered. */
+__attribute__((noinline)) static const struct outcome *execute(struct explorer *x, struct fingerprint key,
+                                                               uint32_t node, uint32_t input)
 {
-    const uint64_t both = (uint64_t)node << 32 | input, spread = both * UINT64_C(0x9e3779b97f4a7c15);
-    const struct fingerprint key = {spread >> 32 ^ spread >> 48, both}; /* its place depends on every bit */
     bool is_new;
-    uint32_t *value = table_put(&x->outcome_table, key, &is_new);
-    if (value == NULL) {
+    struct outcome *outcome = table_put(&x->outcome_table, key, &is_new);
+    if (outcome == NULL) {
         explore_fail(x, "memory");
         return NULL;
     }
-    if (!is_new)
-        return kept_outcome(x, *value);
-    *value = x->outcome_count++;
     explore_node_load(x, explore_node_image(x, node));
     const char *broken = explore_node_step(x, input);
     uint32_t result = x->refused && input_kind(input) == INPUT_REQUEST ? node : explore_node_keep(x, broken);
-    struct outcome *outcome = pool_take(&x->outcomes, sizeof *outcome);
     uint32_t *sent = pool_take(&x->sent_pool, x->sent_count * sizeof *sent);
-    if (outcome == NULL || sent == NULL || x->failed != NULL) {
+    if (sent == NULL || x->failed != NULL) {
         explore_fail(x, "memory");
         return NULL;
     }
@@ -283,4 +293,12 @@ const struct outcome *explore_outcome(struct explorer *x, uint32_t node, uint32_
                                 .refused = x->refused && input_kind(input) == INPUT_REQUEST,
                                 .broken = broken};
     return outcome;
+}
+
+const struct outcome *explore_outcome(struct explorer *x, uint32_t node, uint32_t input)
+{
+    const uint64_t both = (uint64_t)node << 32 | input, spread = both * UINT64_C(0x9e3779b97f4a7c15);
+    const struct fingerprint key = {spread >> 32 ^ spread >> 48, both}; /* its place depends on every bit */
+    const struct outcome *outcome = table_get(&x->outcome_table, key);
+    return outcome != NULL ? outcome : execute(x, key, node, input);
 }

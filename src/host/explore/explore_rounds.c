@@ -26,8 +26,7 @@ static bool is_up(const struct explorer *x, const struct state *state, uint32_t 
 /* Does it wait for its disk or its service? They answer within the instant. */
 static bool is_busy(const struct explorer *x, uint32_t id)
 {
-    const struct node *node = explore_node_image(x, id);
-    return node->up && (node->batch_count > 0 || node->result_count > 0 || node->checkpointing);
+    return kept_node(x, id)->busy;
 }
 
 /* ---- members that do not influence each other ---- */
@@ -114,16 +113,13 @@ static bool nothing_is_due(const struct explorer *x, const struct state *state, 
 {
     *next_ns = INT64_MAX;
     for (uint32_t i = 0; i < x->config.nodes; i++) {
-        const struct node *node = explore_node_image(x, state->nodes[i]);
-        for (uint32_t k = 0; node->up && k < node->armed_count; k++) {
-            int64_t rest = node->armed[k].at_ns - node->now_ns;
-            *next_ns = rest < *next_ns ? rest : *next_ns;
-        }
+        int64_t due_ns = kept_node(x, state->nodes[i])->due_ns;
+        *next_ns = due_ns < *next_ns ? due_ns : *next_ns;
     }
     return *next_ns > 0;
 }
 
-static bool are_apart(struct explorer *x, const struct state *state)
+static bool try_apart(struct explorer *x, const struct state *state)
 {
     uint32_t messages[EXPLORE_FLYING_MAX];
     int64_t next_ns;
@@ -137,6 +133,16 @@ static bool are_apart(struct explorer *x, const struct state *state)
             return false;
     }
     return true;
+}
+
+/* Each transition from a state asks again. */
+static bool are_apart(struct explorer *x, const struct state *state)
+{
+    if (memcmp(&x->asked, state, state_size(state)) != 0) {
+        memcpy(&x->asked, state, state_size(state));
+        x->asked_apart = try_apart(x, state);
+    }
+    return x->asked_apart;
 }
 
 void explore_rounds_pass(struct explorer *x, const struct state *from, uint32_t place, struct state *to)
@@ -207,15 +213,27 @@ static bool is_heeded(struct explorer *x, uint32_t node, uint32_t lie)
     return outcome == NULL || outcome->node != node || outcome->count > 0 || outcome->broken != NULL;
 }
 
+static void sift(struct explorer *x, uint32_t node, struct lies *lies)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < lies->count; i++)
+        if (is_heeded(x, node, lies->messages[i]))
+            lies->messages[kept++] = lies->messages[i];
+    lies->count = kept;
+    lies->sifted = true;
+}
+
 static bool lies_enabled(struct explorer *x, const struct state *state, uint32_t place, const struct enabled *to)
 {
     for (uint32_t from = 0; from < x->config.nodes; from++) {
         uint32_t node = state->nodes[place];
-        const struct lies *lies = explore_is_traitor(x, from) ? explore_lies(x, state, node, from) : NULL;
+        struct lies *lies = explore_is_traitor(x, from) ? explore_lies(x, state, node, from) : NULL;
         for (uint32_t i = 0; lies != NULL && i < lies->count; i++)
-            if (is_heeded(x, node, lies->messages[i]) &&
+            if ((lies->sifted || is_heeded(x, node, lies->messages[i])) &&
                 !enabled_tell(to, place, INPUT_LIE, lies->messages[i]))
                 return false;
+        if (lies != NULL && !lies->sifted)
+            sift(x, node, lies);
     }
     return true;
 }

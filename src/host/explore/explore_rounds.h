@@ -32,9 +32,10 @@ void explore_rounds_clock(struct explorer *x, struct state *state, uint32_t delt
 /* explore_lies.c: numbers of the messages that the traitor at `from` may say to that member now. */
 struct lies {
     uint32_t count;
+    bool sifted; /* those that it does not heed were taken out */
     uint32_t messages[];
 };
-const struct lies *explore_lies(struct explorer *x, const struct state *state, uint32_t node, uint32_t from);
+struct lies *explore_lies(struct explorer *x, const struct state *state, uint32_t node, uint32_t from);
 
 static inline bool explore_is_traitor(const struct explorer *x, uint32_t place)
 {

@@ -1,105 +1,16 @@
 /* The search over global states: breadth first, so that a violation's trace is a shortest one, or depth first.
  *
- * The fingerprint of a global state is the sum of those of its parts, under the renaming that makes it smallest; a
- * state found first is kept as it is, so the way back from it is a run of the real members. */
+ * Of states that differ by a renaming the one found first is kept as it is, so the way back from it is a run of the
+ * real members. */
 #include <string.h>
 
-#include "base/hash.h"
 #include "host/explore/explore_internal.h"
-
-static struct fingerprint used_fingerprint(const struct used *used)
-{
-    uint64_t word;
-    memcpy(&word, used, sizeof word);
-    return (struct fingerprint){hash_mix(UINT64_C(0x452821e638d01377), word),
-                                hash_mix(UINT64_C(0xbe5466cf34e90c6c), word)};
-}
-
-static struct fingerprint done_fingerprint(const struct explorer *x, const struct state *state, uint32_t permutation)
-{
-    uint32_t done = 0;
-    for (uint32_t i = 0; i < x->config.nodes; i++)
-        done |= (state->done >> x->permutations[permutation][i] & 1) << i;
-    return (struct fingerprint){hash_mix(UINT64_C(0x3f84d5b5b5470917), done),
-                                hash_mix(UINT64_C(0x9216d5d98979fb1b), done)};
-}
-
-/* The members, the ghost and the budgets under each renaming. */
-static void joint_sums(const struct explorer *x, const struct state *state, struct fingerprint *sums)
-{
-    const struct fingerprint used = used_fingerprint(&state->used), *parts[EXPLORE_NODES_MAX + 1];
-    uint32_t count = 0;
-    for (; count < x->config.nodes; count++)
-        parts[count] = hashes_at(x, kept_node(x, state->nodes[count])->hashes);
-    if (x->config.property != NULL)
-        parts[count++] = hashes_at(x, ((const uint64_t *)(const void *)x->ghost_hashes.bytes)[state->ghost]);
-    for (uint32_t permutation = 0; permutation < x->permutation_count; permutation++) {
-        struct fingerprint sum = used;
-        for (uint32_t i = 0; i < count; i++)
-            sum = fingerprint_add(sum, parts[i][permutation]);
-        sums[permutation] = state->done == 0 ? sum : fingerprint_add(sum, done_fingerprint(x, state, permutation));
-    }
-}
-
-static struct fingerprint flying_sum(const struct explorer *x, const struct state *state, uint32_t permutation)
-{
-    struct fingerprint sum = {0, 0};
-    uint64_t behind = 0; /* in a channel that keeps the order: how many messages are in front */
-    for (uint32_t i = 0; i < state->flying_count; i++) {
-        const struct kept_message *message = kept_message(x, state->flying[i]);
-        const struct kept_message *before = i > 0 ? kept_message(x, state->flying[i - 1]) : message;
-        struct fingerprint print = hashes_at(x, message->hashes)[permutation];
-        behind = i > 0 && before->from == message->from && before->to == message->to ? behind + 1 : 0;
-        if (x->config.fifo && behind > 0)
-            print = (struct fingerprint){hash_mix(print.low, behind), hash_mix(print.high, behind)};
-        sum = fingerprint_add(sum, print);
-    }
-    return sum;
-}
-
-/* The renaming that makes a state smallest: its members first, then what is under way. */
-struct orbit {
-    struct fingerprint joint, whole;
-    uint32_t permutation;
-    uint32_t size; /* states that this one stands for */
-};
-
-/* What is under way is looked at only under the renamings that make the members smallest, mostly one. Each state of the
- * orbit is the outcome of equally many renamings, so those that give the smallest tell its size. */
-static struct orbit orbit_of(const struct explorer *x, const struct state *state)
-{
-    struct fingerprint joints[EXPLORE_PERMUTATIONS_MAX];
-    joint_sums(x, state, joints);
-    uint32_t least[EXPLORE_PERMUTATIONS_MAX], count = 0, smallest = 0;
-    uint64_t high = UINT64_MAX;
-    for (uint32_t i = 0; i < x->permutation_count; i++) /* two passes without branches, which nothing could predict */
-        high = joints[i].high < high ? joints[i].high : high;
-    for (uint32_t i = 0; i < x->permutation_count; i++) {
-        least[count] = i;
-        count += joints[i].high == high;
-    }
-    if (count == 1 && x->config.reduction) /* which asks for no more */
-        return (struct orbit){.joint = joints[least[0]], .permutation = least[0]};
-    struct orbit orbit = {0};
-    for (uint32_t i = 0; i < count; i++) {
-        struct fingerprint joint = joints[least[i]], whole = fingerprint_add(joint, flying_sum(x, state, least[i]));
-        if (i == 0 || joint.low < orbit.joint.low ||
-            (joint.low == orbit.joint.low && fingerprint_less(whole, orbit.whole))) {
-            orbit = (struct orbit){.joint = joint, .whole = whole, .permutation = least[i]};
-            smallest = 0;
-        }
-        smallest += fingerprint_equal(whole, orbit.whole);
-    }
-    orbit.size = x->permutation_count / smallest;
-    return orbit;
-}
 
 static size_t memory_used(const struct explorer *x)
 {
-    const struct pool *pools[] = {&x->nodes,    &x->images, &x->messages, &x->records,      &x->bytes,
-                                  &x->hashes,   &x->facts,  &x->outcomes, &x->sent_pool,    &x->ghosts,
-                                  &x->states,   &x->parents, &x->edges,   &x->ghost_hashes, &x->alternates,
-                                  &x->lies,     &x->names,  &x->covers};
+    const struct pool *pools[] = {&x->nodes, &x->images,       &x->messages,   &x->records, &x->bytes,  &x->hashes,
+                                  &x->facts, &x->sent_pool,    &x->ghosts,     &x->states,  &x->edges,  &x->parents,
+                                  &x->lies,  &x->ghost_hashes, &x->alternates, &x->names,   &x->covers};
     const struct table *tables[] = {&x->node_table,  &x->message_table, &x->record_table, &x->outcome_table,
                                     &x->facts_table, &x->ghost_table,   &x->cut_table,    &x->state_table,
                                     &x->name_table,  &x->silent_table,  &x->lie_table};
@@ -170,14 +81,14 @@ static void reach_each(struct explorer *x, const struct state *state, const stru
 {
     struct search *search = x->search;
     bool is_new;
-    uint32_t *number = x->config.progress ? table_put(&x->state_table, orbit->whole, &is_new) : NULL;
-    if (x->config.progress ? number == NULL : !table_add(&x->state_table, orbit->whole, &is_new)) {
+    uint32_t *number = table_put(&x->state_table, orbit->whole, &is_new);
+    if (number == NULL) {
         search->bound = "memory";
         return;
     }
-    if (number != NULL && is_new)
+    if (x->config.progress && is_new)
         *number = search->count;
-    if (number != NULL && how->parent != UINT32_MAX)
+    if (x->config.progress && how->parent != UINT32_MAX)
         edge(x, how->parent, *number);
     if (!is_new)
         return;
@@ -242,6 +153,14 @@ static void reach_queued(struct queue *queue, uint32_t left)
     }
 }
 
+/* Once the table's slots have come, what they point to is fetched for all at once. */
+static void prefetch_covers(const struct queue *queue)
+{
+    for (uint32_t i = queue->head; i != queue->tail; i++)
+        if (!queue->slots[i % QUEUE_SLOTS].idle)
+            explore_cover_prefetch(queue->x, queue->slots[i % QUEUE_SLOTS].orbit.joint);
+}
+
 static bool follow(void *context, uint32_t place, uint32_t input)
 {
     struct queue *queue = context;
@@ -256,7 +175,7 @@ static bool follow(void *context, uint32_t place, uint32_t input)
         next->idle = next->state.nodes[place] == from->nodes[place] && next->state.flying_count == from->flying_count &&
                      memcmp(&next->state, from, state_size(from)) == 0;
         if (!next->idle) {
-            next->orbit = orbit_of(x, &next->state);
+            explore_orbit(x, &next->state, &next->orbit);
             table_prefetch(&x->state_table, x->config.reduction ? next->orbit.joint : next->orbit.whole);
         }
         queue->tail++;
@@ -300,6 +219,8 @@ static void search_all(struct explorer *x)
             explore_enabled(x, kept_state(x, search->expanding), follow, &queue);
         if (!x->config.depth_first && !x->config.progress)
             pool_release(&x->states, kept_step(x, search->expanding)->state);
+        if (x->config.reduction)
+            prefetch_covers(&queue);
         /* Where those in the queue may come next, or cover who does. */
         if (x->config.depth_first || x->config.reduction || search->expanding + 1 == search->count)
             reach_queued(&queue, 0);
@@ -335,9 +256,10 @@ void explore_search(struct explorer *x, struct explore_result *result)
 {
     struct search *search = x->search;
     struct successor first = {.how.parent = UINT32_MAX};
+    explore_orbits_begin(x);
     explore_first(x, &first.state);
     if (x->failed == NULL) {
-        first.orbit = orbit_of(x, &first.state);
+        explore_orbit(x, &first.state, &first.orbit);
         reach(x, &first);
         search_all(x);
         look_for_progress(x);

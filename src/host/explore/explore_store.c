@@ -48,33 +48,23 @@ void pool_release(struct pool *pool, size_t offset)
         pool->released = end;
 }
 
-bool table_open_set(struct table *table, uint64_t slots)
+bool table_open(struct table *table, uint64_t slots, size_t value_size)
 {
-    *table = (struct table){.keys = map(slots * sizeof *table->keys), .mask = slots - 1};
-    return table->keys != NULL;
-}
-
-bool table_open(struct table *table, uint64_t slots)
-{
-    if (table_open_set(table, slots))
-        table->values = map(slots * sizeof *table->values);
-    if (table->values == NULL)
-        table_close(table);
-    return table->values != NULL;
+    size_t slot_size = sizeof(struct fingerprint) + value_size;
+    *table = (struct table){.slots = map(slots * slot_size), .slot_size = slot_size, .mask = slots - 1};
+    return table->slots != NULL;
 }
 
 void table_close(struct table *table)
 {
-    if (table->keys != NULL)
-        munmap(table->keys, (table->mask + 1) * sizeof *table->keys);
-    if (table->values != NULL)
-        munmap(table->values, (table->mask + 1) * sizeof *table->values);
+    if (table->slots != NULL)
+        munmap(table->slots, table_bytes(table));
     *table = (struct table){0};
 }
 
 size_t table_bytes(const struct table *table)
 {
-    return (table->mask + 1) * (sizeof *table->keys + (table->values != NULL ? sizeof *table->values : 0));
+    return (table->mask + 1) * table->slot_size;
 }
 
 static bool is_empty(struct fingerprint key)
@@ -82,27 +72,31 @@ static bool is_empty(struct fingerprint key)
     return (key.low | key.high) == 0;
 }
 
-/* Where the key is, or the empty place where it belongs. */
-static uint64_t find(const struct table *table, struct fingerprint key)
+/* All zero means empty. */
+static struct fingerprint as_kept(struct fingerprint key)
 {
-    uint64_t at = key.low & table->mask;
-    while (!is_empty(table->keys[at]) && !fingerprint_equal(table->keys[at], key))
-        at = (at + 1) & table->mask;
-    return at;
+    return (struct fingerprint){key.low, key.high | is_empty(key)};
+}
+
+/* Where the key is, or the empty slot where it belongs. */
+static inline uint8_t *find(const struct table *table, struct fingerprint key)
+{
+    for (uint64_t at = key.low;; at++) {
+        uint8_t *slot = table_slot(table, at);
+        if (fingerprint_equal(table_key(slot), key) || is_empty(table_key(slot)))
+            return slot;
+    }
 }
 
 static bool grow(struct table *table)
 {
     struct table larger;
-    if (!(table->values != NULL ? table_open : table_open_set)(&larger, (table->mask + 1) * 2))
+    if (!table_open(&larger, (table->mask + 1) * 2, table->slot_size - sizeof(struct fingerprint)))
         return false;
     for (uint64_t i = 0; i <= table->mask; i++) {
-        if (is_empty(table->keys[i]))
-            continue;
-        uint64_t at = find(&larger, table->keys[i]);
-        larger.keys[at] = table->keys[i];
-        if (table->values != NULL)
-            larger.values[at] = table->values[i];
+        const uint8_t *slot = table_slot(table, i);
+        if (!is_empty(table_key(slot)))
+            memcpy(find(&larger, table_key(slot)), slot, table->slot_size);
     }
     larger.count = table->count;
     table_close(table);
@@ -110,34 +104,27 @@ static bool grow(struct table *table)
     return true;
 }
 
-/* Where the key is now; UINT64_MAX when there is no memory. */
-static inline uint64_t put(struct table *table, struct fingerprint key, bool *is_new)
+void *table_put(struct table *table, struct fingerprint key, bool *is_new)
 {
-    if (is_empty(key))
-        key.high = 1; /* all zero means empty */
-    uint64_t at = find(table, key);
-    *is_new = is_empty(table->keys[at]);
+    key = as_kept(key);
+    uint8_t *slot = find(table, key);
+    *is_new = is_empty(table_key(slot));
     if (!*is_new)
-        return at;
+        return slot + sizeof key;
     if ((table->count + 1) * 3 > (table->mask + 1) * 2) {
         if (!grow(table))
-            return UINT64_MAX;
-        at = find(table, key);
+            return NULL;
+        slot = find(table, key);
     }
-    table->keys[at] = key;
+    memcpy(slot, &key, sizeof key);
     table->count++;
-    return at;
+    return slot + sizeof key;
 }
 
-uint32_t *table_put(struct table *table, struct fingerprint key, bool *is_new)
+const void *table_get(const struct table *table, struct fingerprint key)
 {
-    uint64_t at = put(table, key, is_new);
-    return at == UINT64_MAX ? NULL : &table->values[at];
-}
-
-bool table_add(struct table *table, struct fingerprint key, bool *is_new)
-{
-    return put(table, key, is_new) != UINT64_MAX;
+    const uint8_t *slot = find(table, as_kept(key));
+    return is_empty(table_key(slot)) ? NULL : slot + sizeof key;
 }
 
 /* Two independent keyed hashes. The keys are constants: runs are repeatable, and nobody attacks this table. */

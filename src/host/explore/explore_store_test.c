@@ -19,7 +19,7 @@ static void table_agrees_with_a_list(void **state)
     struct random random;
     random_seed(&random, 7);
     struct table table;
-    assert_true(table_open(&table, 16)); /* small, so that it grows */
+    assert_true(table_open(&table, 16, sizeof(uint32_t))); /* small, so that it grows */
     uint32_t count = 0;
     for (uint32_t round = 0; round < KEYS; round++) {
         /* Few bits, so that keys return; low words that collide; the key that means empty. */
@@ -48,10 +48,12 @@ static void set_knows_its_keys_and_has_no_values(void **state)
 {
     (void)state;
     struct table set;
-    assert_true(table_open_set(&set, 16));
+    assert_true(table_open(&set, 16, 0));
     for (uint64_t i = 0; i < 2 * KEYS; i++) {
         bool is_new;
-        assert_true(table_add(&set, (struct fingerprint){i % KEYS * 4, 2}, &is_new));
+        const struct fingerprint key = {i % KEYS * 4, 2};
+        assert_int_equal(table_get(&set, key) == NULL, i < KEYS);
+        assert_non_null(table_put(&set, key, &is_new));
         assert_int_equal(is_new, i < KEYS);
     }
     assert_int_equal(table_bytes(&set), (set.mask + 1) * sizeof(struct fingerprint));

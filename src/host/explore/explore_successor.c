@@ -49,18 +49,21 @@ static void fly(struct explorer *x, struct state *state, uint32_t message)
         explore_fail(x, "more messages are under way than the explorer keeps (120): explore fewer requests or timers");
         return;
     }
-    memmove(&state->flying[at + 1], &state->flying[at], (state->flying_count - at) * sizeof state->flying[0]);
-    state->flying[at] = message;
-    state->flying_count++;
+    for (; at < state->flying_count; at++) { /* too few for memmove */
+        uint32_t next = state->flying[at];
+        state->flying[at] = message;
+        message = next;
+    }
+    state->flying[state->flying_count++] = message;
 }
 
 static void land(struct state *state, uint32_t message)
 {
-    uint32_t at = 0;
-    while (state->flying[at] != message)
-        at++;
-    state->flying_count--;
-    memmove(&state->flying[at], &state->flying[at + 1], (state->flying_count - at) * sizeof state->flying[0]);
+    uint32_t count = --state->flying_count, gone = 0;
+    for (uint32_t at = 0; at < count; at++) {
+        gone |= state->flying[at] == message;
+        state->flying[at] = state->flying[at + gone];
+    }
 }
 
 /* What a member sends to itself is in its own memory; over a synchronous network all that is sent to who is down is
@@ -250,13 +253,6 @@ bool explore_successor(struct explorer *x, const struct state *from, uint32_t pl
 
 /* ---- what is enabled ---- */
 
-/* True when the member may take a message now. */
-static bool listens(const struct explorer *x, uint32_t id)
-{
-    const struct node *node = explore_node_image(x, id);
-    return node->up && (!x->config.synchronous || (node->batch_count == 0 && node->result_count == 0));
-}
-
 static bool flying_enabled(struct explorer *x, const struct state *state, const struct enabled *to)
 {
     for (uint32_t i = 0; i < state->flying_count; i++) {
@@ -266,7 +262,7 @@ static bool flying_enabled(struct explorer *x, const struct state *state, const 
         if (behind)
             continue;
         const struct kept_message *message = kept_message(x, id);
-        if (listens(x, state->nodes[message->to]) && !enabled_tell(to, message->to, INPUT_MESSAGE, id))
+        if (kept_node(x, state->nodes[message->to])->listens && !enabled_tell(to, message->to, INPUT_MESSAGE, id))
             return false;
         bool lost = state->used.losses < x->config.losses || swallowed(x, state, message);
         if (lost && !enabled_tell(to, message->to, INPUT_LOSS, id))
@@ -277,16 +273,22 @@ static bool flying_enabled(struct explorer *x, const struct state *state, const 
     return true;
 }
 
-static bool timers_enabled(struct explorer *x, const struct state *state, uint32_t place, const struct node *node,
-                           const struct enabled *to)
+/* A bit for each kind of timer whose budget is not used up. */
+static uint32_t timers_left(const struct explorer *x, const struct state *state)
 {
-    for (uint32_t i = 0; i < node->armed_count; i++) {
-        uint8_t kind = node->armed[i].kind;
+    uint32_t kinds = 0;
+    for (uint32_t kind = 0; kind < EXPLORE_TIMERS_MAX; kind++) {
         uint8_t limit = x->config.timers[kind];
-        bool may = limit == EXPLORE_UNLIMITED || state->used.timers[kind] < limit;
-        if (may && !enabled_tell(to, place, INPUT_TIMER, i))
-            return false;
+        kinds |= (uint32_t)(limit == EXPLORE_UNLIMITED || state->used.timers[kind] < limit) << kind;
     }
+    return kinds;
+}
+
+static bool timers_enabled(const struct node *node, uint32_t place, uint32_t kinds, const struct enabled *to)
+{
+    for (uint32_t i = 0; i < node->armed_count; i++)
+        if ((kinds >> node->armed[i].kind & 1) != 0 && !enabled_tell(to, place, INPUT_TIMER, i))
+            return false;
     return true;
 }
 
@@ -326,16 +328,19 @@ bool explore_local_enabled(struct explorer *x, const struct node *node, uint32_t
     return !node->checkpointing || enabled_tell(to, place, INPUT_CHECKPOINTED, 0);
 }
 
-static bool node_enabled(struct explorer *x, const struct state *state, uint32_t place, const struct enabled *to)
+static bool node_enabled(struct explorer *x, const struct state *state, uint32_t place, uint32_t timers,
+                         const struct enabled *to)
 {
+    const struct kept_node *kept = kept_node(x, state->nodes[place]);
     const struct node *node = explore_node_image(x, state->nodes[place]);
-    if (!node->up)
+    if (!kept->up)
         return !x->config.restarts || enabled_tell(to, place, INPUT_RESTART, 0);
-    if (!explore_local_enabled(x, node, place, to))
+    if (kept->busy && !explore_local_enabled(x, node, place, to))
         return false;
-    if (!listens(x, state->nodes[place]))
+    if (!kept->listens)
         return explore_crashes_enabled(x, state, place, to);
-    return explore_requests_enabled(x, state, place, to) && timers_enabled(x, state, place, node, to) &&
+    return explore_requests_enabled(x, state, place, to) &&
+           ((kept->timers & timers) == 0 || timers_enabled(node, place, timers, to)) &&
            explore_crashes_enabled(x, state, place, to);
 }
 
@@ -349,7 +354,8 @@ void explore_enabled(struct explorer *x, const struct state *state,
     }
     if (!flying_enabled(x, state, &to))
         return;
+    uint32_t timers = timers_left(x, state);
     for (uint32_t i = 0; i < x->config.nodes; i++)
-        if (!node_enabled(x, state, i, &to))
+        if (!node_enabled(x, state, i, timers, &to))
             return;
 }
