@@ -25,7 +25,8 @@ enum {
     FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
     CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
     LOOK_MS = 1000,
-    SPACING_LOGS_MAX = 4, /* each segment is an open file */
+    SPACING_LOGS_MAX = 4,
+    SPACING_SEGMENTS_MAX = 128, /* each is an open file */
     CROWDED_OPEN_MAX = 4,
     HURRY_BYTES_A_NUMBER = 4096,
     CUT_AGAIN_MS = 10000, /* the same in any case; or when the log could not be cut as far as was wished */
@@ -56,7 +57,10 @@ int64_t member_checkpoint_next_ns(const struct member *member)
 uint64_t member_checkpoint_spacing(const struct member *member)
 {
     uint64_t size = member->node->options->log_bytes, half = member->service->bytes_used(member->service_self) / 2;
-    return half <= size / 4 ? 0 : half < SPACING_LOGS_MAX * size ? half : SPACING_LOGS_MAX * size;
+    uint64_t most = SPACING_SEGMENTS_MAX * member->node->options->wal_segment_bytes;
+    if (most > SPACING_LOGS_MAX * size)
+        most = SPACING_LOGS_MAX * size;
+    return half <= size / 4 ? 0 : half < most ? half : most;
 }
 
 /* Is it time to say it again? */

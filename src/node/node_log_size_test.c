@@ -149,6 +149,10 @@ static void much_data_has_rarer_checkpoints(void **state)
         assert_true(add(machine));
         assert_in_range(spacing, wanted[i], wanted[i] + wanted[i] / 100);
     }
+    machine->options.log_bytes = 4 * LOG; /* each segment is an open file */
+    grow(machine, 20 * LOG);
+    assert_true(add(machine));
+    assert_int_equal(spacing, 128 * SEGMENT);
 }
 
 static bool checkpoints(const struct machine *machine)
