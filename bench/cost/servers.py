@@ -74,7 +74,7 @@ class Client:
             raise Failure(f"{line}: {answer}, not {wanted}")
 
     def is_saving(self) -> bool:
-        return "rdb_bgsave_in_progress:0" not in self.ask("INFO persistence")
+        return "_in_progress:1" in self.ask("INFO persistence")  # Redis' rewriting of its log too
 
 
 def wait_while(condition: Callable[[], bool], what: str) -> None:
