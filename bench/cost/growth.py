@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol, cast
 
-from .servers import Bench, Client, Failure, System
+from .servers import Bench, Client, Failure, System, wait_for_checkpoints
 
 LOADS = [("set", 1), ("set", 64), ("get", 64)]  # and their connections
 GROUPS = (0, 16, 100, 1024)  # beside default, as far as a cluster takes them
@@ -67,12 +67,17 @@ def more_keys(bench: Bench, system: System, least: System) -> None:
     for keys in sorted({1, max(most // 10, 1), max(most, 1)}):
         bench.say(f"growth: keys: {keys:,}")
         load(bench, system.port(), "fill", 16, keys, "-P", "512")
-        saving = Client(system.port()).is_saving()  # the checkpoint of ten million takes longer than all else here
-        rows.append([f"{keys:,}", *compare(bench, system, keys, least), f"{system.resident_mib():,.0f}",
-                     "yes" if saving else "no"])
+        wait_for_checkpoints(system)
+        rows.append([f"{keys:,}", *compare(bench, system, keys, least), f"{system.resident_mib():,.0f}"])
+    wait_for_checkpoints(system)
+    for port in system.ports:
+        Client(port).ask("BGSAVE")
+    during = compare(bench, system, most, least)
+    if Client(system.port()).is_saving():
+        rows.append([f"{most:,}, in a checkpoint", *during, f"{system.resident_mib():,.0f}"])
     bench.section("Growth: keys", f"{METHOD} Values have 100 bytes, and keys are drawn from all. MiB: resident memory "
-                  "of a node. Where a checkpoint was being written when the turns began, both clusters felt it: they "
-                  "share the disk.", ["keys", *HEAD, "MiB", "checkpoint"], rows)
+                  "of a node. A checkpoint is written by all nodes at once, and both clusters feel it: they share "
+                  "cores and disk.", ["keys", *HEAD, "MiB"], rows)
 
 
 def add_groups(port: int, count: int, goal: int) -> int:
@@ -170,7 +175,8 @@ def more_members(bench: Bench, kind: Kind) -> None:
                      f"{one.p50 / 1e3:.2f}", f"{(alone.p50 + trip + one.leader - alone.leader) / 1e3:.2f}"])
     bench.section("Growth: members",
                   "Microseconds of processor time for a SET under Raft, over 64 connections and over 1; and p50 in "
-                  "milliseconds over 1, where all share cores and disk. The last column is a model, not a "
+                  "milliseconds over 1, where all share cores and disk. Here and below nodes have `--poll-time 0`. "
+                  "The last column is a model, not a "
                   "measurement. On machines of their own the followers work at the same time, and each is to the "
                   "leader what a cluster of one is to its client. So a SET takes as long as there "
                   f"({alone.p50:.0f} µs), one more round trip ({trip:.0f} µs, a GET there), and the processor time "
