@@ -50,7 +50,7 @@ static const char *const usual[] = {
     "RPUSH %l a b c", "LPOP %l", "LRANGE %l 0 -1", "SADD %set a b c d e", "SPOP %set", "SRANDMEMBER %set", "HSET %h f v",
     "HGETALL %h", "LPUSH %s wrong", "GET", "SET %s", "NOSUCH %s", "PING", "OBJECT ENCODING %s", "PUBLISH news hello",
     "EVAL redis.log(redis.LOG_WARNING,KEYS[1])~redis.pcall('lpop',KEYS[1])~return~redis.call('incr',KEYS[1]) 1 %n",
-    "EVAL_RO return~redis.call('get',KEYS[1]) 1 %n", "MULTI;INCR %n;GET %n;EXEC",
+    "EVAL_RO return~redis.call('get',KEYS[1]) 1 %n", "MULTI;INCR %n;GET %n;EXEC", "SET %big ^",
 };
 static const char *const rare[] = {
     "SELECT 1", "SELECT 0", "SELECT 99;GET %s;SELECT 0", "HELLO 3", "HELLO 2", "RESET", "MULTI;SET %s m;NOSUCH;EXEC",
@@ -79,7 +79,8 @@ static void add_word(struct run *run, struct buffer *out, struct span word, uint
 {
     bool keyed = word.data[0] == '%' || word.data[0] == '&', is_long = word.data[0] == '^';
     const char *prefix = !keyed ? "" : prefixes[word.data[0] == '%' ? group : random_below(&run->random, GROUPS)];
-    size_t size = is_long ? 1 + random_below(&run->random, LONG_SIZE) : word.size - keyed;
+    size_t size = is_long ? 1 + random_below(&run->random, LONG_SIZE >> random_below(&run->random, 8))
+                          : word.size - keyed;
     front_print(out, "$%zu\r\n%s", strlen(prefix) + size, prefix);
     uint8_t *to = buffer_grow(out, size);
     for (size_t i = 0; i < size; i++)
@@ -143,7 +144,7 @@ static void begin(struct run *run, bool threads)
     ask(admin, "GROUP.CREATE b PROTOCOL paxos PREFIX b:", "+OK");
     ask(admin, "GROUP.CREATE c PROTOCOL raft PREFIX c:", "+OK");
     pass(2000);
-    ask(admin, "ACL SETUSER few on >word ~a:* ~b:* +@all -lpop maxrequest=2000;CONFIG SET notify-keyspace-events KEA",
+    ask(admin, "ACL SETUSER few on >word ~a:* ~b:* +@all -lpop maxrequest=1024;CONFIG SET notify-keyspace-events KEA",
         "+OK +OK");
 }
 
