@@ -109,6 +109,7 @@ struct crew_door {
     void (*run)(void *context, node_job *job, void *job_context, uint32_t count);
     /* Asked before; false: not this time. May be NULL. */
     bool (*pays)(void *context);
+    bool always; /* for one group too, which gains nothing: so that the laboratory sees it under every fault */
 };
 
 /* Sees every event, effect and step: traces, checkers and the event hash of the simulator. All may be NULL. */

@@ -359,7 +359,7 @@ void node_execute_ahead(struct node *node, struct member *const *members, uint32
     for (uint32_t i = 0; i < count; i++)
         if (effects_ahead(members[i]) > 0)
             delivering[wanted++] = members[i];
-    if (wanted < 2 || (crew->pays != NULL && !crew->pays(crew->context)))
+    if (wanted < (crew->always ? 1 : 2) || (crew->pays != NULL && !crew->pays(crew->context)))
         return;
     while (jobs < wanted && prepare(node, jobs, delivering[jobs]))
         jobs++;

@@ -456,7 +456,7 @@ static void turn_of_members(struct node *node)
         member_requests_turn(member);
         member_clients_turn(member);
         step_timeouts(member);
-        if (node->options->crew.run == NULL || node->awake->rest.next == NULL) {
+        if (node->options->crew.run == NULL || (node->awake->rest.next == NULL && !node->options->crew.always)) {
             step_turn(member);
             after_turn(member);
             continue;

@@ -219,8 +219,9 @@ static void options_fill(struct process *process)
     process->options.groups = process->specs;
     process->options.group_count = 1;
     process->options.groups_max = world->options.groups_max;
-    if (world->options.groups_max > 0 && process->id % 2 == 1) /* so members are compared with and without */
-        process->options.crew.run = run_backwards;
+    /* Only some, so that members are compared with and without. */
+    if (world->options.groups_max > 0 ? process->id % 2 == 1 : process->id == 1 && world->options.seed % 4 == 3)
+        process->options.crew = (struct crew_door){.run = run_backwards, .always = true};
     process->options.group_spare_bytes = NODE_WORKING_BYTES;
     process->options.disk = &process->disk.door;
     process->options.wal_segment_bytes = 64 << 10;
