@@ -39,14 +39,15 @@ function(lockstep_library name)
   add_library(lockstep::${arg_SHARED} ALIAS ${shared})
 
   # The archive is one object in which all other symbols are local: ours have no prefix and would collide with the
-  # program's.
+  # program's. It has machine code alone, which any compiler links.
   set(archive ${PROJECT_BINARY_DIR}/lib${name}.a)
   set(object ${PROJECT_BINARY_DIR}/lib${name}.o)
   list(TRANSFORM arg_MODULES REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
   list(TRANSFORM arg_PARTS REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE parts)
   add_custom_command(OUTPUT ${archive}
     COMMAND ${CMAKE_LINKER} -r -o ${object} --whole-archive ${archives} --no-whole-archive ${parts}
-    COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=lockstep_* ${object}
+    COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=lockstep_*
+      --remove-section=.gnu.lto_* --remove-section=.gnu.debuglto_* ${object}
     COMMAND ${CMAKE_COMMAND} -E rm -f ${archive}
     COMMAND ${CMAKE_AR} qc ${archive} ${object}
     COMMAND ${CMAKE_RANLIB} ${archive}

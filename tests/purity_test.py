@@ -67,7 +67,9 @@ class Object:
 
 def read_objects(archive):
     """The objects of an archive, or one object file, by nm."""
-    run = subprocess.run(["nm", "--format=sysv", archive], check=True, capture_output=True, text=True)
+    # Without a plugin: of objects for link-time optimisation too it shall read the machine code.
+    command = ["nm", "--plugin", os.devnull, "--format=sysv", archive]
+    run = subprocess.run(command, check=True, capture_output=True, text=True)
     objects = []
     for line in run.stdout.splitlines():
         heading = re.match(r"(?:Undefined symbols|Symbols) from (?:.*\[)?([^\]]+?)\]?:$", line)
