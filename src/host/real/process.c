@@ -60,8 +60,9 @@ void process_look(struct front_process *out)
     }
 }
 
-/* The log has some thirty files open, some 200 with gigabytes of data; peers two connections each at times. Where little
- * is allowed, half is kept, and never less than a node alone needs: without a descriptor for its log it would stop. */
+/* The log has some thirty files open, some 200 with gigabytes of data; peers two connections each at times. Where
+ * little is allowed, half is kept, and never less than a node alone needs: without a descriptor for its log it would
+ * stop. */
 enum { DESCRIPTORS_OWN_MIN = 96, DESCRIPTORS_OWN_MAX = 256 };
 
 static uint32_t descriptors_kept;
