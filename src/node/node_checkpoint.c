@@ -278,6 +278,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .sealed = spec_proven(member->spec),
                                              .part_size = effect->part.size}};
     state->began_position = wal_next_position(node->wal, member->spec->group);
+    state->data_bytes = member->service->bytes_used(member->service_self);
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
     good = good && member_tables_write(member, &state->piece);
@@ -301,12 +302,17 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     state->service_open = true;
 }
 
-/* A member keeps only so many entries behind its last checkpoint, and asks for the next at half of that. It would take
- * no more writes if this one went on at its leisure. */
+/* A member keeps only so many entries behind its last checkpoint, and asks for the next at half of that. It takes no
+ * more writes once the other half is used up too, so seven eighths of that are spread over the data. Hurrying no sooner
+ * matters, since clients feel it. */
 static bool is_behind(const struct member *member)
 {
-    uint64_t records = wal_next_position(member->node->wal, member->spec->group) - member->checkpointing.began_position;
-    return records > member->spec->tuning.log_entries_max / 8;
+    const struct checkpointing *state = &member->checkpointing;
+    uint64_t records = wal_next_position(member->node->wal, member->spec->group) - state->began_position;
+    uint64_t eighth = member->spec->tuning.log_entries_max / 16;
+    uint64_t done = state->added_bytes < state->data_bytes ? 6 * eighth * state->added_bytes / state->data_bytes
+                                                           : 6 * eighth;
+    return records > eighth + done && !state->finishing; /* reading back is fast, and is done on the loop */
 }
 
 /* Hands the writer what is laid out, in bounded pieces; true when nothing is left. */
@@ -318,6 +324,7 @@ static bool add_piece(struct member *member, int *error)
     size_t size = left < PIECE_BYTES ? left : PIECE_BYTES;
     *error = checkpoint_add(state->writer, (struct span){state->piece.data + state->piece_sent, size});
     state->piece_sent += size;
+    state->added_bytes += size;
     if (state->piece_sent < state->piece.size) return false;
     buffer_clear(&state->piece);
     state->piece_sent = 0;

@@ -167,7 +167,7 @@ static void a_checkpoint_hurries_before_its_member_has_too_many_entries(void **s
 {
     struct machine *machine = bench_machine(*state, 1);
     grow(machine, 8 * LOG);
-    for (uint32_t entries_max = 4096; entries_max >= 64; entries_max /= 64) {
+    for (uint32_t entries_max = 4096; entries_max >= 256; entries_max /= 16) {
         machine->spec.tuning.log_entries_max = entries_max;
         node_checkpoint_ask(machine->node, BENCH_GROUP);
         uint32_t entries = 0;
@@ -175,7 +175,7 @@ static void a_checkpoint_hurries_before_its_member_has_too_many_entries(void **s
             assert_true(add(machine));
             entries++;
         } while (checkpoints(machine));
-        assert_in_range(entries, entries_max == 64 ? 8 : 128, entries_max / 2);
+        assert_in_range(entries, entries_max == 256 ? 96 : 129, entries_max / 2);
     }
 }
 

@@ -105,7 +105,8 @@ struct checkpointing {
     struct checkpoint_head head;
     struct buffer piece;
     size_t piece_sent;
-    uint64_t began_position; /* of the log */
+    uint64_t began_position;          /* of the log */
+    uint64_t data_bytes, added_bytes; /* of the service then; of the file so far */
     bool service_open, service_done, finishing;
     int64_t next_piece_ns; /* pieces keep a distance, so that commands and the other processes get their time */
 };
