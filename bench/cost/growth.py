@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol, cast
 
-from .servers import Bench, Client, Failure, System, wait_for_checkpoints
+from .servers import Bench, Client, Failure, System, processor_us, wait_for_checkpoints
 
 LOADS = [("set", 1), ("set", 64), ("get", 64)]  # and their connections
 GROUPS = (0, 16, 100, 1024)  # beside default, as far as a cluster takes them
@@ -137,11 +137,6 @@ class Cost(NamedTuple):
     p50: float
     leader: float
     followers: float  # together
-
-
-def processor_us(pid: int) -> float:
-    """By the clock that clock_getcpuclockid(3) names: /proc counts in ticks, which are too coarse."""
-    return time.clock_gettime(~pid << 3 | 2) * 1e6
 
 
 def cost(bench: Bench, system: Cluster, connections: int) -> Cost:

@@ -77,6 +77,11 @@ class Client:
         return "_in_progress:1" in self.ask("INFO persistence")  # Redis' rewriting of its log too
 
 
+def processor_us(pid: int) -> float:
+    """By the clock that clock_getcpuclockid(3) names: /proc counts in ticks, which are too coarse."""
+    return time.clock_gettime(~pid << 3 | 2) * 1e6
+
+
 def wait_while(condition: Callable[[], bool], what: str) -> None:
     deadline = time.monotonic() + PATIENCE_S
     while condition():
