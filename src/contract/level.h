@@ -14,6 +14,7 @@
  *   4   a group has a successor with other members; users and their rights are replicated; markers for backups
  *   5   topics; nodes tell each other which failure detector they live by
  *   6   transactions over several groups and with outside participants; ONCE; locks; idle groups rest
+ *   7   the memory and the work of commands are bounded alike on all members; ONCE covers several groups
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -28,7 +29,8 @@ enum {
     LEVEL_TOPICS = 5,
     LEVEL_TRANSACTIONS = 6,
     LEVEL_RESTS = 6,
-    LEVEL_NEWEST = 6,
+    LEVEL_BOUNDS = 7,
+    LEVEL_NEWEST = 7,
 };
 
 #endif

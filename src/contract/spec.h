@@ -65,7 +65,8 @@ struct group_spec {
     const struct service *service;
     uint64_t hash_key[2]; /* of the service's hash tables; the same on all members */
     struct tuning tuning;
-    uint32_t ablations; /* enum ablation */
+    uint32_t ablations;      /* enum ablation */
+    uint32_t safeguards_off; /* a bit for each enum safeguard (safeguard.h) */
 };
 
 /* Fills in the tuning of production. */

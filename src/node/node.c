@@ -118,7 +118,8 @@ static int check_options(const struct node_options *options, char *why, size_t w
     for (uint32_t i = 0; i < options->group_count; i++) {
         int error = spec_check(&options->groups[i], why, why_size);
         if (error < 0) return error;
-        if ((options->groups[i].ablations | options->succession_ablations) != 0 && !options->allow_ablations) {
+        uint32_t off = options->groups[i].ablations | options->groups[i].safeguards_off | options->succession_ablations;
+        if (off != 0 && !options->allow_ablations) {
             snprintf(why, why_size, "rules can be switched off in the laboratory only");
             return ERROR_INVALID;
         }

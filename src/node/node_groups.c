@@ -121,7 +121,8 @@ static void fill_spec(const struct node *node, struct home *home)
         .service = service_find(group->service),
         .hash_key = {hash_mix(first->hash_key[0], group->number), hash_mix(first->hash_key[1], group->number)},
         .tuning = first->tuning,
-        .ablations = first->ablations & TX_ABLATIONS};
+        .ablations = first->ablations & TX_ABLATIONS,
+        .safeguards_off = first->safeguards_off};
     if (node_learns_directory(node)) node_learn_spec(node, group, &home->spec);
 }
 

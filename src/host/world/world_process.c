@@ -203,6 +203,7 @@ static void options_fill(struct process *process)
         .hash_key = {0x6c6f636b73746570, 0x776f726c64},
         .tuning = world->tuning,
         .ablations = world->options.ablations,
+        .safeguards_off = world->options.safeguards_off,
     };
     if (process_is_gateway(process))
         make_gateway(process);

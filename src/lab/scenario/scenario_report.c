@@ -50,10 +50,7 @@ void stage_tell_breaks(const struct stage *stage)
     const struct world_options *options = &stage->world_options;
     struct mutant mutant;
     for (uint32_t place = 0; mutant_at(options->protocol, place, &mutant); place++) {
-        struct world_options alone = {0};
-        mutant_apply(&mutant, &alone);
-        if (((options->ablations & alone.ablations) | (options->gateway_ablations & alone.gateway_ablations) |
-             (options->succession_ablations & alone.succession_ablations)) != 0)
+        if (mutant_is_applied(&mutant, options))
             stage_narrate(stage, TRACE_PRINTED "broken on purpose: ", mutant.rule);
     }
 }

@@ -62,10 +62,7 @@ static void write_breaks(FILE *out, const struct world_options *options)
     bool any = false;
     struct mutant mutant;
     for (uint32_t place = 0; mutant_at(options->protocol, place, &mutant); place++) {
-        struct world_options alone = {0};
-        mutant_apply(&mutant, &alone);
-        if (((options->ablations & alone.ablations) | (options->gateway_ablations & alone.gateway_ablations) |
-             (options->succession_ablations & alone.succession_ablations)) == 0)
+        if (!mutant_is_applied(&mutant, options))
             continue;
         fprintf(out, "%s\"%s\"", any ? ", " : ",\n    breaks = { ", mutant.rule);
         any = true;

@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "base/time.h"
+#include "contract/safeguard.h"
 #include "lab/exhibit/exhibit.h"
 #include "node/node.h"
 #include "protocol/replica/voter.h"
@@ -42,6 +43,20 @@ static const struct mutant node_rules[] = {
     {"succession", "ends-alone", SUCCESSION_ENDS_ALONE},
 };
 enum { NODE_RULE_COUNT = sizeof node_rules / sizeof node_rules[0] };
+
+static const struct mutant safeguards[] = {
+#define SAFEGUARD(name, owner, rule) {owner, rule, UINT32_C(1) << SAFEGUARD_##name},
+#include "contract/safeguards.def"
+#undef SAFEGUARD
+};
+
+static bool is_safeguard(const struct mutant *mutant)
+{
+    for (uint32_t i = 0; i < SAFEGUARD_COUNT; i++)
+        if (strcmp(mutant->owner, safeguards[i].owner) == 0 && strcmp(mutant->rule, safeguards[i].rule) == 0)
+            return true;
+    return false;
+}
 
 static bool has_gateways(const struct protocol *protocol)
 {
@@ -96,7 +111,12 @@ bool mutant_at(const struct protocol *protocol, uint32_t place, struct mutant *o
         *out = node_rules[i];
         return true;
     }
-    return has_gateways(protocol) && voter_rule(place - own, out);
+    if (!has_gateways(protocol))
+        return false;
+    if (place - own >= SAFEGUARD_COUNT)
+        return voter_rule(place - own - SAFEGUARD_COUNT, out);
+    *out = safeguards[place - own];
+    return true;
 }
 
 static bool of_voter(const struct mutant *mutant)
@@ -106,7 +126,9 @@ static bool of_voter(const struct mutant *mutant)
 
 void mutant_apply(const struct mutant *mutant, struct world_options *world)
 {
-    if (of_voter(mutant))
+    if (is_safeguard(mutant))
+        world->safeguards_off |= mutant->ablation;
+    else if (of_voter(mutant))
         world->gateway_ablations |= mutant->ablation;
     else if (of_succession(mutant))
         world->succession_ablations |= mutant->ablation;
@@ -114,6 +136,15 @@ void mutant_apply(const struct mutant *mutant, struct world_options *world)
         world->ablations |= mutant->ablation;
     if (of_speech(mutant))
         world->service = &desk_service;
+}
+
+bool mutant_is_applied(const struct mutant *mutant, const struct world_options *world)
+{
+    struct world_options alone = {0};
+    mutant_apply(mutant, &alone);
+    return ((world->ablations & alone.ablations) | (world->gateway_ablations & alone.gateway_ablations) |
+            (world->succession_ablations & alone.succession_ablations) |
+            (world->safeguards_off & alone.safeguards_off)) != 0;
 }
 
 bool mutant_find(const struct protocol *protocol, const char *name, struct mutant *out)

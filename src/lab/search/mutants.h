@@ -26,10 +26,11 @@ struct mutant {
 };
 
 /* The place-th rule that a group with this protocol can do without: the protocol's own in the order of its table, then
- * node's, then the voter's where there may be gateways. False when there are no more. */
+ * node's, then the safeguards and the voter's where there may be gateways. False when there are no more. */
 bool mutant_at(const struct protocol *protocol, uint32_t place, struct mutant *out);
 /* Switches it off in a world. */
 void mutant_apply(const struct mutant *mutant, struct world_options *world);
+bool mutant_is_applied(const struct mutant *mutant, const struct world_options *world);
 /* Finds "vote-not-stored", "raft:vote-not-stored" or "node:ack-before-sync". */
 bool mutant_find(const struct protocol *protocol, const char *name, struct mutant *out);
 
