@@ -229,6 +229,9 @@ struct node_options {
     struct heap *(*sparse_region_make)(size_t size);
     void (*region_free)(struct heap *heap);
     uint64_t regions_bytes_max; /* address space that the data of the further groups share; 0: there is enough */
+    /* What the process may use in all: half is for the groups' data, a quarter for clients' requests and answers, and
+     * the rest for the program, its scripts and the copies that a checkpoint keeps. 0: there is no limit. */
+    uint64_t memory_bytes;
     bool allow_ablations;       /* the laboratory */
     uint32_t succession_ablations;
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */

@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/heap_system.h"
+#include "base/memory_limit.h"
 #include "base/panic.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
@@ -372,6 +373,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->sparse_region_make = host_make_sparse_heap;
     node->group_spare_bytes = HOST_GROUP_SPARE_BYTES;
     node->region_free = heap_destroy_system;
+    node->memory_bytes = memory_limit();
     bound_memory(node);
     node->crew = host_crew_door(host);
     node->now_ns = host->progress_told_ns = clock_monotone_ns();

@@ -170,7 +170,7 @@ struct world_options {
      * watcher is told of members as they were when their node started, and must not look into them. */
     uint32_t founders;
     uint32_t succession_ablations;
-    uint32_t safeguards_off; /* contract/safeguard.h; at members and gateways */
+    uint32_t safeguards_off;         /* contract/safeguard.h; at members and gateways */
     const struct detector *detector; /* that the nodes live by (node_options.detector) */
     uint32_t groups_max;             /* that a test may create, of the same protocol, where the service is kv+groups */
     uint32_t client_count;
