@@ -48,9 +48,9 @@ up: build
 test: setup-test
 	@cmake --preset dev >/dev/null
 	@cmake --build --preset dev
-	@ctest --preset dev -j 2 -LE 'scripts|fuzz|host_real'
+	@ctest --preset dev -j 2 -LE 'scripts|host_real'
 	@ctest --preset dev -L host_real
-	@ctest --preset dev -j 2 -L 'scripts|fuzz'
+	@ctest --preset dev -j 2 -L scripts
 
 lint: setup-lint
 	@tools/lint $(ARGS)

@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long unsanitized
 # A campaign that is run in parts, one after another or side by side, has the report of one that is run whole.
 set -eu
 program=${LOCKSTEP_PROGRAM:-build/lockstep}

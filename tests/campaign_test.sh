@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes unsanitized timeout=2400
 # The campaigns that the README and the cards promise: no violation under the faults that each protocol claims.
 # CAMPAIGN_SEEDS bounds Raft's and Paxos' (500); longer ones are run by hand.
 set -eu

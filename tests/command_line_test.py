@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: quick
 """What comes from the tables of options is right everywhere: --help, the manual page, completion in the shells that
 are here.
 usage: command_line_test.py"""

@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: quick computes
 """Checks that docs/commands.md is what tools/gen_commands.py makes of the command table, and that a change would be
 noticed. usage: commands_doc_test.py"""
 import os

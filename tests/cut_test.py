@@ -1,4 +1,7 @@
 #!/usr/bin/python3
+# test: long --protocol raft
+# test: long --protocol paxos
+# test: long --protocol pbft
 """Nodes are cut off from each other, and take part again as soon as the network is whole.
 
 Real nodes under clients, in network namespaces with a switch between them that drops packets (cut_network.py). Who is

@@ -1,4 +1,7 @@
 #!/usr/bin/python3
+# test: long --protocol raft
+# test: long --protocol paxos
+# test: long --protocol pbft
 """Missing and damaged files of a data directory, with real nodes.
 
 One of a cluster is repaired from the others by itself. One that is alone loses nothing that another file can tell; else

@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes unsanitized timeout=2400
 # One seed, one run: the hash of all events of a run is the same in a fresh process, with any number of workers, and
 # from builds of gcc and clang with and without optimisation.
 set -eu

@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes unsanitized timeout=2400
 # `lockstep explore` from outside: what it prints, its exit status, its errors, and that each rule that concerns a small
 # configuration is found when it is switched off.
 set -eu

@@ -1,4 +1,6 @@
 #!/usr/bin/python3
+# test: long computes unsanitized timeout=2400 --build
+# test: long unsanitized after=fuzz_test_build timeout=900
 """Runs each fuzz target for FUZZ_SECONDS (60) on its checked-in corpus, two at a time, and the canary, which must be
 found. The targets are built by clang into a folder of their own; new inputs are kept there, not in the source.
 

@@ -1,4 +1,6 @@
 #!/usr/bin/python3
+# test: quick computes timeout=900
+# test: quick computes timeout=900 --self-test
 """Checks that every header compiles alone: include/ as strict C99 and as C++17, src/ as C17.
 
 A header that compiles only after another one makes the order of includes matter. The public ones are for users'

@@ -1,4 +1,6 @@
 #!/usr/bin/python3
+# test: quick computes
+# test: quick computes --self-test
 """Checks that every file under src/ includes only what stands on its own floor or below.
 
 usage: layout_test.py [--self-test]

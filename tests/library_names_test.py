@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: quick computes
 """Checks that a program which embeds a node is told of fields of its options, never of a command line that it has not.
 
 What runs under the library names options as people type them, and library_options.c says which field each one is. This

@@ -1,3 +1,4 @@
+# test: long unsanitized
 """Each limit of clients and users, with ten times what it allows, at a node whose address space is capped."""
 import contextlib
 import pathlib

@@ -1,4 +1,6 @@
 #!/usr/bin/python3
+# test: long unsanitized timeout=900
+# test: long unsanitized --self-test
 """Runs the commands of README.md and docs/ as they stand. CONTRIBUTING.md, "Write a page", says how they are written.
 
 usage: manual_commands_test.py [--self-test | PAGE...]

@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: quick computes
 """Checks that the pages' links, anchors and paths lead somewhere, that README.md lists every page, and that every page
 that code, messages or tests name is there. usage: manual_links_test.py"""
 import re

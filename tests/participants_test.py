@@ -1,3 +1,4 @@
+# test: long needs=lockstep_postgresql
 """Outside participants, with Debian's PostgreSQL and the module of examples/: what docs/participants.md promises."""
 import os
 import socket

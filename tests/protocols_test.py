@@ -1,4 +1,6 @@
 #!/usr/bin/python3
+# test: quick computes
+# test: quick computes --self-test
 """Checks that every protocol has all that belongs to one, and says what is missing and where it goes.
 
 usage: protocols_test.py [--self-test]

@@ -1,4 +1,6 @@
 #!/usr/bin/python3
+# test: quick computes unsanitized
+# test: quick computes unsanitized --self-test
 """Checks by their symbols that the cores are pure.
 
 A protocol, a service or a station may call only what cannot reach the world outside it: the functions of memory and

@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: long
 """Compares lockstep with a real redis-server, answer by answer.
 
     redis_compare.py [LOCKSTEP] [--seed N] [--steps N]    starts both servers itself

@@ -1,4 +1,7 @@
 #!/usr/bin/python3
+# test: long --protocol raft
+# test: long --protocol paxos
+# test: long --protocol pbft
 """Nodes are killed and started again, and go on at once.
 
 Real nodes under clients: all are killed at one moment, or the one that leads, or one comes back with an empty disk;

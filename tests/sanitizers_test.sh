@@ -1,4 +1,6 @@
 #!/bin/sh
+# test: long computes unsanitized timeout=2400 --build
+# test: long unsanitized after=sanitizers_test_build timeout=1500
 # The unit tests once more, and a short campaign, under the address and undefined-behaviour sanitizers: a build of its
 # own, without the tests that are scripts.
 #

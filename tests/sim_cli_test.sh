@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes unsanitized timeout=2400
 # `lockstep sim` from outside: its last line, its exit status, its errors, its replays, its trace.
 set -eu
 

@@ -1,4 +1,8 @@
 #!/usr/bin/python3
+# test: long computes timeout=2400 --build
+# test: long after=upgrade_test_build timeout=900 --protocol raft
+# test: long after=upgrade_test_build timeout=900 --protocol paxos
+# test: long after=upgrade_test_build timeout=900 --protocol pbft
 """A cluster is upgraded node by node, under load, from the first release to this program.
 
 The release is built from the repository's own history, into the build folder, where it stays for the next run. A

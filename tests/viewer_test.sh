@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long unsanitized alone
 # The page of --html in a headless chromium, with more than a hundred thousand events, and with a broken property.
 #
 # playwright-core (tests/viewer/package.json and its lock file) is installed into the build directory at the first run.

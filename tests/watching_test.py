@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: long unsanitized
 """Probes, metrics, `doctor` and `top` on real nodes: each trouble is provoked, and must be named."""
 import concurrent.futures
 import contextlib
