@@ -77,6 +77,11 @@ static bool reaches(void *context, const struct ticket *ticket)
     return (((struct fuzz *)context)->index + ticket->index) % 8 != 0;
 }
 
+static bool watches(void *context, uint32_t node)
+{
+    return spec_member_place(&((struct fuzz *)context)->spec, node) >= 0;
+}
+
 static bool listens(void *context, struct asker_id *out)
 {
     (void)context, (void)out;
@@ -250,7 +255,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buffer_init(&fuzz.reply, heap_init(regions + 19 * HEAP_SIZE, 16 * HEAP_SIZE));
     buffer_init(&fuzz.checkpoint, fuzz.other);
     struct span rest = span_of(data + 1, size - 1);
-    const struct voice voice = {&fuzz, hold, reply_later, listens, NULL, call, reaches};
+    const struct voice voice = {&fuzz, hold, reply_later, listens, NULL, call, reaches, watches};
     fuzz.voice = data[0] == 'V' ? &voice : NULL;
     if (data[0] == 'C' || data[0] == 'G' || data[0] == 'T' || data[0] == 'V')
         commands(&fuzz, rest, data[0] == 'T' || data[0] == 'V');

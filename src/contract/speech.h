@@ -58,6 +58,9 @@ struct voice {
     /* False: nobody waits under that ticket, or its node is in doubt; a reply might be lost. NEWS_VIEW ends a doubt.
      * Only the nodes of a service that speaks on demand are ever in doubt. */
     bool (*reaches)(void *context, const struct ticket *ticket);
+    /* Whether NEWS_VIEW will tell when that node ends or restarts. It does for members and, from LEVEL_BOUNDS on, for
+     * nodes that have a seat without a vote. It never does for a gateway. */
+    bool (*watches)(void *context, uint32_t node);
 };
 
 struct view_member {

@@ -7,6 +7,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "contract/safeguard.h"
 #include "node/succession/succession.h"
 
 enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
@@ -46,6 +47,14 @@ bool node_speaks(const struct node *node, uint32_t group)
     return member != NULL && may_speak(member);
 }
 
+static bool watches(void *context, uint32_t node)
+{
+    const struct member *member = context;
+    if (member_level(member) < LEVEL_BOUNDS || safeguard_is_off(member->spec, SAFEGUARD_LEARNERS_WATCHED))
+        return spec_member_place(member->spec, node) >= 0;
+    return member_seats(member, node);
+}
+
 void member_speech_init(struct member *member)
 {
     struct heap *heap = member->node->heap;
@@ -53,7 +62,8 @@ void member_speech_init(struct member *member)
         .ledger = {.heap = heap},
         .ties = {.heap = heap},
         .replies = {.heap = heap},
-        .voice = {member, member_hold, member_reply_later, member_listen, member_push, member_call, member_reaches},
+        .voice = {member, member_hold, member_reply_later, member_listen, member_push, member_call, member_reaches,
+                  watches},
     };
 }
 

@@ -34,6 +34,11 @@ static inline bool kv_waiters_reaches(void *context, const struct ticket *ticket
     return ticket->asker.connection != clients->doubted;
 }
 
+static inline bool kv_waiters_watches(void *context, uint32_t node)
+{
+    return spec_member_place(&((struct kv_waiters *)context)->test->spec, node) >= 0;
+}
+
 static inline bool kv_waiters_reply(void *context, const struct ticket *ticket, struct span value)
 {
     char *answer = ((struct kv_waiters *)context)->answers[ticket->asker.connection];
@@ -53,7 +58,8 @@ static inline void kv_waiters_join(struct kv_waiters *clients, struct kv_test *t
         .voice = {.context = clients,
                   .hold = kv_waiters_hold,
                   .reply = kv_waiters_reply,
-                  .reaches = kv_waiters_reaches},
+                  .reaches = kv_waiters_reaches,
+                  .watches = kv_waiters_watches},
     };
     test->voice = &clients->voice;
 }
