@@ -36,7 +36,7 @@ def self_test(root):
 
     for folder in ("tools", "tests"):
         (root / folder).mkdir()
-    for name in ("tools/lint", ".clang-format", ".flake8", ".gitignore"):
+    for name in ("tools/lint", ".clang-format", ".clang-tidy", ".flake8", ".gitignore"):
         shutil.copy(SOURCE / name, root / name)
     write({"old.c": OLD, "old.py": "import os\n"})
     assert "skipped" in lint(77)
@@ -55,6 +55,14 @@ def self_test(root):
     lint(0, "--since", "HEAD", "--fix")
     assert (root / "moved.c").read_text() == OLD + "int c;\n"
     assert (root / "new one.h").read_text() == "int d;\n\n" + TABLES + "int e;\n"
+
+    leak = "#include <stdlib.h>\n\nint leak(void)\n{\n    return malloc(1) != NULL;\n}\n"
+    write({"leak.c": leak, "older.c": leak})
+    git("add", "older.c")
+    git("commit", "-m", "older", "older.c")
+    write({"older.c": leak + "\nint more;\n"})
+    said = lint(1, "--since", "HEAD")
+    assert "leak.c:5" in said and "unix.Malloc" in said and "older.c" not in said, said
 
     untyped = "#!/usr/bin/python3\ndef same(x):\n    return x\n"
     write({"tests/a.py": "import os\n", "tests/b.py": untyped, "tools/c": untyped, "tools/d": "#!/bin/sh\nls $1\n"})
