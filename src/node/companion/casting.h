@@ -11,7 +11,7 @@
 /* Ops of the commands in its bundles. */
 enum cast_op {
     CAST_MESSAGE = 1, /* channel, message */
-    CAST_TALLY,       /* u64 number of a view, u64 tally at its beginning */
+    CAST_TALLY,       /* u64 number of a view, u64 count at its beginning; then, not from older builds, u64 digest */
 };
 
 /* A bundle of messages that waits for the member, or for its delivery. */
@@ -24,6 +24,12 @@ struct post {
     int64_t taken_ns;     /* 0: no turn has seen it, and it may grow */
 };
 
+/* Of the bundles of messages that were delivered in all views so far, as far as this node knows. */
+struct tally {
+    uint64_t count;
+    uint64_t digest; /* of which ones: a node that is cut off may deliver as many as the others, but different ones */
+};
+
 struct casting {
     struct companion companion; /* first: its `interpret` gets this */
     uint64_t changes_seen, topic_count;
@@ -32,8 +38,7 @@ struct casting {
     bool given_back; /* the request of this step */
     bool may_post;   /* the member got room only at the end of the turn */
 
-    /* Bundles of messages that were delivered in all views so far, as far as this node knows. */
-    uint64_t tally, tally_at_view;
+    struct tally tally, tally_at_view;
     bool tally_due; /* newcomers wait to hear it */
     bool doubts;    /* this node is one */
     bool had_view;

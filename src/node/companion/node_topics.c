@@ -5,6 +5,8 @@
  * after the other, or it was only slow for a moment. So all count the bundles that they deliver, and those with a past
  * say their *tally* first thing in a view with newcomers. A newcomer doubts until it hears one, and has missed
  * something if that is not its own, or if anything else comes first. */
+#include "base/hash.h"
+#include "contract/safeguard.h"
 #include "node/companion/casting.h"
 #include "protocol/cast/synchrony.h"
 
@@ -44,6 +46,8 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
 static void tell_missed(struct casting *self)
 {
     const struct node *node = self->companion.node;
+    if (safeguard_is_off(node->members[0]->spec, SAFEGUARD_TOPIC_GAP_TOLD))
+        return;
     for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
         if (door->topics != NULL)
             door->topics->missed(door->context);
@@ -53,7 +57,7 @@ static void tell_missed(struct casting *self)
 static void give_up_doubt(struct casting *self)
 {
     self->doubts = false;
-    self->tally += self->companion.life;
+    self->tally.count += self->companion.life;
     tell_missed(self);
 }
 
@@ -88,7 +92,7 @@ static void install(struct casting *self, const struct effect_view *view)
         give_up_doubt(self);
     if (!goes_on)
         posts_lost(self);
-    self->tally_at_view = self->tally = together > 0 ? self->tally : 0;
+    self->tally_at_view = self->tally = together > 0 ? self->tally : (struct tally){0};
     self->doubts = !goes_on && together > 0;
     self->tally_due = goes_on && together < view->member_count;
     self->had_view = true;
@@ -99,13 +103,16 @@ static void install(struct casting *self, const struct effect_view *view)
 
 static void hear_tally(struct casting *self, const struct command *command)
 {
-    struct span rest = command->arguments, both;
+    struct span rest = command->arguments, both, digest;
     if (!self->doubts || !argument_next(&rest, &both) || both.size != 16 || load_u64(both.data) != self->view.number)
         return;
     self->doubts = false;
-    if (self->tally != load_u64(both.data + 8))
+    struct tally told = {load_u64(both.data + 8), self->tally.digest};
+    if (argument_next(&rest, &digest) && digest.size == 8)
+        told.digest = load_u64(digest.data);
+    if (told.count != self->tally.count || told.digest != self->tally.digest)
         tell_missed(self);
-    self->tally = load_u64(both.data + 8);
+    self->tally = told;
 }
 
 static void deliver(struct casting *self, struct span bytes)
@@ -122,7 +129,8 @@ static void deliver(struct casting *self, struct span bytes)
     }
     if (self->doubts)
         give_up_doubt(self);
-    self->tally++;
+    self->tally.count++;
+    self->tally.digest += hash_mix(hash_mix(bundle.node, bundle.incarnation), bundle.first_number);
     for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
         for (rest = bundle.commands; door->topics != NULL && command_next(&rest, &command);)
             if (command.op == CAST_MESSAGE && command.flags == 0 && command.argc == 2)
@@ -182,11 +190,13 @@ bool casting_hand_in(struct casting *self, struct buffer *bundle, uint32_t count
 static void say_tally(struct casting *self)
 {
     struct buffer bundle = node_buffer_take(self->companion.node);
-    uint8_t both[16];
+    uint8_t both[16], digest[8];
     store_u64(both, self->view.number);
-    store_u64(both + 8, self->tally_at_view);
-    size_t at = bundle_begin(&bundle) ? command_begin(&bundle, CAST_TALLY, 0, 1) : SIZE_MAX;
+    store_u64(both + 8, self->tally_at_view.count);
+    store_u64(digest, self->tally_at_view.digest);
+    size_t at = bundle_begin(&bundle) ? command_begin(&bundle, CAST_TALLY, 0, 2) : SIZE_MAX;
     if (at != SIZE_MAX && command_argument(&bundle, span_of(both, sizeof both)) &&
+        command_argument(&bundle, span_of(digest, sizeof digest)) &&
         synchrony_has_room(self->companion.core, bundle.size)) {
         command_end(&bundle, at);
         self->tally_due = !casting_hand_in(self, &bundle, 1, MANNER_RELIABLE);
@@ -238,7 +248,7 @@ static void renew(struct casting *self, uint64_t circle)
     }
     self->had_view &= self->topic_count > 0;
     self->doubts = self->tally_due = false;
-    self->tally = 0;
+    self->tally = (struct tally){0};
     self->view = (struct view_now){0};
     if (self->had_view)
         tell_missed(self);

@@ -1,5 +1,7 @@
 /* A member of virtual synchrony (synchrony.h): how it is made, and what each event is to it. */
 #include "base/panic.h"
+#include "base/time.h"
+#include "contract/safeguard.h"
 #include "protocol/cast/synchrony_member.h"
 
 enum { TIMER_TICK, WINDOW_MIN = 4, REQUEST_BYTES_LEAST = 4 << 10, REQUEST_BYTES_MOST = 256 << 10 };
@@ -270,7 +272,20 @@ static void tick(struct synchrony *self, int64_t now_ns, struct effects *out)
     self->state_due = all_places(self);
     self->attempt.due = self->attempt.next.members;
     self->looks_due = true;
+    self->tick_ns = now_ns;
+    self->lenient_ticks -= self->lenient_ticks > 0;
     effect_arm(out, 0, TIMER_TICK, 0, now_ns + self->spec->tuning.heartbeat_ns);
+}
+
+/* If the next tick is overdue by half a timeout, this process has not run for that long. Less than a millisecond never
+ * counts, since the explorer's steps take a nanosecond each and its timers have no real durations. */
+static void notice_standstill(struct synchrony *self, int64_t now_ns)
+{
+    const struct tuning *tuning = &self->spec->tuning;
+    int64_t overdue_ns = now_ns - self->tick_ns - tuning->heartbeat_ns;
+    if (overdue_ns > tuning->election_timeout_ns / 2 && overdue_ns > NS_PER_MS && self->lenient_ticks == 0 &&
+        self->view.number != 0 && !safeguard_is_off(self->spec, SAFEGUARD_SLEEPER_WAITS))
+        self->lenient_ticks = 1 + (uint32_t)detector_allowance(self->spec);
 }
 
 static void turn(struct synchrony *self, int64_t now_ns, struct effects *out)
@@ -299,6 +314,7 @@ void synchrony_step(void *state, const struct event *event, struct effects *out)
         self->time_ns = event->wall_ns;
     detector_of(self->spec->protocol)->step(self->detector, event, out);
     self->looks_due |= detector_owns(event);
+    notice_standstill(self, event->now_ns);
     switch (event->kind) {
     case EVENT_START:
         self->peers[self->place] = (struct synchrony_peer){

@@ -8,6 +8,7 @@
  * member that holds more was left out of that attempt, and joins anew. The view that was to follow it is not taken
  * again: nobody here has installed it, so nothing safe was delivered while it lasted. */
 #include "base/hash.h"
+#include "contract/safeguard.h"
 #include "protocol/cast/synchrony_member.h"
 
 /* Is that view, or attempt, no longer what it should be? Newcomers do not spoil an attempt: they get the next. */
@@ -22,13 +23,38 @@ static bool is_outdated(const struct synchrony *self, const struct synchrony_vie
     return false;
 }
 
+/* A member of a working view follows a newcomer because that one wishes for the member's whole company, and FLUSH does
+ * not say who is in the attempt. So an attempt that began with a smaller wish must not collect the member's report
+ * now: it would install a view without the rest of that company. */
+static bool leaves_company_behind(const struct synchrony *self, uint32_t wish)
+{
+    const struct synchrony_attempt *attempt = &self->attempt;
+    uint32_t companies = 0;
+    for (uint32_t rest = attempt->next.members, place; places_take(&rest, &place);)
+        companies |= self->peers[place].word.company;
+    return !attempt->decided && (companies & wish & ~attempt->next.members) != 0 &&
+           !safeguard_is_off(self->spec, SAFEGUARD_WHOLE_COMPANY);
+}
+
 static bool needs_attempt(const struct synchrony *self, uint32_t wish)
 {
     if (self->attempt.next.number != 0)
-        return is_outdated(self, &self->attempt.next, wish);
+        return is_outdated(self, &self->attempt.next, wish) || leaves_company_behind(self, wish);
     if (self->view.number == 0) /* those that start together need not begin apart */
         return wish == all_places(self) || self->ticks >= TICKS_TO_MEET;
     return wish != self->view.members || self->cut_wanted || is_outdated(self, &self->view, wish);
+}
+
+/* After this process has stood still, suspicions between it and another member are probably its own fault. So for one
+ * timeout it leaves out nobody who is still connected and in the view. By then they have heard each other again. */
+static bool is_hasty(const struct synchrony *self, uint32_t wish)
+{
+    for (uint32_t rest = self->lenient_ticks > 0 ? self->view.members & ~wish : 0, place; places_take(&rest, &place);) {
+        const struct synchrony_peer *peer = &self->peers[place];
+        if (is_seated(self, &self->view, place) && !peer->lost && peer->word.view <= self->view.number)
+            return true;
+    }
+    return false;
 }
 
 static void begin(struct synchrony *self, uint32_t wish, struct effects *out)
@@ -201,8 +227,11 @@ void synchrony_coordinate(struct synchrony *self, struct effects *out)
 {
     struct synchrony_attempt *attempt = &self->attempt;
     const struct synchrony_word *own = own_word(self);
-    if (own->leader == self->place && needs_attempt(self, own->wish))
+    if (own->leader == self->place && needs_attempt(self, own->wish)) {
+        if (is_hasty(self, own->wish))
+            return;
         begin(self, own->wish, out);
+    }
     if (attempt->next.number == 0)
         return;
     if (own->leader != self->place) {

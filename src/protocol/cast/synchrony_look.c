@@ -151,7 +151,7 @@ void synchrony_canonical(const void *state, struct canon *out)
     CANON_WORDS(out, self->state_due, self->ticks, self->looks_due, self->chain.links, self->chain.at,
                 self->chain.holder, self->clock, self->queue_count, self->cut_wanted, self->tally.set,
                 self->tally.order, self->accepted, self->answer_due, self->next_request, self->takes, self->former.name,
-                self->former.tally.set, self->former.tally.order);
+                self->former.tally.set, self->former.tally.order, self->lenient_ticks);
     for (uint32_t at = 0; at < self->queue_count; at++)
         canon_u64(out, self->queue[(self->queue_first + at) % (self->count * self->window)]);
     canon_view(self, &self->view, out);

@@ -187,6 +187,8 @@ struct synchrony {
     struct synchrony_peer peers[PLACES]; /* the own one too */
     uint32_t state_due;                  /* who is to get STATE */
     uint8_t ticks;                       /* since the start, up to TICKS_TO_MEET */
+    int64_t tick_ns;                     /* of the last tick */
+    uint32_t lenient_ticks;              /* that are left after it stood still itself (synchrony_coordinate.c) */
     bool looks_due;                      /* at who is trusted, and who leads */
 
     struct synchrony_view view;
