@@ -134,6 +134,7 @@ static void seat_group(const struct new_cluster *cluster, struct directory_group
 static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
 {
     struct roster roster;
+    struct tx_settled settled;
     if (revival == NULL) {
         seat_group(cluster, group);
         moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
@@ -145,7 +146,11 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
     group->k = roster.k;
     seat_group(cluster, group);
     (void)roster_found(&roster, group->members, group->member_count, group->k);
-    moving_require_memory(revival_refound(revival, &roster, &cluster->refounding.directory));
+    moving_require_memory(revival_refound(revival, &roster, &cluster->refounding, &settled));
+    if (settled.committed + settled.aborted > 0)
+        moving_say("group %s: of its transactions in doubt, %" PRIu64 " are committed and %" PRIu64 " aborted%s",
+                   group->name, settled.committed, settled.aborted,
+                   cluster->refounding.at_one_point ? "" : "; other groups may have got further, or less far");
     for (const uint32_t *node = group->members; node < group->members + group->member_count; node++) {
         if (moving_progress_due())
             moving_say("group %s: writing node %" PRIu32, group->name, *node);
@@ -154,6 +159,32 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
     moving_say("group %s: %" PRIu64 " keys, under %s on %" PRIu32 " of the nodes", group->name, revival_items(revival),
                group->protocol, group->member_count);
     revival_free(revival);
+}
+
+/* A group is written once the homes of its transactions in doubt have been read. A few have a home that is younger than
+ * themselves. They are put aside until all have been read, so that only one at a time takes memory. */
+static void write_listed_groups(struct new_cluster *cluster, group_source *source, void *context)
+{
+    struct directory *directory = &cluster->refounding.directory;
+    struct {
+        struct directory_group *group;
+        struct revival *revival;
+    } aside[DIRECTORY_GROUPS_MAX];
+    uint32_t aside_count = 0;
+    for (uint32_t i = 0; i < directory->count; i++) {
+        struct directory_group *group = &directory->groups[i];
+        struct revival *revival = group_has_stream(group) ? source(context, group) : NULL;
+        moving_require_memory(revival == NULL || revival_note_commits(revival, &cluster->refounding));
+        if (revival == NULL || !revival_awaits_younger_group(revival)) {
+            write_group(cluster, group, revival);
+            continue;
+        }
+        aside[aside_count].group = group;
+        aside[aside_count++].revival = revival_put_aside(revival);
+    }
+    for (uint32_t i = 0; i < aside_count; i++)
+        write_group(cluster, aside[i].group,
+                    aside[i].revival != NULL ? aside[i].revival : source(context, aside[i].group));
 }
 
 /* ---- all of it ---- */
@@ -170,7 +201,9 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
                                               .protocol = wish->protocol != NULL ? protocol_find(wish->protocol)
                                                                                  : status.origin->protocol,
                                               .tag = status.origin->tag,
-                                              .birth_level = status.origin->birth_level};
+                                              .birth_level = status.origin->birth_level,
+                                              .at_one_point = wish->at_one_point,
+                                              .commits.heap = moving_heap()};
     directory_init(&cluster->refounding.directory, moving_heap());
     moving_require_memory(directory_copy(&cluster->refounding.directory, status.directory));
     if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->count, false, why, sizeof why) != OK)
@@ -208,13 +241,10 @@ static void finish(const struct new_cluster *cluster, const char *data)
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context)
 {
     struct new_cluster cluster;
-    struct directory *directory = &cluster.refounding.directory;
     struct directory_group own = {.name = "default", .service = "kv"};
     lay_out(&cluster, wish, first);
-    for (uint32_t i = 0; i < directory->count; i++) {
-        struct directory_group *group = &directory->groups[i];
-        write_group(&cluster, group, group_has_stream(group) ? source(context, group) : NULL);
-    }
+    moving_require_memory(revival_note_commits(first, &cluster.refounding));
+    write_listed_groups(&cluster, source, context);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
     finish(&cluster, wish->data);

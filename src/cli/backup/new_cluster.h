@@ -11,6 +11,7 @@ struct new_cluster_wish {
     const char *data;
     uint32_t nodes;       /* 0: as many as the former had */
     const char *protocol; /* NULL: the former's */
+    bool at_one_point;    /* the groups' states are those of one instant */
 };
 
 /* For a table of options whose structure has the field `cluster`. */
@@ -30,7 +31,8 @@ void new_cluster_begin(const struct new_cluster_wish *wish);
 void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number);
 struct disk *new_cluster_disk(const char *path);
 
-/* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. */
+/* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. It is asked a second
+ * time for a group whose state revival_put_aside has freed. */
 typedef struct revival *group_source(void *context, const struct directory_group *group);
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context);
 

@@ -52,7 +52,7 @@ static struct revival *revive(void *context, const struct directory_group *group
 
 static int restore(int argc, char **argv)
 {
-    struct wish wish = {.at_ns = LATEST};
+    struct wish wish = {.cluster.at_one_point = true, .at_ns = LATEST};
     struct backup_reader reader;
     struct chosen chosen;
     if (subcommand_read(&cli_restore, &wish, argc, argv) != 1 || wish.cluster.data == NULL)

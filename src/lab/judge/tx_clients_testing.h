@@ -42,9 +42,10 @@ struct program {
 
 static struct {
     uint32_t slot_count, keys[SLOTS_MAX], appends[SLOTS_MAX];
-    uint32_t number;              /* the last that was appended */
-    uint32_t wanted, wanted_slot; /* by somebody who waits at a queue; 0: nothing */
-    int64_t spanning_ns;          /* when a deed over several groups last committed */
+    uint32_t first_keys[SLOTS_MAX]; /* those before belong to a former cluster */
+    uint32_t number;                /* the last that was appended */
+    uint32_t wanted, wanted_slot;   /* by somebody who waits at a queue; 0: nothing */
+    int64_t spanning_ns;            /* when a deed over several groups last committed */
     struct program programs[SITES_MAX][SITE_LINES];
 } clients;
 
@@ -93,7 +94,17 @@ static inline void clients_begin(void)
     memset(&clients, 0, sizeof clients);
     deeds.count = deeds.event_count = 0;
     for (uint32_t slot = 0; slot < SLOTS_MAX; slot++)
-        clients.keys[slot] = slot;
+        clients.keys[slot] = clients.first_keys[slot] = slot;
+}
+
+/* For a new cluster: a new history over new keys. The former deeds stay in their list. */
+static inline void clients_begin_anew(void)
+{
+    memset(clients.programs, 0, sizeof clients.programs);
+    memset(clients.appends, 0, sizeof clients.appends);
+    clients.spanning_ns = clients.wanted = deeds.event_count = 0;
+    for (uint32_t slot = 0; slot < SLOTS_MAX; slot++)
+        clients.first_keys[slot] = clients.keys[slot] += SLOTS_MAX;
 }
 
 static inline struct touch *touch_slot(struct deed *deed, uint32_t slot, bool appends)

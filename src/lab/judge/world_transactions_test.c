@@ -10,10 +10,17 @@
  *     LEFT      then no part, lock, draft, letter or waiter is left, and no memory that they took
  *     DIGEST    and the members of each group are equal
  *
+ * Some runs are cut short and go on in a cluster that is restored or recovered from them (tx_refound_testing.h). That
+ * one is judged in the same way, and also:
+ *
+ *     FORMER    it begins without any part, letter, fence or waiting command of the former cluster
+ *     ATOMIC    after a restore, each transaction of the former cluster is there whole or not at all
+ *
  * `world_transactions_test FIRST LAST` runs those seeds. */
 #include "base/panic.h"
+#include "contract/safeguard.h"
 #include "front/tx/coordinator.h"
-#include "lab/judge/tx_clients_testing.h"
+#include "lab/judge/tx_refound_testing.h"
 #include "node/node_members.h"
 #include "service/directory/kv_groups.h"
 #include "service/kv/tx/tx_ablation.h"
@@ -35,6 +42,14 @@ static struct {
         uint32_t instances[GROUPS];
     } sites[SITES_MAX];
 } run;
+
+/* Of a run that is cut short, and of the one that goes on from it. */
+static struct {
+    int64_t cut_ns; /* 0: the present run is not cut */
+    bool goes_on, written, restores;
+    uint64_t indices[GROUPS];
+    uint32_t former_deeds;
+} anew;
 
 /* NULL: the node has no copy of that group now. */
 static struct kv *keyspace(const struct process *process, uint32_t group, struct node_group_status *status)
@@ -186,20 +201,44 @@ static bool all_are_answered(const struct world *world)
     return true;
 }
 
-static void read_all(struct world *world, struct process *const members[GROUPS])
+static void read_key(struct world *world, struct process *const members[GROUPS], struct touch *touch)
 {
     struct buffer command = {.heap = world->heap}, value = {.heap = world->heap};
+    const struct span words[] = {key_name(touch->key), span_string("0"), span_string("-1")};
+    bool list = key_is_list(touch->key);
+    uint32_t group = touch->key % GROUPS;
+    assert_true(front_compose(&command, list ? OP_LRANGE : OP_GET, words, list ? 3 : 1));
+    assert_true(node_read_local(members[group]->node, group, buffer_span(&command), &value));
+    assert_true(touch_hear(touch, buffer_span(&value)));
+    buffer_free(&command);
+    buffer_free(&value);
+}
+
+static void check_former_deeds(struct world *world, struct process *const members[GROUPS])
+{
+    for (const struct deed *deed = deeds.list; deed < deeds.list + anew.former_deeds; deed++) {
+        uint32_t appends = 0, found = 0;
+        for (const struct touch *touch = deed->touches; touch < deed->touches + deed->count; touch++) {
+            struct touch read = {.key = touch->key};
+            if (touch->appended == 0 || touch->undone)
+                continue;
+            read_key(world, members, &read);
+            appends++;
+            for (uint32_t i = 0; i < read.count; i++)
+                found += read.numbers[i] == touch->appended;
+        }
+        if (found != 0 && found != appends)
+            world_fail(world, "ATOMIC", "the restore has %u of the %u appends of a transaction", found, appends);
+    }
+}
+
+static void read_all(struct world *world, struct process *const members[GROUPS])
+{
     for (uint32_t slot = 0; slot < clients.slot_count; slot++) {
-        for (uint32_t key = slot; key <= clients.keys[slot]; key += SLOTS_MAX) {
-            const struct span words[] = {key_name(key), span_string("0"), span_string("-1")};
+        for (uint32_t key = clients.first_keys[slot]; key <= clients.keys[slot]; key += SLOTS_MAX) {
             struct deed *deed = deed_create(NULL);
-            buffer_clear(&command);
-            buffer_clear(&value);
-            assert_true(
-                front_compose(&command, key_is_list(key) ? OP_LRANGE : OP_GET, words, key_is_list(key) ? 3 : 1));
-            assert_true(node_read_local(members[key % GROUPS]->node, key % GROUPS, buffer_span(&command), &value));
             deed->touches[deed->count++].key = key;
-            assert_true(touch_hear(deed->touches, buffer_span(&value)));
+            read_key(world, members, deed->touches);
             deed_invoke(deed, world->now_ns);
             deed_end(deed, RECORD_OK, world->now_ns);
         }
@@ -270,6 +309,8 @@ static void try_to_end(struct world *world)
         settled = (members[group] = settled_member(world, group)) != NULL;
     if (settled) {
         read_all(world, members);
+        if (anew.goes_on && anew.restores)
+            check_former_deeds(world, members);
         check_memory(world, members);
         world_stop(world);
     } else if (world->now_ns > world->heal_at_ns + PATIENCE_NS) {
@@ -287,6 +328,21 @@ static void create_group(struct program *program, const struct world *world, uin
              world_founders(&world->options) > 3 ? ",4" : "");
 }
 
+/* Starts the first node at once, to see what it has before it has executed anything. */
+static void begin_anew(struct world *world)
+{
+    struct node_group_status status;
+    anew.written = true;
+    backup_write(world, anew.indices, anew.restores);
+    process_boot(world->processes);
+    for (uint32_t group = 0; group < GROUPS && !world->stopped; group++) {
+        struct kv *kv = keyspace(world->processes, group, &status);
+        assert_non_null(kv);
+        if (kv->tx.busy || kv->tx.gated || kv_row_count(kv, TX_FENCES) > 0)
+            world_fail(world, "FORMER", "group %u begins with transactions or fences of the former cluster", group);
+    }
+}
+
 static void attend(struct world *world)
 {
     for (struct process *at = world->processes; at < world->processes + world->node_count; at++) {
@@ -295,11 +351,17 @@ static void attend(struct world *world)
         if (!at->up)
             continue;
         look_at(at);
+        if (anew.cut_ns != 0)
+            backup_follow(at);
         if (run.begun && !world->healed)
             lose_disk(world, at);
         for (uint32_t number = 0; number < SITE_LINES && at->up && !world->healed; number++)
             aim_at(world, &sites.list[at->place].lines[number]);
     }
+    if (anew.goes_on && !anew.written)
+        begin_anew(world);
+    if (anew.cut_ns != 0 && world->now_ns >= anew.cut_ns)
+        world_stop(world);
     if (world->options.founders > 0 && !world->healed && draw(30) == 0)
         change_members(world);
     if (!world->healed)
@@ -349,14 +411,17 @@ static void judge(struct world_result *result)
     snprintf(result->sentence, sizeof result->sentence, "%.255s", serial ? verdict.reason : unordered.reason);
 }
 
-static struct world_result run_seed(unsigned long long seed, uint32_t ablations)
+static struct world_result run_world(unsigned long long seed, uint32_t ablations, uint32_t safeguards_off)
 {
     static const char *const others[] = {"raft", "paxos", "pbft"};
     struct world_options options = sites_stormy(seed);
     uint32_t fewest = sites_fewest(options.protocol), kind = seed / 4 % 4;
     sites.random = world_dice(seed, KEY_OUTSIDE, 1, 0);
     memset(&run, 0, sizeof run);
-    clients_begin();
+    if (anew.goes_on)
+        clients_begin_anew();
+    else
+        clients_begin();
     clients.slot_count = 2u * GROUPS << draw(2);
     run.think_ms = 100 << draw(4);
     run.aim_one_in = 8u << draw(4);
@@ -372,6 +437,7 @@ static struct world_result run_seed(unsigned long long seed, uint32_t ablations)
     options.founders = kind == 2 ? fewest : 0;
     options.node_count = fewest + (kind == 2);
     options.ablations = ablations;
+    options.safeguards_off = safeguards_off;
     for (uint32_t i = 0; options.protocol->ablations[i] != NULL; i++)
         assert_int_equal((uint32_t)ABLATION_PROTOCOL_FIRST << i & TX_ABLATIONS, 0);
     panic_hook_set(tell_seed, &seed);
@@ -381,6 +447,30 @@ static struct world_result run_seed(unsigned long long seed, uint32_t ablations)
     judge(&result);
     for (enum sight sight = 0; sight < SIGHT_COUNT; sight++)
         sights[sight] += run.seen >> sight & 1;
+    return result;
+}
+
+static struct world_result run_seed(unsigned long long seed, uint32_t ablations)
+{
+    memset(&anew, 0, sizeof anew);
+    return run_world(seed, ablations, 0);
+}
+
+/* The second run has another seed, with the same protocol and kind. If the first has left too little, there is none,
+ * and anew.goes_on stays false. */
+static struct world_result run_anew(unsigned long long seed, bool restores, uint32_t safeguards_off)
+{
+    memset(&anew, 0, sizeof anew);
+    anew.cut_ns = FAULTS_NS - (int64_t)(1 + seed % 5) * NS_PER_S / 4;
+    anew.restores = restores;
+    backup_begin();
+    struct world_result result = run_world(seed, 0, 0);
+    anew.cut_ns = 0;
+    anew.former_deeds = deeds.count;
+    anew.goes_on = !result.violated && (restores ? backup_choose_point : backup_choose_survivors)(anew.indices);
+    if (anew.goes_on)
+        result = run_world(seed + (1 << 20), 0, safeguards_off);
+    backup_end();
     return result;
 }
 
@@ -421,6 +511,41 @@ static void each_rule_is_needed(void **state)
     }
 }
 
+/* Goes on behind the last seed until each way has been taken four times and has met a transaction in doubt. */
+static void transactions_go_on_after_a_restore_and_after_a_recovery(void **state)
+{
+    (void)state;
+    for (int restores = 0; restores < 2; restores++) {
+        uint32_t runs = 0, violations = 0;
+        unsigned long long seed = first_seed, last = first_seed + (last_seed - first_seed) / 4;
+        backup.settled = (struct tx_settled){0};
+        for (; seed <= last || runs < 4 || backup.settled.committed + backup.settled.aborted == 0; seed++) {
+            assert_true(seed < last + 100);
+            violations += sites_report("world_transactions_test", seed, run_anew(seed, restores, 0));
+            runs += anew.goes_on;
+        }
+        print_message("%u of %llu runs went on after a %s; of those in doubt %llu were committed, %llu aborted\n", runs,
+                      seed - first_seed, restores ? "restore" : "recovery",
+                      (unsigned long long)backup.settled.committed, (unsigned long long)backup.settled.aborted);
+        assert_int_equal(violations, 0);
+    }
+}
+
+static void a_new_cluster_must_forget_the_former(void **state)
+{
+    static const struct {
+        enum safeguard safeguard;
+        const char *property;
+    } rules[] = {{SAFEGUARD_FORMER_TRANSACTIONS, "FORMER"}, {SAFEGUARD_FORMER_CALLS, "LEFT"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        unsigned long long seed = 1;
+        while (strcmp(run_anew(seed, false, UINT32_C(1) << rules[i].safeguard).property, rules[i].property) != 0)
+            assert_true(seed++ < 50);
+        print_message("safeguard %zu: %s at seed %llu\n", i + 1, rules[i].property, seed);
+    }
+}
+
 static void a_node_that_does_not_know_its_users_yet_begins_transactions(void **state)
 {
     (void)state;
@@ -454,6 +579,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(transactions_are_strictly_serializable),
         cmocka_unit_test(each_rule_is_needed),
+        cmocka_unit_test(transactions_go_on_after_a_restore_and_after_a_recovery),
+        cmocka_unit_test(a_new_cluster_must_forget_the_former),
         cmocka_unit_test(a_node_that_does_not_know_its_users_yet_begins_transactions),
         cmocka_unit_test(a_read_is_not_repeated_for_what_is_deferred_behind_it),
         cmocka_unit_test(a_node_that_leaves_its_cluster_begins_transactions),

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "node/backup/former.h"
 #include "node/node_start.h"
 #include "node/succession/succession.h"
 
@@ -172,48 +173,42 @@ void revival_roster(const struct revival *revival, struct roster *out)
 
 /* ---- the new cluster ---- */
 
-static void forget_rows(struct ledger *ledger, enum row_kind kind)
+bool revival_note_commits(struct revival *revival, struct refounding *refounding)
 {
-    uint32_t count;
-    struct row *rows = ledger_kind(ledger, kind, &count);
-    ledger_remove(ledger, rows, count);
+    struct kv *kv = member_keyspace(revival->member);
+    return kv == NULL || tx_list_commits(kv, &refounding->commits);
 }
 
-/* Calls between groups stay: they are numbered, and go on where the point has left them. */
-static void forget_nodes(struct member *member)
+bool revival_awaits_younger_group(struct revival *revival)
 {
-    struct ledger *ledger = &member->speech.ledger;
-    const struct delivery delivery = {.index = member->state_index, .time_ns = member->state_time_ns};
-    uint32_t count;
-    member->speech.delivery = &delivery;
-    for (const struct row *asker; asker = ledger_kind(ledger, ROW_ASKER, &count), count > 0;)
-        member_askers_leave(member, asker->who, true);
-    struct row *view = ledger_kind(ledger, ROW_MEMBER, &count);
-    for (uint32_t i = 0; i < count; i++)
-        view[i].index = 0;
-    if (count > 0)
-        member_view_tell(member);
-    member->speech.delivery = NULL;
-    forget_rows(ledger, ROW_MEMBER);
-    forget_rows(ledger, ROW_DOUBT);
-    forget_rows(ledger, ROW_HEARSAY);
-    session_table_clear(&member->sessions);
+    struct kv *kv = member_keyspace(revival->member);
+    return kv != NULL && tx_awaits_younger_home(kv);
+}
+
+struct revival *revival_put_aside(struct revival *revival)
+{
+    if (revival->heap == NULL)
+        return revival;
+    revival_free(revival);
+    return NULL;
 }
 
 /* It is the state at a STOP that nobody ordered, so its members begin as those of any successor do. */
-bool revival_refound(struct revival *revival, const struct roster *roster, const struct directory *directory)
+bool revival_refound(struct revival *revival, const struct roster *roster, const struct refounding *refounding,
+                     struct tx_settled *settled)
 {
     struct member *member = revival->member;
     struct plan *plan = &member->succession.plan;
     member->state_index++;
-    forget_nodes(member);
+    *settled = member_forget_former_cluster(member, refounding);
     (void)marking_read(&member->marking, &(struct span){0});
     member->sessions.level = LEVEL_NEWEST;
     *plan = (struct plan){.roster = *roster};
     plan->roster.instance = 1;
     plan->roster.version = plan->roster.index = member->state_index;
     plan->roster.time_ns = member->state_time_ns;
-    return member->spec->group != 0 || kv_groups_put_directory(member->service, member->service_self, directory);
+    return member->spec->group != 0 ||
+           kv_groups_put_directory(member->service, member->service_self, &refounding->directory);
 }
 
 static int add_all(struct checkpoint_writer *writer, struct buffer *bytes)

@@ -5,6 +5,7 @@
 
 #include "node/backup/archive.h"
 #include "node/succession/roster.h"
+#include "service/kv/tx/tx_settle.h"
 
 struct revival;
 
@@ -41,10 +42,6 @@ void revival_roster(const struct revival *revival, struct roster *out);
 
 /* ---- the new cluster ---- */
 
-/* Forgets the former nodes, with their sessions, waiters and listeners, and takes the members of that roster of version
- * 0. The first group gets the directory; false: there is no memory for it. */
-bool revival_refound(struct revival *revival, const struct roster *roster, const struct directory *directory);
-
 /* What all of its data directories have in common. */
 struct refounding {
     uint64_t cluster; /* its new number */
@@ -52,7 +49,26 @@ struct refounding {
     uint64_t tag;         /* the former one, from which the keys of hashes come */
     uint32_t birth_level; /* the former one, on which the meaning of some commands depends */
     struct directory directory;
+    bool at_one_point;       /* the states are those of one instant, as in a backup; those of survivors are not */
+    struct buffer commits;   /* of transactions, from revival_note_commits */
+    uint32_t safeguards_off; /* for the laboratory (contract/safeguard.h) */
 };
+
+/* Adds the transactions that this group has decided to commit. A group can be refounded once the homes of its prepared
+ * transactions have been noted. Returns false when memory is lacking. */
+bool revival_note_commits(struct revival *revival, struct refounding *refounding);
+/* Whether one of those homes has a higher number than this group. */
+bool revival_awaits_younger_group(struct revival *revival);
+/* Gives back the memory of a revival that is needed again later. Returns NULL if it must then be made anew, and the
+ * revival itself if it lives in a salvaged node. */
+struct revival *revival_put_aside(struct revival *revival);
+
+/* Forgets all that names a node, a start or a call of the former cluster (docs/backup.md has the list), ends all
+ * transactions, and takes the members of that roster of version 0. The first group gets the directory; false: there is
+ * no memory for it. */
+bool revival_refound(struct revival *revival, const struct roster *roster, const struct refounding *refounding,
+                     struct tx_settled *settled);
+
 /* On an empty disk whose submit() does everything at once: all that a node needs but its groups' states, and then each
  * of these. 0 or a negative error. */
 int refounding_write(const struct refounding *refounding, struct heap *heap, struct disk *disk, uint32_t node);

@@ -22,6 +22,8 @@
 #define TX_LOCKS "tx locks"
 #define TX_HELD "tx held"
 #define TX_LETTERS "tx letters"
+#define TX_CALLS "tx calls"
+#define TX_FENCES "tx fences"
 #define TX_DEFERRING "tx deferring"
 #define TX_DETAINED "tx detained"
 #define TX_MARKS "tx marks"
@@ -32,8 +34,9 @@
 struct tx_part {
     struct tx_id id;
     uint32_t home;
-    uint8_t state; /* TX_OPEN, TX_VOTING or TX_PREPARED */
-    bool in_view;  /* its node is in the group's view, so that its end is heard of */
+    uint8_t state;    /* TX_OPEN, TX_VOTING or TX_PREPARED */
+    bool in_view;     /* its node is in the group's view, so that its end is heard of */
+    bool awaits_view; /* it began before the group had a view; `in_view` is set when its node appears there */
     uint8_t outsider_count;
     uint8_t yes, no; /* bits, by the place of the outsider */
     uint32_t keys;

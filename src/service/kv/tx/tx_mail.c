@@ -5,7 +5,7 @@
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
-static const char CALLS[] = "tx calls", FENCES[] = "tx fences", CLOSED[] = "closed";
+static const char CLOSED[] = "closed";
 enum {
     LETTERS_MAX = (SPEECH_BYTES_MAX - 64) / TX_LETTER_SIZE, /* of a call */
     CLOSED_MS = 10000,
@@ -35,7 +35,7 @@ static enum tx_word word_to(const struct kv *kv, uint32_t to, struct tx_id id)
 
 static void note_call(struct kv *kv, uint32_t to, uint8_t more)
 {
-    kv_row_put(kv, CALLS, tx_number_key(to, 4), span_of(&more, 1));
+    kv_row_put(kv, TX_CALLS, tx_number_key(to, 4), span_of(&more, 1));
 }
 
 /* Returns whether there are more. */
@@ -57,7 +57,7 @@ static void send_to(struct kv *kv, uint32_t to)
 {
     struct buffer letters = {.heap = kv->heap}, command = {.heap = kv->heap};
     struct span under_way;
-    if (kv->voice == NULL || kv_row_get(kv, CALLS, tx_number_key(to, 4), &under_way))
+    if (kv->voice == NULL || kv_row_get(kv, TX_CALLS, tx_number_key(to, 4), &under_way))
         return;
     bool more = gather(kv, to, &letters);
     if (letters.size > 0 && tx_mail_encode(&command, kv->spec->group, buffer_span(&letters)) &&
@@ -76,7 +76,7 @@ void mail_write(struct kv *kv, uint32_t to, struct tx_letter letter)
     store_u64(value + 1, (uint64_t)kv->now_ms);
     kv_row_put(kv, TX_LETTERS, letter_key(to, letter.id), span_of(value, sizeof value));
     kv->tx.busy = true;
-    if (is_outsider(to) && kv_row_get(kv, CALLS, tx_number_key(to, 4), &under_way))
+    if (is_outsider(to) && kv_row_get(kv, TX_CALLS, tx_number_key(to, 4), &under_way))
         note_call(kv, to, true);
     else if (is_outsider(to))
         send_to(kv, to);
@@ -99,7 +99,7 @@ static struct item_key fence_key(struct tx_id id)
 bool mail_is_fenced(const struct kv *kv, struct tx_id id)
 {
     struct span fence;
-    return kv_row_get(kv, FENCES, fence_key(id), &fence) && memcmp(tx_key(id).head, fence.data, TX_ID_SIZE) <= 0;
+    return kv_row_get(kv, TX_FENCES, fence_key(id), &fence) && memcmp(tx_key(id).head, fence.data, TX_ID_SIZE) <= 0;
 }
 
 /* A fence also stops earlier ones of that front that have not reached their home yet. They are overdue as well. */
@@ -111,7 +111,7 @@ static enum tx_word answer_group(struct kv *kv, uint32_t from, struct tx_id id)
     if (part_find(kv, id, &part) && part.home == kv->spec->group)
         part_end(kv, &part, false);
     else if (!mail_is_fenced(kv, id) && !tx_lacks(kv->spec, TX_NO_FENCE))
-        kv_row_put(kv, FENCES, fence_key(id), span_of(tx_key(id).head, TX_ID_SIZE));
+        kv_row_put(kv, TX_FENCES, fence_key(id), span_of(tx_key(id).head, TX_ID_SIZE));
     return TX_ABORT;
 }
 
@@ -197,12 +197,12 @@ static struct span letters_in(struct span value)
 static void hear_answer(struct kv *kv, uint32_t from, struct span value)
 {
     struct span call, letters = letters_in(value);
-    bool more = kv_row_get(kv, CALLS, tx_number_key(from, 4), &call) && call.data[0] != 0 && letters.size > 0;
+    bool more = kv_row_get(kv, TX_CALLS, tx_number_key(from, 4), &call) && call.data[0] != 0 && letters.size > 0;
     for (struct tx_letter answer; tx_letter_next(&letters, &answer);)
         take_answer(kv, from, answer);
     if (!is_outsider(from) && span_equal(value, span_string(SPEECH_DROPPED)))
         give_up_dropped(kv, from);
-    (void)kv_row_remove(kv, CALLS, tx_number_key(from, 4));
+    (void)kv_row_remove(kv, TX_CALLS, tx_number_key(from, 4));
     if (more)
         send_to(kv, from);
 }
@@ -240,6 +240,10 @@ static void expire_all(struct kv *kv, const struct news *view)
     struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});
     for (struct item item; kv_row_next(&walk, &item);) {
         struct tx_part part = part_in(item);
+        if (view != NULL && part.awaits_view && !part.in_view && is_there(view, part.id)) {
+            part.in_view = true;
+            part_store(kv, &part);
+        }
         if (view != NULL ? part.in_view && !is_there(view, part.id) : part.due_ms <= kv->now_ms)
             expire(kv, &part);
     }

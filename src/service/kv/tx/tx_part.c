@@ -15,6 +15,7 @@ struct tx_part part_in(struct item item)
                            .no = at[7],
                            .keys = load_u32(at + 8),
                            .outsider_count = at[12],
+                           .awaits_view = at[13] != 0,
                            .seniority = (int64_t)load_u64(at + 16),
                            .began_ms = (int64_t)load_u64(at + 24),
                            .due_ms = (int64_t)load_u64(at + 32),
@@ -53,6 +54,7 @@ void part_store(struct kv *kv, const struct tx_part *part)
 {
     uint8_t at[PART_HEAD_SIZE + 4 * TX_OUTSIDERS_MAX] = {
         [4] = part->state, [5] = part->in_view, [6] = part->yes, [7] = part->no, [12] = part->outsider_count};
+    at[13] = part->awaits_view;
     store_u32(at, part->home);
     store_u32(at + 8, part->keys);
     store_u64(at + 16, (uint64_t)part->seniority);

@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+"""Transactions whose node or whose whole cluster has ended must leave nothing behind.
+
+usage: transactions_left_test.py [CHECK...]
+"""
+import shutil
+import signal
+import sys
+import time
+
+from backup_test import Site
+from gateway_cluster import run, until
+from members_cluster import Cluster
+from transactions_test import Client
+
+
+def found(site, count, gateway=False):
+    cluster = Cluster(site.folder(), "raft")
+    site.callback(cluster.end)
+    cluster.found(count, gateway)
+    return cluster
+
+
+def holding(port, *keys):
+    """A client whose transaction holds the keys for ten minutes."""
+    client = Client(port)
+    assert client("TX.BEGIN LEASE 600000", *(f"SET {key} held" for key in keys)) == ["OK"] * (1 + len(keys))
+    return client
+
+
+def copy_of(site, node):
+    return shutil.copytree(node.data, site.folder() + "/copy", ignore=shutil.ignore_patterns(".handover"))
+
+
+def recovered(site, *survivors):
+    """What `recover` says, and a client of the new cluster."""
+    data = site.folder()
+    said = run("recover", *survivors, "--former-nodes", "1,2,3", "--data", data, "--nodes", "1")
+    return said, Client(site.serve(data))
+
+
+def nodes_without_a_vote(site):
+    cluster = found(site, 3)
+    other = Client(cluster.nodes[1].port)
+    joined = cluster.nodes[cluster.join()[0]]
+    kept = holding(joined.port, "joined")
+    joined.kill()
+    cluster.start(joined)
+    until("the restart has ended its transaction", lambda: other("TX.LIST") == [])
+    kept = Client(cluster.nodes[3].port)
+    assert kept("PING") == "PONG"
+    cluster.do("member", "replace", 3, 4)
+    assert kept("TX.BEGIN LEASE 600000", "SET removed held") == ["OK", "OK"]
+    cluster.nodes[3].kill()
+    until("the death has ended its transaction", lambda: other("TX.LIST") == [])
+    assert other("INCR joined", "INCR removed") == [1, 1]
+
+
+def a_gateway_before_a_restore(site):
+    cluster = found(site, 3, gateway=True)
+    kept = holding(cluster.gateway.port, "stock")
+    site.save(cluster.nodes[1].port)
+    kept.close()
+    assert Client(site.restored(1))("TX.LIST", "INCR stock") == [[], 1]
+
+
+def a_survivor_that_fell_behind(site):
+    """Node 1 has `old` and node 3 has `young`. Node 1 is recovered as it was at an earlier moment."""
+    cluster = found(site, 3)
+    cluster.create("old", "MEMBERS", "1,2")
+    cluster.create("young", "MEMBERS", "2,3")
+    client, nodes = Client(cluster.nodes[2].port), cluster.nodes
+
+    def is_prepared_in_old():
+        return any(entry["state"] == "in doubt" for entry in Client(nodes[1].port).transactions())
+
+    until("both work", lambda: client.multi("DEL old:0", "DEL young:0") == [0, 0])
+    assert client("TX.BEGIN", "SET young:doubted 1", "SET old:doubted 1") == ["OK"] * 3
+    nodes[3].signal(signal.SIGSTOP)
+    client.send("TX.COMMIT")
+    until("it waits for its home, the younger group", is_prepared_in_old)
+    nodes[1].kill()
+    behind = copy_of(site, nodes[1])
+    nodes[3].signal(signal.SIGCONT)
+    assert client.hear() == "OK"
+    nodes[3].kill()
+    said, again = recovered(site, behind, nodes[3].data)
+    assert "group old: of its transactions in doubt, 1 are committed and 0 aborted" in said, said
+    assert again("TX.LIST", "GET old:doubted", "GET young:doubted") == [[], "1", "1"]
+
+    cluster.start(nodes[1], nodes[3])
+    for _ in range(3):
+        until("a transfer", lambda: isinstance(client.multi("INCR old:n", "INCR young:n"), list))
+        time.sleep(0.3)  # so that each has a call of its own
+    cluster.end()
+    _, again = recovered(site, behind, nodes[3].data)
+    until("both work again", lambda: isinstance(again.multi("INCR old:new", "INCR young:new"), list))
+    until("the home's letter is confirmed, so that it can go", lambda: again("GROUP.DROP old") == "OK")
+
+
+def main():
+    for check in (nodes_without_a_vote, a_gateway_before_a_restore, a_survivor_that_fell_behind):
+        if check.__name__ in sys.argv or len(sys.argv) == 1:
+            with Site() as site:
+                check(site)
+            print("ok", check.__name__, flush=True)
+
+
+if __name__ == "__main__":
+    main()
