@@ -152,7 +152,7 @@ static const struct command_spec *command_named(struct span name)
     for (uint16_t op = OP_USERS; op <= OP_USERS_SEED; op++)
         if (command_word_is(name, command_of_service(op)->name))
             return command_of_service(op);
-    for (uint16_t op = OP_TX_STEP; op <= OP_TX_PARTS; op++)
+    for (uint16_t op = OP_TX_STEP; op <= OP_TX_ONCE; op++)
         if (command_word_is(name, command_of_service(op)->name))
             return command_of_service(op);
     return command_find(name);
@@ -161,7 +161,9 @@ static const struct command_spec *command_named(struct span name)
 /* The rest of the line is then a command, the last argument. */
 static uint32_t words_before_command(uint16_t op)
 {
-    return op == OP_TX_STEP ? 4 : op == OP_TX_AWAIT || op == OP_EXEC ? 1 : command_wraps(op) ? 2 : UINT32_MAX;
+    if (op == OP_TX_STEP || op == OP_TX_ONCE)
+        return 4;
+    return op == OP_TX_AWAIT || op == OP_EXEC ? 1 : command_wraps(op) ? 2 : UINT32_MAX;
 }
 
 /* Appends it. NULL: it names no command. */

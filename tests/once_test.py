@@ -79,9 +79,9 @@ def a_transaction_takes_a_token(port):
     transaction(c, ["INCRBY m 2"], "ONCE watching EXEC", [12])
     transaction(c, ["INCR m"], "ONCE '' EXEC", "-EXECABORT")
     transaction(c, ["SUBSCRIBE c"], "ONCE s EXEC", "-EXECABORT")
-    transaction(c, ["INCR m", "INCR g:m"], "ONCE two EXEC", "-CROSSGROUP")
+    transaction(c, ["INCR m", "INCR g:m"], "ONCE two EXEC", [13, 1])
     transaction(c, [], "ONCE inside INCR m", "-not allowed inside")
-    c.expect("EXEC", "-EXECABORT").expect("GET m", "12")
+    c.expect("EXEC", "-EXECABORT").expect("GET m", "13")
 
 
 def users_keep_their_rights_and_tokens(port):
@@ -152,9 +152,11 @@ def a_pause_holds_it(port):
 def a_full_node_answers_repetitions(port):
     c = Session(port).expect("ONCE early INCR full", 1)
     guard = f"GUARD room {c('LOCK.ACQUIRE room TTL 600000')}"
+    transaction(c, ["INCR g:full", "INCR too"], "ONCE spanning EXEC", [1, 1])
     c.expect("CONFIG SET maxmemory 1", "OK")
     until("the node is full", lambda: str(c("SET full 1")).startswith("-OOM"))
     c.expect("ONCE new INCR full", "-OOM").expect("ONCE early INCR full", 1).expect("ONCE.ACK full early new", 1)
+    c.expect("ONCE spanning EVAL 'return 1' 2 g:full too", "-TOKENUSED").expect("ONCE.ACK g:full spanning", 1)
     c.expect(f"{guard} INCR full", "-OOM").expect(f"{guard} DEL full", 1)
     c.expect("CONFIG SET maxmemory 0", "OK")
 

@@ -48,7 +48,45 @@ def multi_over_groups(one, two, three):
     assert one.multi("SELECT 1", "SET a:x other", "SET b:x other", "SELECT 0") == ["OK"] * 4
     assert three("GET a:x", "SELECT 1", "GET b:x", "SELECT 0") == ["1", "OK", "other", "OK"]
     refused(one("MSET a:x 1 b:x 2"), "CROSSGROUP", "MULTI")
-    refused(one("MULTI", "INCR a:x", "INCR b:x", "ONCE t EXEC")[-1], "CROSSGROUP", "ONCE")
+
+
+def once(client, token, *commands):
+    return client("MULTI", *commands, f"ONCE {token} EXEC")[-1]
+
+
+def a_token_covers_several_groups(one, two, three):
+    mixed = ("INCR b:once", "PING", "INCRBY a:once 5", "LPUSH b:once wrong", "GET a:once", "INCR b:once")
+    first = once(one, "mixed", *mixed)
+    assert first[:3] + first[4:] == [1, "PONG", 5, "5", 2], first
+    assert once(two, "mixed", *mixed) == first
+    refused(once(two, "mixed", "INCR b:once", "INCR a:once"), "TOKENUSED")
+    refused(two("ONCE mixed INCR a:once"), "TOKENUSED")
+    assert one("RPUSH b:queue x y") == 2
+    script = ("ONCE", "script", "EVAL", "return {redis.call('INCR', KEYS[1]), redis.call('INCR', KEYS[2])}", "2",
+              "a:once", "b:once")
+    for client in (one, two):
+        assert once(client, "travels", "LMOVE b:queue a:queue LEFT LEFT", "LLEN b:queue") == ["x", 1]
+        assert client(script) == [6, 3]
+    refused(one(f"ONCE unknown EVALSHA {'0' * 40} 2 a:once b:once"), "NOSCRIPT")
+    assert once(one, "unknown", "GET a:once", "GET b:once") == ["6", "3"]
+    assert three("ONCE.ACK plain mixed", "ONCE.ACK b:once mixed script none", "ONCE.ACK a:once travels") == [0, 2, 1]
+    assert two(script) == [7, 4]
+    assert one("ONCE alone INCR a:once", "ONCE.ACK b:once alone", "ONCE alone INCR a:once") == [8, 0, 8]
+
+
+def what_is_watched_does_not_move_a_token(one, two, _):
+    for number, commands in enumerate((["INCR a:w"], ["INCR b:w", "INCR a:w"], ["COPY b:w a:w REPLACE", "INCR b:w"])):
+        for watched in ("plain:w", "b:w"):
+            token = f"watch-{number}-{watched}"
+            assert one(f"WATCH {watched}") == "OK" and two(f"INCR {watched}") > 0
+            assert once(one, token, *commands) is None
+            assert one(f"WATCH {watched}") == two(f"WATCH {watched}") == "OK"
+            first = once(one, token, *commands)
+            assert len(first) == len(commands) and one(f"INCR {watched}") > 0
+            values = one("GET a:w", "GET b:w")
+            assert once(two, token, *commands) == first, "its watched key has changed"
+            assert once(two, token, *commands) == first, "it watches nothing"
+            assert one("GET a:w", "GET b:w") == values
 
 
 def values_travel(one, two, _):
@@ -192,7 +230,8 @@ def run(cluster):
     start(cluster)
     for check in (multi_over_groups, values_travel, watch_over_groups, open_and_nested, writers_wait_in_order,
                   scripts_and_waiters_wait, messages_wait_for_the_commit, deadlock_is_broken, keys_come_free,
-                  whole_databases_wait, transfers_keep_the_sum):
+                  whole_databases_wait, a_token_covers_several_groups, what_is_watched_does_not_move_a_token,
+                  transfers_keep_the_sum):
         clients = [Client(cluster.port(node)) for node in NODES]
         check(*clients)
         for client in clients:

@@ -30,7 +30,7 @@ const char *front_crossing(struct front *front, uint32_t one, uint32_t other)
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CROSSGROUP keys of group '%s' and of group '%s' in one command; nothing was executed: "
-                "without ONCE and GUARD it works between MULTI and EXEC",
+                "without GUARD it works between MULTI and EXEC",
                 front_name_of_group(front, one), front_name_of_group(front, other));
     return front_error_text(front);
 }

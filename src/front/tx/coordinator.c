@@ -4,6 +4,7 @@
 
 #include "base/time.h"
 #include "front/front_text.h"
+#include "service/kv/once/kv_once.h"
 
 /* A part outlasts its front's patience by so much, since a step that was begun in time may still be on its way. */
 enum { GRACE_MS = 1000 };
@@ -33,6 +34,7 @@ struct coordinator *coordinator_create(struct connection *connection)
         coordinator->front = front;
         coordinator->connection = connection;
         buffer_init(&coordinator->routes, front->heap);
+        buffer_init(&coordinator->once.arguments, front->heap);
     }
     return coordinator;
 }
@@ -46,6 +48,8 @@ static void destroy(struct coordinator *coordinator)
         buffer_free(&party->answers);
     }
     buffer_free(&coordinator->routes);
+    buffer_free(&coordinator->once.arguments);
+    buffer_free(&coordinator->once.failure);
     heap_free(coordinator->front->heap, coordinator);
 }
 
@@ -107,6 +111,23 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
     buffer_free(value);
 }
 
+/* Ends a job whose transaction has not committed, and takes over `value`. Under ONCE an earlier attempt may have
+ * committed, and may be the very reason why a watched key has changed. So the home is asked for its record first,
+ * unless the failed move has already done that. */
+static void end_failed_job(struct coordinator *coordinator, struct buffer *value)
+{
+    struct move *move = &coordinator->moves[coordinator->move];
+    coordinator_abort(coordinator);
+    if (!coordinator_has_token(coordinator) || (move->flags & (TX_DECIDE | MOVE_LOOK)) != 0) {
+        end_job(coordinator, value);
+        return;
+    }
+    coordinator->once.failure = *value;
+    *move = (struct move){coordinator->home, MOVE_LOOK};
+    coordinator->patience.again_ns = 0;
+    list(coordinator);
+}
+
 static void succeed(struct coordinator *coordinator)
 {
     struct buffer value = {.heap = coordinator->front->heap};
@@ -138,8 +159,7 @@ static void fail(struct coordinator *coordinator, struct span error)
     front_print(&value, "-%s%.*s\r\n",
                 says_so ? "" : "ABORTED nothing of the transaction has taken effect: ", (int)error.size,
                 (const char *)error.data);
-    coordinator_abort(coordinator);
-    end_job(coordinator, &value);
+    end_failed_job(coordinator, &value);
 }
 
 static void lose_answer(struct coordinator *coordinator, const struct move *move)
@@ -153,14 +173,16 @@ static void lose_answer(struct coordinator *coordinator, const struct move *move
     if ((move->flags & TX_DECIDE) != 0)
         front_print(&value,
                     "-INDETERMINATE transaction %s is in doubt, since group '%s' has not answered in time; it will "
-                    "take effect whole or not at all: read one of its keys in a transaction before trying again\r\n",
-                    id, name);
+                    "take effect whole or not at all: %s\r\n",
+                    id, name,
+                    coordinator_has_token(coordinator) ? "send it again with the same token"
+                                                       : "read all its keys in a transaction before trying again");
     else
         front_print(&value,
                     "-ABORTED group '%s' has not answered in time; nothing of the transaction has taken effect\r\n",
                     name);
     conclude(coordinator, (move->flags & TX_DECIDE) != 0 ? TX_ASK : TX_ABORT);
-    end_job(coordinator, &value);
+    end_failed_job(coordinator, &value);
 }
 
 /* ---- answers ---- */
@@ -216,6 +238,37 @@ static void next_move(struct coordinator *coordinator)
         succeed(coordinator);
 }
 
+/* Takes the answers that only a transaction under ONCE can get. Returns false for all others. */
+static bool hear_of_token(struct coordinator *coordinator, const struct move *move, const struct answer *answer)
+{
+    struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : (struct span){0};
+    struct buffer *failure = &coordinator->once.failure, reply = {.heap = coordinator->front->heap};
+    if (move->flags == TX_HOST && coordinator->once.of_script && once_reply_asks_again(resp_elements(value))) {
+        value = resp_elements(value);
+        (void)reply_append(&reply, resp_next(&value));
+    } else if ((move->flags & (TX_DECIDE | MOVE_LOOK)) == 0) {
+        return false;
+    } else if (begins_with(value, "$")) {
+        coordinator->index = answer->index;
+        once_answer_from(coordinator, resp_content(value), &reply);
+    } else if (begins_with(value, "-" KV_ERROR_UNKNOWN)) {
+        (void)reply_error(&reply, "CROSSGROUP ONCE over several groups needs level 7, which a group takes when all its "
+                                  "members are upgraded and connected; nothing was executed");
+    } else if (move->flags != MOVE_LOOK) {
+        return false;
+    } else if (begins_with(value, "-TOKENUSED")) {
+        (void)reply_append(&reply, value);
+    } else if (begins_with(value, "_") || begins_with(buffer_span(failure), "-")) {
+        (void)reply_append(&reply, buffer_span(failure));
+    } else { /* null would tell the client that the token is still unused */
+        front_print(&reply,
+                    "-ABORTED group '%s' has not said whether the token is used; send the transaction again\r\n",
+                    front_name_of_group(coordinator->front, coordinator->parties[move->party].group));
+    }
+    end_failed_job(coordinator, &reply);
+    return true;
+}
+
 static void hear(struct coordinator *coordinator, const struct answer *answer)
 {
     const struct move *move = &coordinator->moves[coordinator->move];
@@ -226,6 +279,8 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
         return;
     }
     coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
+    if (coordinator_has_token(coordinator) && hear_of_token(coordinator, move, answer))
+        return;
     if (move->flags == MOVE_TOLD) {
         next_move(coordinator);
     } else if (answer->kind == ANSWER_REFUSED) {
@@ -237,7 +292,7 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
     } else if (value.data[0] != '*') {
         struct buffer null = {.heap = coordinator->front->heap};
         (void)reply_null(&null);
-        end_job(coordinator, &null);
+        end_failed_job(coordinator, &null);
     } else if ((error = take_step(coordinator, move, resp_elements(value))) != NULL) {
         fail(coordinator, span_string(error));
     } else {
@@ -311,7 +366,7 @@ static size_t list_others(const struct coordinator *coordinator, const struct mo
     return 4 * count;
 }
 
-static bool encode(const struct coordinator *coordinator, const struct move *move, struct buffer *out)
+static bool encode_step(const struct coordinator *coordinator, const struct move *move, struct buffer *out)
 {
     const struct party *party = &coordinator->parties[move->party];
     const struct tx_head head = head_of(coordinator, move);
@@ -327,6 +382,17 @@ static bool encode(const struct coordinator *coordinator, const struct move *mov
                  buffer_append(out, party->commands.data, party->commands.size);
     if (whole)
         command_end(out, 0);
+    return whole;
+}
+
+static bool encode(const struct coordinator *coordinator, const struct move *move, struct buffer *out)
+{
+    if (!coordinator_has_token(coordinator) || (move->flags & (TX_DECIDE | MOVE_LOOK)) == 0)
+        return encode_step(coordinator, move, out);
+    struct buffer step = {.heap = out->heap};
+    bool whole = (move->flags == MOVE_LOOK || encode_step(coordinator, move, &step)) &&
+                 once_encode(coordinator, buffer_span(&step), out);
+    buffer_free(&step);
     return whole;
 }
 

@@ -33,9 +33,19 @@ enum job {
 
 struct move {
     uint32_t party;
-    uint32_t flags; /* enum tx_step_flag, or MOVE_TOLD */
+    uint32_t flags; /* enum tx_step_flag, or one of the two below */
 };
-enum { MOVE_TOLD = 1 << 16 };
+enum {
+    MOVE_TOLD = 1 << 16,
+    MOVE_LOOK = 1 << 17, /* asks the home whether the token has a record */
+};
+
+/* What a whole transaction under ONCE needs beside the rest (tx_once.c). */
+struct once {
+    struct buffer arguments; /* the first three of TX_ONCE: token, user and identity; empty without ONCE */
+    struct buffer failure;   /* the answer of an attempt that has failed, while the home is asked for a record */
+    bool of_script;
+};
 
 struct coordinator {
     struct front *front;
@@ -65,7 +75,13 @@ struct coordinator {
     uint32_t move, move_count;
     struct move moves[TX_MOVES_MAX];
     struct buffer routes; /* for each command, a byte: the party that executes it */
+    struct once once;
 };
+
+static inline bool coordinator_has_token(const struct coordinator *coordinator)
+{
+    return coordinator->once.arguments.size > 0;
+}
 
 /* coordinator.c */
 /* For a connection that has none. NULL: no memory. */
@@ -82,5 +98,16 @@ const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider);
 void plan_commit(struct coordinator *coordinator);
 /* NULL: the key's group is none of them. */
 struct party *plan_party_of(struct coordinator *coordinator, struct span key);
+
+/* tx_once.c. Functions that return false or leave a buffer short have run out of memory. */
+/* Takes the token and the user from an ONCE, before the moves are planned. */
+bool once_begin(struct coordinator *coordinator, const struct front_call *call);
+/* Notes what the token stands for. `commands` are as for plan_commands; `spans` says that they, without the watched
+ * keys, belong to several groups. */
+bool once_identify(struct coordinator *coordinator, struct span commands, bool spans);
+/* Appends the TX_ONCE around the step that decides; with an empty step, one that only looks for the record. */
+bool once_encode(const struct coordinator *coordinator, struct span step, struct buffer *out);
+/* Appends the answer that the client gets from a record. */
+void once_answer_from(const struct coordinator *coordinator, struct span record, struct buffer *out);
 
 #endif

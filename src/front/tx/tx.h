@@ -5,6 +5,7 @@
  *     coordinator.c   steps to groups, one after the other; the end
  *     tx_plan.c       from commands to steps
  *     tx_commands.c   TX.BEGIN TX.COMMIT TX.ABORT TX.ENLIST, and the commands between them
+ *     tx_once.c       a whole one under ONCE, and ONCE.ACK of its token
  *     tx_operate.c    TX.LIST TX.RESOLVE; figures; what GROUP.DROP must see to
  *     outside.c       outside participants (outside.h) */
 #ifndef LOCKSTEP_FRONT_TX_TX_H
@@ -40,8 +41,15 @@ bool tx_takes(const struct front_call *call);
 front_control tx_command;
 /* A command was turned away: as after MULTI, an open transaction will not commit. */
 void tx_refused(struct connection *connection);
-/* EXEC, or a script, over keys of several groups. */
+/* Whether the call is a script over keys of several groups, alone or under ONCE. */
+bool tx_is_spanning_script(const struct front_call *call);
+/* EXEC, or a script, over keys of several groups; alone or under ONCE. */
 front_control tx_exec, tx_script;
+
+/* tx_once.c */
+/* Whether an ONCE.ACK whose key belongs to that group may name a token that an older group has recorded. */
+bool tx_ack_may_span(const struct front_call *call, uint32_t group);
+enum front_outcome tx_ack(struct front_call *call, uint32_t group);
 
 /* tx_operate.c */
 front_plain front_tx_list;

@@ -2,7 +2,10 @@
  *
  * Where each command has its keys in one group, each group executes its own. Else values travel: the others lend them
  * to one group, which executes all, and get back those that changed. Groups are taken in descending order, by all
- * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step. */
+ * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
+ *
+ * Under ONCE every attempt must find the same home, so that is the oldest group of the commands, whatever is watched.
+ * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step. */
 #include "front/front_text.h"
 #include "front/tx/coordinator.h"
 #include "service/kv/kv_exec.h"
@@ -101,6 +104,7 @@ static uint32_t group_of(const struct front *front, struct command command)
 
 struct survey {
     bool travels, wraps;
+    uint32_t command_parties; /* in a whole transaction, so many of the first parties have keys of commands */
 };
 
 static const char *survey(struct coordinator *coordinator, struct span commands, struct span watched,
@@ -118,6 +122,7 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
             error = involve(coordinator, group);
         }
     }
+    out->command_parties = coordinator->party_count;
     for (uint64_t version; error == NULL && kv_watched_next(&watched, &version, &key);)
         error = involve(coordinator, front_group_of_key(coordinator->front, key));
     if (error == NULL && out->travels && out->wraps)
@@ -178,6 +183,15 @@ static uint32_t descending(const struct coordinator *coordinator, uint32_t place
     return count;
 }
 
+static uint32_t home_of_token(const struct coordinator *coordinator, const struct survey *found, uint32_t last)
+{
+    uint32_t home = found->command_parties > 0 ? 0 : last;
+    for (uint32_t i = 1; i < found->command_parties; i++)
+        if (coordinator->parties[i].group < coordinator->parties[home].group)
+            home = i;
+    return home;
+}
+
 const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched)
 {
     struct survey found = {0};
@@ -190,16 +204,23 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         return error;
     uint32_t others = descending(coordinator, places) - 1, last = places[others];
     bool whole = coordinator->depth == 0;
-    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL))
+    uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, &found, last) : last;
+    if (home != last && found.wraps)
+        return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
+               "of its commands; nothing was executed";
+    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
+        (coordinator_has_token(coordinator) && !once_identify(coordinator, commands, found.command_parties > 1)))
         return no_memory;
     for (uint32_t i = 0; found.travels && i <= others; i++)
         add(coordinator, places[i], i < others ? TX_LEND : TX_HOST);
     for (uint32_t i = 0; i < others; i++)
-        add(coordinator, places[i], (found.travels ? TX_RETURN : 0u) | (whole ? TX_PREPARE : 0u));
+        add(coordinator, places[i], (found.travels ? TX_RETURN : 0u) | (whole && places[i] != home ? TX_PREPARE : 0u));
+    if (home != last)
+        add(coordinator, last, TX_PREPARE);
     if (whole || !found.travels)
-        add(coordinator, last, whole ? TX_DECIDE : 0);
+        add(coordinator, home, whole ? TX_DECIDE : 0);
     if (coordinator->id.node == 0)
-        coordinator->home = whole ? last : coordinator->moves[0].party;
+        coordinator->home = whole ? home : coordinator->moves[0].party;
     return NULL;
 }
 

@@ -46,7 +46,7 @@ static const kv_function functions[] = {
 static bool is_agreed(const struct kv_call *call, uint16_t op)
 {
     if (op >= OP_TRANSACTIONS_FIRST)
-        return call->transacts;
+        return op == OP_TX_ONCE || op == OP_ONCE_ACK_FOR || op == OP_ONCE_KNOWS ? call->bounded : call->transacts;
     return op >= OP_TOPICS_FIRST ? call->topical : op >= OP_OPERATED_FIRST ? call->operated : call->typed;
 }
 
@@ -239,6 +239,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         .operated = delivery->level == 0 || delivery->level >= LEVEL_OPERATED,
         .topical = delivery->level == 0 || delivery->level >= LEVEL_TOPICS,
         .transacts = delivery->level == 0 || delivery->level >= LEVEL_TRANSACTIONS,
+        .bounded = delivery->level == 0 || delivery->level >= LEVEL_BOUNDS,
         .time_ms = delivery->time_ns > kv->now_ns ? delivery->time_ns / NS_PER_MS : kv->now_ms,
         .random = delivery->read ? delivery->random : delivery->index,
         .reply_max = is_typed(delivery) ? out->reply->size + kv->answer_max : SIZE_MAX,

@@ -18,6 +18,7 @@ struct kv_call {
     bool operated;   /* and on LEVEL_OPERATED */
     bool topical;    /* and on LEVEL_TOPICS */
     bool transacts;  /* and on LEVEL_TRANSACTIONS */
+    bool bounded;    /* and on LEVEL_BOUNDS */
     int64_t time_ms; /* for printing a time to live; at least now_ms */
     uint64_t random;
     size_t reply_max; /* a longer `reply` takes no more bulk strings, and who set this drops the answer */

@@ -6,14 +6,18 @@
  *
  *     record = row of items, whose values together are the reply; the key of the first is u64 fingerprint, user
  *
+ * The record of a transaction over groups ends in an item without a value, whose key lists the other groups (u32 each).
+ *
  * RPC-EO: while a token has a record, nothing executes under it, and every repetition gets that reply.
  *
  * Deviation: the paper numbers the calls of a client, which holds a lease. Redis clients have neither, and may repeat
  * from another process; so a token is any text, and each record has a lifetime of its own. */
 #include "service/kv/once/kv_once.h"
 
+#include "contract/safeguard.h"
 #include "service/directory/directory_borders.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/tx/tx_internal.h"
 #include "service/users/user.h"
 
 enum {
@@ -28,7 +32,7 @@ static const char REPLY_LOST[] = "-ERR the command was executed, but its answer 
 
 /* ---- which command it is: what its client said, without what fronts add ---- */
 
-static uint64_t fingerprint_add(const struct kv *kv, uint64_t sum, struct command command)
+static uint64_t fingerprint_add(const uint64_t hash_key[2], uint64_t sum, struct command command)
 {
     for (bool wraps = true; wraps;) {
         struct command inner;
@@ -38,7 +42,7 @@ static uint64_t fingerprint_add(const struct kv *kv, uint64_t sum, struct comman
         for (; added > 0 && said.size > 0; added--)
             (void)directory_borders_take(&said);
         sum = hash_mix(sum, (uint64_t)command.op << 16 | (command.flags & KV_FLAG_DATABASE));
-        sum = hash_mix(sum, hash_keyed(kv->spec->hash_key, said.data, said.size));
+        sum = hash_mix(sum, hash_keyed(hash_key, said.data, said.size));
         command = wraps ? inner : command;
     }
     return sum;
@@ -48,11 +52,19 @@ static uint64_t fingerprint_add(const struct kv *kv, uint64_t sum, struct comman
 static uint64_t fingerprint_of(const struct kv *kv, struct command command)
 {
     if (command.op != OP_EXEC)
-        return fingerprint_add(kv, 0, command);
+        return fingerprint_add(kv->spec->hash_key, 0, command);
     uint64_t sum = OP_EXEC;
     struct span rest = command.arguments, part;
     for ((void)argument_next(&rest, &part); argument_next(&rest, &part) && command_open(part, &command);)
-        sum = fingerprint_add(kv, sum, command);
+        sum = fingerprint_add(kv->spec->hash_key, sum, command);
+    return sum;
+}
+
+uint64_t once_fingerprint(const uint64_t hash_key[2], struct span commands)
+{
+    uint64_t sum = OP_EXEC;
+    for (struct command command; command_next(&commands, &command);)
+        sum = fingerprint_add(hash_key, sum, command);
     return sum;
 }
 
@@ -94,29 +106,45 @@ static void record_answer(struct kv_call *call, const struct record *record)
         (void)reply_append(call->reply, piece.value);
 }
 
+/* Answers with an error, and returns true, if the record is that of another command or user. */
+static bool record_is_refused(struct kv_call *call, const struct record *record, uint64_t fingerprint, struct span user)
+{
+    bool same = record_is_of(call->kv, record, user) &&
+                item_key_number(record_head(call->kv, record), 0, FINGERPRINT_SIZE) == fingerprint;
+    return kv_call_failed(call, same ? NULL : ERROR_REUSED);
+}
+
 /* The command has taken effect, so its record may pass the limit of the data, but not what the heap can bear. */
-static struct span reply_to_keep(const struct kv_call *call)
+static bool may_keep(const struct kv_call *call, size_t size)
 {
     struct kv *kv = call->kv;
-    struct span reply = span_from(buffer_span(call->reply), call->reply_begin);
-    bool room = reply.size <= PIECE_SIZE || (kv->bytes + reply.size <= kv->admitted_max + kv->admitted_max / 8 &&
-                                             kv_store_has_room(kv, reply.size));
-    return room && call->reply->size <= call->reply_max ? reply : span_string(REPLY_LOST);
+    bool room = size <= PIECE_SIZE ||
+                (kv->bytes + size <= kv->admitted_max + kv->admitted_max / 8 && kv_store_has_room(kv, size));
+    return room && call->reply->size <= call->reply_max;
+}
+
+static void pieces_append(struct items *row, uint64_t fingerprint, struct span user, struct span rest)
+{
+    struct item_key head = {.tail = user};
+    item_key_add(&head, fingerprint, FINGERPRINT_SIZE);
+    do {
+        struct span piece = span_of(rest.data, rest.size < PIECE_SIZE ? rest.size : PIECE_SIZE);
+        items_insert(row, items_count(row), row->root == NULL ? &head : NULL, piece);
+        rest = span_from(rest, piece.size);
+    } while (rest.size > 0);
+}
+
+static void record_store(struct kv *kv, struct record *record, struct items row)
+{
+    kv_store_give_row(kv, &record->spot, row, TYPE_LIST, ENCODING_PACKED, kv->now_ms + ONCE_KEPT_MS);
 }
 
 static void record_make(struct kv_call *call, struct record *record, uint64_t fingerprint, struct span user)
 {
-    struct kv *kv = call->kv;
-    struct items row = {.pool = &kv->pool};
-    struct item_key head = {.tail = user};
-    item_key_add(&head, fingerprint, FINGERPRINT_SIZE);
-    struct span rest = reply_to_keep(call);
-    do {
-        struct span piece = span_of(rest.data, rest.size < PIECE_SIZE ? rest.size : PIECE_SIZE);
-        items_insert(&row, items_count(&row), row.root == NULL ? &head : NULL, piece);
-        rest = span_from(rest, piece.size);
-    } while (rest.size > 0);
-    kv_store_give_row(kv, &record->spot, row, TYPE_LIST, ENCODING_PACKED, kv->now_ms + ONCE_KEPT_MS);
+    struct items row = {.pool = &call->kv->pool};
+    struct span reply = span_from(buffer_span(call->reply), call->reply_begin);
+    pieces_append(&row, fingerprint, user, may_keep(call, reply.size) ? reply : span_string(REPLY_LOST));
+    record_store(call->kv, record, row);
 }
 
 /* ---- the commands ---- */
@@ -129,20 +157,23 @@ static bool has_memory(const struct kv_call *call)
            kv->bytes <= (call->admitted ? kv->admitted_max : kv->bytes_max);
 }
 
-/* Was the command turned away, in a way that asks its client to try again? Every other error is its outcome: without a
- * record, a copy that is still on its way could execute after the client has heard of the failure. */
-static bool is_to_be_tried_again(const struct kv_call *call, uint16_t op)
+bool once_reply_asks_again(struct span reply)
 {
     static const char *const errors[] = {"-OOM ", "-NOSCRIPT ", "-ERR Function not found"};
-    struct span reply = span_from(buffer_span(call->reply), call->reply_begin);
-    if (op == OP_EXEC && reply.size > 0 && reply.data[0] == '_')
-        return true; /* a watched key has changed */
-    if (reply.size == 0 || reply.data[0] != '-' || call->kv->change_counted || call->kv->script_began)
-        return false;
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
         if (reply.size >= strlen(errors[i]) && memcmp(reply.data, errors[i], strlen(errors[i])) == 0)
             return true;
     return false;
+}
+
+/* Was the command turned away, in a way that asks its client to try again? Every other error is its outcome: without a
+ * record, a copy that is still on its way could execute after the client has heard of the failure. */
+static bool is_to_be_tried_again(const struct kv_call *call, uint16_t op)
+{
+    struct span reply = span_from(buffer_span(call->reply), call->reply_begin);
+    if (op == OP_EXEC && reply.size > 0 && reply.data[0] == '_')
+        return true; /* a watched key has changed */
+    return !call->kv->change_counted && !call->kv->script_began && once_reply_asks_again(reply);
 }
 
 void kv_once(struct kv_call *call)
@@ -161,11 +192,8 @@ void kv_once(struct kv_call *call)
     record_find(kv, token, &record);
     uint64_t fingerprint = fingerprint_of(kv, command);
     if (record.spot.entry != NULL) {
-        if (record_is_of(kv, &record, user) &&
-            item_key_number(record_head(kv, &record), 0, FINGERPRINT_SIZE) == fingerprint)
+        if (!record_is_refused(call, &record, fingerprint, user))
             record_answer(call, &record);
-        else
-            kv_call_error(call, ERROR_REUSED);
         return;
     }
     if (kv_call_failed(call, has_memory(call) ? NULL : KV_ERROR_MEMORY))
@@ -178,9 +206,95 @@ void kv_once(struct kv_call *call)
         record_make(call, &record, fingerprint, user);
 }
 
-void kv_once_ack(struct kv_call *call)
+/* ---- transactions over several groups ---- */
+
+static void record_answer_as_bulk(struct kv_call *call, const struct record *record)
 {
-    (void)kv_call_next(call); /* the key has brought it to this group */
+    struct items row = entry_items(call->kv, record->spot.entry);
+    struct items_cursor cursor = items_from(&row, 0);
+    struct buffer whole = {.heap = call->kv->heap};
+    bool gathered = true;
+    for (struct item piece; gathered && items_next(&cursor, &piece);)
+        gathered = buffer_append(&whole, piece.value.data, piece.value.size);
+    kv_call_bulk(call, gathered ? buffer_span(&whole) : span_string(REPLY_LOST));
+    buffer_free(&whole);
+}
+
+/* The reply of a step that has decided is an array of its commands' answers and an empty parcel. */
+static struct span answers_of_step(struct span reply)
+{
+    size_t begin = 1, parcel_size = strlen("$0\r\n\r\n");
+    while (begin < reply.size && reply.data[begin - 1] != '\n')
+        begin++;
+    return span_of(reply.data + begin, reply.size - begin > parcel_size ? reply.size - begin - parcel_size : 0);
+}
+
+static void record_make_for_transaction(struct kv_call *call, struct record *record, uint64_t fingerprint,
+                                        struct span user, struct span known, struct span other_groups)
+{
+    struct items row = {.pool = &call->kv->pool};
+    struct span own = answers_of_step(span_from(buffer_span(call->reply), call->reply_begin));
+    bool whole = known.size > 0 && may_keep(call, known.size + own.size);
+    pieces_append(&row, fingerprint, user, whole ? known : span_string(REPLY_LOST));
+    if (whole && own.size > 0)
+        pieces_append(&row, fingerprint, user, own);
+    items_insert(&row, items_count(&row), &(struct item_key){.tail = other_groups}, (struct span){0});
+    record_store(call->kv, record, row);
+}
+
+void kv_tx_once(struct kv_call *call)
+{
+    struct kv *kv = call->kv;
+    struct span token = kv_call_next(call), user = kv_call_next(call), identity = kv_call_next(call);
+    struct span known = kv_call_next(call), step_bytes = kv_call_next(call);
+    struct command command;
+    struct tx_step step;
+    bool decides = command_open(step_bytes, &command) && step_open(&command, &step) &&
+                   (step.head.flags & (TX_DECIDE | TX_LEND | TX_HOST)) == TX_DECIDE;
+    bool sound = !call->nested && once_token_suits(token) && (decides || step_bytes.size == 0);
+    if (kv_call_failed(call, sound ? NULL : TX_ERROR_MALFORMED))
+        return;
+    uint64_t fingerprint = identity.size == FINGERPRINT_SIZE ? load_u64(identity.data)
+                                                             : once_fingerprint(kv->spec->hash_key, identity);
+    struct record record;
+    record_find(kv, token, &record);
+    if (record.spot.entry != NULL) {
+        if (!record_is_refused(call, &record, fingerprint, user))
+            record_answer_as_bulk(call, &record);
+        return;
+    }
+    if (!decides) {
+        kv_call_null(call);
+        return;
+    }
+    if (kv_call_failed(call, has_memory(call) ? NULL : KV_ERROR_MEMORY))
+        return;
+    struct kv_call inner = *call;
+    kv_execute(&inner, &command);
+    bool committed = !tx_is_hindered(kv) && call->reply->size > call->reply_begin &&
+                     call->reply->data[call->reply_begin] == '*';
+    if (!committed || safeguard_is_off(kv->spec, SAFEGUARD_TOKEN_AT_HOME))
+        return;
+    record_find(kv, token, &record); /* the step has changed the table that the spot pointed into */
+    record_make_for_transaction(call, &record, fingerprint, user, known, step.others);
+}
+
+/* ---- acknowledging ---- */
+
+static bool record_lists_group(struct kv *kv, const struct record *record, struct span group)
+{
+    struct items row = entry_items(kv, record->spot.entry);
+    uint64_t last = items_count(&row) - 1;
+    struct span groups = last > 0 ? items_at(&row, last).key : (struct span){0};
+    for (const uint8_t *listed; (listed = span_take(&groups, 4)) != NULL;)
+        if (span_equal(span_of(listed, 4), group))
+            return true;
+    return false;
+}
+
+/* Unless `group` is NULL, only the records that list it are forgotten. */
+static void acknowledge(struct kv_call *call, const struct span *group)
+{
     struct span user = kv_call_next(call);
     int64_t count = 0;
     while (kv_call_more(call)) {
@@ -190,7 +304,29 @@ void kv_once_ack(struct kv_call *call)
             continue;
         record_find(call->kv, token, &record);
         count += record.spot.entry != NULL && record_is_of(call->kv, &record, user) &&
+                 (group == NULL || record_lists_group(call->kv, &record, *group)) &&
                  kv_store_drop(call->kv, &record.spot) == NULL;
     }
     kv_call_count(call, count);
+}
+
+void kv_once_ack(struct kv_call *call)
+{
+    (void)kv_call_next(call); /* the key has brought it to this group */
+    acknowledge(call, NULL);
+}
+
+void kv_once_ack_for(struct kv_call *call)
+{
+    struct span group = kv_call_next(call);
+    acknowledge(call, &group);
+}
+
+void kv_once_knows(struct kv_call *call)
+{
+    struct span token = kv_call_next(call);
+    struct record record = {0};
+    if (once_token_suits(token))
+        record_find(call->kv, token, &record);
+    kv_call_count(call, record.spot.entry != NULL);
 }

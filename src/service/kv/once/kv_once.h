@@ -1,7 +1,19 @@
 /* Commands that may be repeated, and execute once (docs/once.md).
  *
  *     ONCE      token, user, the command encoded whole. Answers as that command did when the token was first seen
- *     ONCE.ACK  key, user, tokens. Forgets those that are the user's, and answers how many that were */
+ *     ONCE.ACK  key, user, tokens. Forgets those that are the user's, and answers how many that were
+ *
+ * A transaction over several groups keeps its record in its home (service/kv/tx/tx.h). The step that commits it also
+ * makes the record, so one exists exactly if the transaction has committed. These commands come with LEVEL_BOUNDS:
+ *
+ *     TX_ONCE       token, user, identity, known answers, the TX_STEP that decides.
+ *                   If the token has a record, the answer is that record as a bulk string, and the step does not run.
+ *                   Otherwise it is the step's answer, or null if the step is empty, which only looks for the record.
+ *                   The identity is either the transaction's commands or the 8 bytes of their once_fingerprint.
+ *                   A new record holds the known answers followed by those of the step's commands. If the known
+ *                   answers are empty, they were too large to send, and the record says so.
+ *     ONCE_ACK_FOR  u32 group, user, tokens. Like ONCE.ACK, for transactions in which that other group took part
+ *     ONCE_KNOWS    (read) token. Answers 1 if it has a record, else 0 */
 #ifndef LOCKSTEP_SERVICE_KV_ONCE_H
 #define LOCKSTEP_SERVICE_KV_ONCE_H
 
@@ -21,5 +33,10 @@ static inline bool once_token_suits(struct span token)
 {
     return token.size > 0 && token.size <= ONCE_TOKEN_SIZE_MAX;
 }
+
+/* A digest of whole commands, one behind the other, which ignores what fronts add to the words of their client. */
+uint64_t once_fingerprint(const uint64_t hash_key[2], struct span commands);
+/* Whether the reply is an error that asks the client to try again with the same token. */
+bool once_reply_asks_again(struct span reply);
 
 #endif

@@ -15,7 +15,7 @@ enum { DETAINED_HEAD_SIZE = 30 + TX_ID_SIZE, COPIES = 8 };
 struct detained {
     struct ticket ticket;
     int64_t since_ms, until_ms;
-    bool admitted;
+    bool admitted, bounded; /* as in the kv_call that brought it */
     struct tx_hindrance hindrance;
     struct command command;
 };
@@ -26,7 +26,8 @@ static struct detained detained_in(struct item item)
     struct detained detained = {.ticket = {{load_u32(at), load_u64(at + 4)}, item_key_number(item.key, 0, 8)},
                                 .since_ms = (int64_t)load_u64(at + 12),
                                 .until_ms = (int64_t)load_u64(at + 20),
-                                .admitted = at[28] != 0,
+                                .admitted = (at[28] & 1) != 0,
+                                .bounded = (at[28] & 2) != 0,
                                 .hindrance = {at[29], tx_id_load(at + 30)}};
     struct span command = kv_key_name(item.value, DETAINED_HEAD_SIZE);
     (void)command_next(&command, &detained.command);
@@ -42,7 +43,7 @@ static void add(struct kv *kv, const struct detained *detained)
     store_u64(at + 4, detained->ticket.asker.connection);
     store_u64(at + 12, (uint64_t)detained->since_ms);
     store_u64(at + 20, (uint64_t)detained->until_ms);
-    at[28] = detained->admitted;
+    at[28] = (uint8_t)(detained->admitted | detained->bounded << 1);
     at[29] = (uint8_t)detained->hindrance.kind;
     tx_id_store(at + 30, detained->hindrance.holder);
     memcpy(at + DETAINED_HEAD_SIZE, detained->command.whole.data, detained->command.whole.size);
@@ -144,7 +145,7 @@ void detain_or_execute(struct kv_call *call, const struct command *await)
 {
     struct kv *kv = call->kv;
     struct span rest = await->arguments, times, bytes;
-    struct detained detained = {.admitted = call->admitted};
+    struct detained detained = {.admitted = call->admitted, .bounded = call->bounded};
     if (!argument_next(&rest, &times) || times.size != 8 || !argument_next(&rest, &bytes) ||
         !command_open(bytes, &detained.command)) {
         kv_call_error(call, TX_ERROR_MALFORMED);
@@ -174,6 +175,7 @@ static void try_again(struct kv *kv, struct detained detained)
     call.reply_max = kv->answer_max;
     call.admitted = detained.admitted;
     call.operated = call.topical = call.transacts = true;
+    call.bounded = detained.bounded;
     call.random = hash_mix(kv->index, detained.ticket.index);
     kv->audit.origin = detained.ticket.asker.node;
     kv->tx.ticket = &detained.ticket;

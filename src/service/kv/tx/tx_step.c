@@ -86,6 +86,7 @@ static bool find_or_begin(struct kv_call *call, const struct tx_head *head, stru
     *out = (struct tx_part){.id = head->id,
                             .home = head->home,
                             .in_view = kv->voice != NULL && kv->voice->watches(kv->voice->context, head->id.node),
+                            .awaits_view = kv->voice == NULL && call->bounded,
                             .seniority = head->seniority,
                             .began_ms = kv->now_ms};
     return true;

@@ -115,6 +115,22 @@ static void test_a_part_that_is_not_prepared_only_aborts(void **state)
     expect_ended(false);
 }
 
+/* A first step that is too large to be held comes without its connection, and so without a voice. */
+static void test_a_part_that_began_before_any_view_ends_with_its_node(void **state)
+{
+    const struct view_member members[] = {{1, 1}, {2, 1}};
+    (void)state;
+    away.test->voice = NULL;
+    expect_step(&away, "SET b new", "+OK|", .id = 1, .flags = TX_FIRST);
+    away.test->voice = &away.clients.voice;
+    kv_waiters_hear(&away.clients, (struct news){.kind = NEWS_VIEW, .view = {members + 1, 1}});
+    group_restart(&away);
+    kv_waiters_hear(&away.clients, (struct news){.kind = NEWS_VIEW, .view = {members, 2}});
+    expect_step(&away, "GET b", "$3|new|", .id = 1);
+    kv_waiters_hear(&away.clients, (struct news){.kind = NEWS_VIEW, .view = {members + 1, 1}});
+    expect_ended(false);
+}
+
 /* GL 3.3: without the manager one that is prepared blocks. 3.2: its state is on stable storage (AC-D). */
 static void test_a_prepared_part_never_decides_alone(void **state)
 {
@@ -485,6 +501,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_all_prepare_and_commit),
         TEST(test_a_part_that_is_not_prepared_only_aborts),
+        TEST(test_a_part_that_began_before_any_view_ends_with_its_node),
         TEST(test_a_prepared_part_never_decides_alone),
         TEST(test_the_home_remembers_until_it_is_confirmed),
         TEST(test_a_decision_behind_the_inquiry_is_refused),
