@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -125,6 +126,33 @@ def dead_machines(cluster):
     for node in cluster.nodes.values():
         until("they are a quorum", lambda: works(node.port) and works(node.port, "side:works"))
     cluster.check_counts(*cluster.nodes.values())
+
+
+def the_new_machine_dies_too(cluster):
+    """Each group changes in one succession, so those that stay are a quorum at every moment."""
+    cluster.found(founders(cluster), gateway=True)
+    for name in "one", "two":
+        cluster.create(name)
+    cluster.nodes.pop(3).kill()
+    new, = cluster.join()
+    members, first = sorted(cluster.nodes), cluster.nodes[1]
+    until("the others go on", lambda: all(works(first.port, key) for key in ("works", "one:works", "two:works")))
+    cluster.do("member", "replace", 3, new, "--group", "one")
+    cluster.expect(members, 1, "one")
+    assert new not in cluster.group()["members"]
+    assert "remove it there first" in ask(first.port, "MEMBER.DISMISS", new)
+    cluster.nodes[2].kill()  # now the node without a vote in `default` is needed for the quorum of `one`
+    cluster.nodes[new].kill()
+    cluster.nodes[new].start()
+    until("its vote counts", lambda: works(cluster.gateway.port if cluster.protocol == "pbft" else first.port, "one:k"))
+    cluster.start(cluster.nodes[2])
+    cluster.do("member", "replace", 3, new)
+    cluster.nodes.pop(new).kill()
+    for key in "works", "one:works", "two:works":
+        until(f"{key} is written", lambda: works(first.port, key))
+    with open(first.log, encoding="utf-8") as log:
+        changes = re.findall(r"group (\w+) has the members ([0-9,]+)", log.read())
+    assert changes == [(name, ",".join(map(str, members))) for name in ("one", "two", "default")], changes
 
 
 def killed_in_the_middle(cluster):
@@ -318,6 +346,7 @@ def up_copes(cluster):
 
 TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
+         the_new_machine_dies_too: "raft paxos pbft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
 

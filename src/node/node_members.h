@@ -33,7 +33,7 @@ enum { NODE_WHY_SIZE = 256 };
 /* Gives a node, whose number is above the roster's highest, a seat in the first group; or one that has a seat another
  * address or key. */
 bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE]);
-/* Makes one leave that was admitted and is no member. */
+/* Makes one leave that was admitted and is no member of any group. */
 bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE]);
 
 #define PLAN_K_KEPT UINT32_MAX /* as it is; it grows with the members where it was as high as they allowed */
@@ -44,7 +44,8 @@ struct member_plan {
     uint32_t k;
     uint32_t first; /* who is to order; 0: who does, if it stays */
 };
-/* Takes the place of an earlier plan. A node joins the first group before any other, and leaves it last. */
+/* Takes the place of an earlier plan. A member of any group needs a seat in the first group, with or without a vote, so
+ * it leaves that group last. */
 bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cookie, char why[NODE_WHY_SIZE]);
 /* Would it be refused, but for that order of groups? */
 bool node_plan_check(const struct node *node, const struct member_plan *plan, char why[NODE_WHY_SIZE]);

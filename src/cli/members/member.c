@@ -101,8 +101,8 @@ static void set_goal(struct pursuit *pursuit, const struct wish *wish, const str
         pursuit->goals[pursuit->goal_count++] = goal;
 }
 
-/* A node joins `default` before the others and leaves it last, so with both kinds of change that group has two goals.
- */
+/* Each group changes in one succession. A node leaves `default` last; a new one can join the other groups before it,
+ * since it has had a seat there from the moment when it was admitted. */
 static void set_goals(struct pursuit *pursuit, const struct wish *wish)
 {
     const struct listed_group *group;
@@ -112,10 +112,7 @@ static void set_goals(struct pursuit *pursuit, const struct wish *wish)
     if (pursuit->goal_count <= 1 || wish->go.count == 0)
         return;
     goals[pursuit->goal_count++] = goals[0];
-    if (wish->come.count > 0)
-        goals[0] = (struct goal){.come = wish->come, .k = census_group(&pursuit->census, 0)->k};
-    else
-        memmove(goals, goals + 1, --pursuit->goal_count * sizeof *goals);
+    memmove(goals, goals + 1, --pursuit->goal_count * sizeof *goals);
 }
 
 /* ---- those that go ---- */
@@ -126,12 +123,13 @@ static bool dismiss(struct pursuit *pursuit, uint32_t node)
     struct census *census = &pursuit->census;
     char number[16];
     snprintf(number, sizeof number, "%u", node);
-    for (int64_t until_ns = clock_monotone_ns() + CENSUS_PATIENCE_S * NS_PER_S;; (void)census_take(census)) {
+    for (int64_t begun_ns = clock_monotone_ns();; (void)census_take(census)) {
         const struct listed_group *first = census_group(census, 0);
         if (!node_set_has(&first->seated, node) || node_set_has(&first->leaving, node))
             return true;
-        if (census_command(census, first, (const char *const[]){"MEMBER.DISMISS", number, NULL}) == ASKED_REFUSED ||
-            clock_monotone_ns() > until_ns)
+        enum asked asked = census_command(census, first, (const char *const[]){"MEMBER.DISMISS", number, NULL});
+        /* A member may refuse because it has yet to hear that the node has left the other groups. */
+        if (clock_monotone_ns() - begun_ns > (asked == ASKED_REFUSED ? ARRIVAL_S : CENSUS_PATIENCE_S) * NS_PER_S)
             return pursuit_fail(pursuit, "node %u: %s", node, census->why);
         census_pause();
     }

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "contract/safeguard.h"
 #include "node/succession/succession.h"
 
 static bool refuse(char *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -60,6 +61,19 @@ bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, cha
     return say(node->members[0], &roster, cookie, why);
 }
 
+/* Is the node a member of a group beside the first, or planned to be one? Then `name` gets that group's. */
+static bool votes_elsewhere(const struct node *node, uint32_t id, const char **name)
+{
+    struct roster roster;
+    for (uint32_t i = 0; i < node->directory.count; i++) {
+        *name = node->directory.groups[i].name;
+        if (node_roster(node, node->directory.groups[i].number, &roster) &&
+            roster_has(&roster, id, SEAT_MEMBER | SEAT_PLANNED))
+            return true;
+    }
+    return false;
+}
+
 bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE])
 {
     struct roster roster = {0};
@@ -67,6 +81,9 @@ bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE
         return false;
     if (roster_has(&roster, id, SEAT_MEMBER | SEAT_PLANNED))
         return refuse(why, "ERR node %u is a member, or is planned to be; plan the members without it", id);
+    const char *name;
+    if (votes_elsewhere(node, id, &name))
+        return refuse(why, "ERR node %u is a member of group %s, or is planned to be; remove it there first", id, name);
     if (roster_place(&roster, id) >= 0)
         roster_seat(&roster, id)->flags |= SEAT_LEAVES;
     return say(node->members[0], &roster, cookie, why);
@@ -165,17 +182,22 @@ static bool make(const struct member *member, const struct member_plan *plan, st
                                         : enough_are_up(member, out, why) && suits_gateways(member, out, why);
 }
 
-/* Of the present members, or of the next where there is a plan. */
-static bool will_have(const struct roster *roster, uint32_t node)
+/* Does the node keep its seat in the first group when the plan there, if any, is fulfilled? A seat without a vote is
+ * enough. If a new node had to vote there before it could replace a dead one in the other groups, the first group would
+ * have both as members meanwhile, and could not survive the death of the new one. */
+static bool keeps_seat(const struct member *member, const struct roster *cluster, uint32_t node)
 {
-    return roster_has(roster, node, roster_list(roster, SEAT_PLANNED, NULL) > 0 ? SEAT_PLANNED : SEAT_MEMBER);
+    if (roster_has(cluster, node, roster_list(cluster, SEAT_PLANNED, NULL) > 0 ? SEAT_PLANNED : SEAT_MEMBER))
+        return true;
+    return roster_place(cluster, node) >= 0 && !roster_has(cluster, node, SEAT_MEMBER | SEAT_LEAVES) &&
+           !safeguard_is_off(member->spec, SAFEGUARD_LEARNER_JOINS_GROUPS);
 }
 
-static bool is_within(const struct roster *cluster, const struct roster *group, enum seat_flag who, const char *name,
-                      char *why)
+static bool is_within(const struct member *member, const struct roster *cluster, const struct roster *group,
+                      enum seat_flag who, const char *name, char *why)
 {
     for (const struct seat *seat = group->seats; seat < group->seats + group->seat_count; seat++)
-        if ((seat->flags & who) != 0 && !will_have(cluster, seat->node))
+        if ((seat->flags & who) != 0 && !keeps_seat(member, cluster, seat->node))
             return refuse(
                 why, "ERR node %u would be in group %s and not in default, which a node joins first and leaves last",
                 seat->node, name);
@@ -188,11 +210,11 @@ static bool keeps_order(const struct member *member, const struct roster *roster
     struct roster other;
     if (member != node->members[0])
         return !node_roster(node, node->members[0]->spec->group, &other) ||
-               is_within(&other, roster, SEAT_PLANNED, member->spec->name, why);
+               is_within(member, &other, roster, SEAT_PLANNED, member->spec->name, why);
     for (uint32_t i = 0; i < node->directory.count; i++) {
         const struct directory_group *group = &node->directory.groups[i];
         if (node_roster(node, group->number, &other) &&
-            !is_within(roster, &other, SEAT_MEMBER | SEAT_PLANNED, group->name, why))
+            !is_within(member, roster, &other, SEAT_MEMBER | SEAT_PLANNED, group->name, why))
             return false;
     }
     return true;
