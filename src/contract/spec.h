@@ -10,6 +10,8 @@
 struct protocol;
 struct service;
 
+enum { COMMAND_BYTES_DEFAULT = 65 << 20 }; /* Redis' largest useful values, and room for the rest of the command */
+
 /* Times and bounds that may be tuned; spec_defaults() fills in those of production. */
 struct tuning {
     int64_t heartbeat_ns;          /* between two signs of life of who orders */

@@ -641,6 +641,12 @@ bool node_request_may_follow(const struct node *node, uint32_t group)
     return true;
 }
 
+uint64_t node_command_bytes_max(const struct node *node)
+{
+    struct node_group_status status;
+    return node_group_status(node, 0, &status) ? status.spec->tuning.command_bytes_max : 0;
+}
+
 int64_t node_request_timeout_ns(const struct node *node)
 {
     (void)node;

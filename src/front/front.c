@@ -420,6 +420,8 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front->wall_ns = wall_ns;
     bool requested = front->handed_in;
     front->handed_in = false;
+    if (front->command_bytes_max >= COMMAND_BYTES_DEFAULT && front->command_bytes_max != UINT64_MAX)
+        front->command_bytes_max = node_command_bytes_max(front->node);
     front_look_at_memory(front);
     front_rates_turn(front);
     rights_turn(front);

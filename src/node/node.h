@@ -192,7 +192,10 @@ struct node_options {
     bool init;                  /* the host is certain that an empty directory is a new node of a new cluster, of which
                                    nobody has voted; else the node asks the others what it is (node_arrive.c) */
     bool founds;                /* … and may begin a new cluster with them, if none of them ever had one */
-    bool holds_level;           /* the cluster's level rises only by node_level_ask */
+    bool checks_members;        /* refuse members that contradict the directory (node_founders.h) */
+    /* The list of members from which the tag of the directory was computed. Empty if the host could not work it out. */
+    struct identity_nodes tagged_members;
+    bool holds_level;                /* the cluster's level rises only by node_level_ask */
     const struct detector *detector; /* that the node lives by, if it works by itself; else, or with NULL, a leader's
                                         own */
     const uint32_t *missing;         /* peers that need not answer for that */
@@ -302,6 +305,8 @@ struct node_card {
     bool founds;                          /* it may begin a new cluster */
     bool holds_level;                     /* as in its options */
     uint32_t vote;                        /* of a gateway: answers that it compares; 0: not told */
+    uint32_t founders;                    /* a hash of the members that it counts votes among; 0: not told */
+    uint32_t command_mib;                 /* the largest command that it takes, in MiB; 0: not told */
     uint64_t cluster;                     /* its number; 0: not known yet */
     uint64_t tag;                         /* of its files */
     uint64_t name;                        /* hash of the cluster's name; 0: not told */
@@ -324,6 +329,8 @@ struct greeting {
     enum refusal refusal; /* with ERROR_PERMISSION: why the other side refuses; with ERROR_WRONG_NODE: why this one
                              does */
 };
+/* The size of the largest command that this node and the other nodes of its cluster all take. */
+uint64_t node_command_bytes_max(const struct node *node);
 /* That of this node; the span is borrowed from its options. */
 void node_greeting_of(const struct node *node, struct greeting *out);
 

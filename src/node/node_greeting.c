@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/node_founders.h"
 #include "node/node_internal.h"
 
 enum { GREETING_TYPE = 1, REFUSAL_TYPE = 2 };
@@ -167,6 +168,8 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
     if (peer == NULL && !node_takes_stranger(node, &out->card))
         return refuse(why, why_size, ERROR_WRONG_NODE, "its node id is neither in this node's list of peers nor that of an enrolled client; a gateway is "
                       "enrolled by GROUP.ENROL at a node of the cluster");
+    if (!node_founders_agree(node, &out->card, why, why_size))
+        return ERROR_WRONG_CLUSTER;
     /* Who has no data yet does not know where its starts are to be counted on from. */
     if (peer != NULL && header.incarnation < peer->since && out->card.standing != STANDING_NEW) {
         out->refusal = REFUSAL_FORMER;

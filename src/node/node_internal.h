@@ -1,6 +1,7 @@
 /* What the files of node/ call of each other; nobody else includes this. The map:
  *     node_state.h       the structures that they work on
  *     node_start.c       opening the directory
+ *     node_founders.c    refusing options that name other members than the directory has
  *     node_restore.c     restoring members from it
  *     node_kept.c        what it must hold, and what people are told of it
  *     node_member.c      making a member, and ending one

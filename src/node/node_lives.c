@@ -25,9 +25,13 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/companion/companion.h"
+#include "node/node_founders.h"
 #include "node/succession/succession.h"
 
 enum { AGAIN_S = 1, DIFFER_MS = 5 };
+/* Where the later additions to a card stand in its field `starts`. */
+enum { AT_HOLDS_LEVEL = IDENTITY_STARTS_MAX * 8, AT_VOTE, AT_FOUNDERS, AT_COMMAND_MIB = AT_FOUNDERS + 4 };
+enum { STARTS_FIELD_SIZE = AT_COMMAND_MIB + 2 };
 
 #define CARD_FIELDS(FIELD, S)                                                                                    \
     FIELD(S, U8, level) FIELD(S, U8, birth_level) FIELD(S, U8, standing) FIELD(S, U8, founds) FIELD(S, U64, cluster) \
@@ -84,6 +88,8 @@ void node_greeting_of(const struct node *node, struct greeting *out)
                  .founds = options->founds,
                  .holds_level = options->holds_level,
                  .vote = options->groups[0].vote,
+                 .founders = node_founders_hash(node),
+                 .command_mib = (uint32_t)(options->groups[0].tuning.command_bytes_max >> 20),
                  .cluster = identity->cluster,
                  .tag = options->cluster,
                  .name = name_hash(options->cluster_name),
@@ -96,7 +102,9 @@ void node_greeting_of(const struct node *node, struct greeting *out)
 size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE])
 {
     /* Older builds pass over what follows the starts. */
-    uint8_t starts[IDENTITY_STARTS_MAX * 8 + 2] = {[IDENTITY_STARTS_MAX * 8] = card->holds_level, (uint8_t)card->vote};
+    uint8_t starts[STARTS_FIELD_SIZE] = {[AT_HOLDS_LEVEL] = card->holds_level, [AT_VOTE] = (uint8_t)card->vote};
+    store_u32(starts + AT_FOUNDERS, card->founders);
+    store_u16(starts + AT_COMMAND_MIB, (uint16_t)card->command_mib);
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         store_u64(starts + i * 8, card->starts[i]);
     const struct talk_card body = {.level = (uint8_t)card->level,
@@ -108,7 +116,7 @@ size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE
                                    .name = card->name,
                                    .since = card->since,
                                    .wall_ns = card->wall_ns,
-                                   .starts = span_of(starts, sizeof starts - (card->vote == 0))};
+                                   .starts = span_of(starts, sizeof starts)};
     _Static_assert(sizeof body - sizeof body.starts + sizeof(uint32_t) + sizeof starts <= NODE_CARD_SIZE,
                    "an encoded card is no longer than its parts");
     struct span tail;
@@ -130,8 +138,12 @@ static struct node_card card_of(const struct talk_card *body)
                              .wall_ns = body->wall_ns};
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX && i * 8 + 8 <= body->starts.size; i++)
         card.starts[i] = load_u64(body->starts.data + i * 8);
-    card.holds_level = body->starts.size > sizeof card.starts && body->starts.data[sizeof card.starts] != 0;
-    card.vote = body->starts.size > sizeof card.starts + 1 ? body->starts.data[sizeof card.starts + 1] : 0;
+    card.holds_level = body->starts.size > AT_HOLDS_LEVEL && body->starts.data[AT_HOLDS_LEVEL] != 0;
+    card.vote = body->starts.size > AT_VOTE ? body->starts.data[AT_VOTE] : 0;
+    if (body->starts.size >= STARTS_FIELD_SIZE) {
+        card.founders = load_u32(body->starts.data + AT_FOUNDERS);
+        card.command_mib = load_u16(body->starts.data + AT_COMMAND_MIB);
+    }
     return card;
 }
 
@@ -168,7 +180,8 @@ int node_identity_write(struct node *node, const struct identity *identity)
 {
     struct identity full = *identity;
     const char *name = node->options->cluster_name;
-    snprintf(full.name, sizeof full.name, "%s", name != NULL ? name : "");
+    if (!node_founders_are_unconfirmed(node, identity)) /* a mistaken name would lock the right one out */
+        snprintf(full.name, sizeof full.name, "%s", name != NULL ? name : "");
     snprintf(full.protocol, sizeof full.protocol, "%s", node_protocol_name(node->options));
     full.boot = boot_to_note(node);
     int error = identity_write(node->disk, node->heap, &full);

@@ -327,6 +327,19 @@ static void queue_input(struct node *node, struct peer *peer, const uint8_t *byt
     node->inputs[node->input_count++] = (struct input){.peer = peer, .bytes = bytes, .owned = owned};
 }
 
+/* A node drops messages above its own limit, so a command that only some nodes take would block the log. The default
+ * limit is the lowest that options can give, so a lying node cannot push the result below it. */
+uint64_t node_command_bytes_max(const struct node *node)
+{
+    uint64_t bytes = node->options->groups[0].tuning.command_bytes_max;
+    for (uint32_t i = 0; i < node->peer_count && bytes > COMMAND_BYTES_DEFAULT; i++) {
+        uint64_t told = (uint64_t)node->peers[i].card.command_mib << 20;
+        if (!node->peers[i].client && told != 0 && told >> 20 < bytes >> 20)
+            bytes = told > COMMAND_BYTES_DEFAULT ? told : COMMAND_BYTES_DEFAULT;
+    }
+    return bytes;
+}
+
 static size_t message_bytes_max(const struct node *node)
 {
     const struct tuning *tuning = &node->options->groups[0].tuning;

@@ -21,6 +21,7 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/node_founders.h"
 #include "node/node_internal.h"
 #include "node/node_start.h"
 #include "node/succession/succession.h"
@@ -256,7 +257,8 @@ static bool arrives(const struct opening *opening)
     const struct node_options *options = opening->node->options;
     if (options->groups[0].served_by != NULL || opening->identity.standing == STANDING_MEMBER)
         return false;
-    return opening->identity.standing == STANDING_BORN || !(options->init || opening->alone);
+    bool certainly_new = options->init && opening->node->known_count == 0; /* others may have joined a lone server */
+    return opening->identity.standing == STANDING_BORN || !(certainly_new || opening->alone);
 }
 
 /* What the identity says from now on. A member that may have forgotten promises begins a new life: before anybody hears
@@ -401,10 +403,14 @@ static int open_directory(struct opening *opening)
     take_lives(opening);
     node->incarnation = next_incarnation(opening);
     error = read_note(opening);
+    if (error == 0)
+        error = node_founders_check(opening);
     recall_peers(opening);
     opening->alone = node_is_alone(node);
     if (error == 0)
         error = node_restore(opening);
+    if (error == 0) /* a restored directory has its roster in the checkpoint alone */
+        error = node_founders_check(opening);
     if (error == 0)
         error = decide_strangers(opening);
     if (error < 0) return error;

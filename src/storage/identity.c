@@ -9,10 +9,12 @@
  *        44 u8 forgot    45 u8 standing    46 u8 birth level    47 u8 count of lives
  *        48 u64 tag (0: the cluster)    56 u64 since    64 cluster's name    128 protocol
  *       192 lives, each u32 node and u64 since    960 u64 boot    968 for each life u64 latest start
- *      1480 8 u64 starts before the last one, the latest first    then zeros
+ *      1480 8 u64 starts before the last one, the latest first
+ *      1544 u32 count of first members    1548 u32 each of them    then zeros
  *
  * The version is the level of the newest thing that the directory may hold, at least 1: a build that does not speak it
- * refuses the directory. One of level 1 ignores what stands behind the node, and writes zeros there.
+ * refuses the directory. One of level 1 ignores what stands behind the node, and writes zeros there. Builds
+ * below level 7 do the same with the first members.
  *
  * Limits: one disk only; the copies guard against torn writes and single bad sectors, not against its loss. */
 #include "storage/identity.h"
@@ -37,8 +39,9 @@ enum {
     AT_BOOT = AT_LIVES + IDENTITY_LIVES_MAX * LIFE_SIZE,
     AT_LATEST = AT_BOOT + 8,
     AT_STARTS = AT_LATEST + IDENTITY_LIVES_MAX * 8,
+    AT_FOUNDERS = AT_STARTS + IDENTITY_STARTS_MAX * 8,
 };
-_Static_assert(AT_BOOT == 960 && AT_STARTS == 1480, "as the format above says");
+_Static_assert(AT_BOOT == 960 && AT_STARTS == 1480 && AT_FOUNDERS == 1544, "as the format above says");
 
 static const char file_name[] = "identity";
 static const char file_name_new[] = "identity.new";
@@ -75,6 +78,9 @@ static void copy_encode(const struct identity *identity, uint64_t number, uint8_
     }
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         store_u64(out + AT_STARTS + i * 8, identity->starts[i]);
+    store_u32(out + AT_FOUNDERS, identity->founders.count);
+    for (uint32_t i = 0; i < identity->founders.count; i++)
+        store_u32(out + AT_FOUNDERS + 4 + i * 4, identity->founders.ids[i]);
     store_u32(out, crc32c(0, out + 4, COPY_SIZE - 4));
 }
 
@@ -112,6 +118,8 @@ static void copy_decode(const uint8_t *in, struct copy *out)
                                                     .latest = load_u64(in + AT_LATEST + i * 8)};
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         identity->starts[i] = load_u64(in + AT_STARTS + i * 8);
+    for (uint32_t i = 0; i < load_u32(in + AT_FOUNDERS) && i < IDENTITY_LIVES_MAX; i++)
+        identity->founders.ids[identity->founders.count++] = load_u32(in + AT_FOUNDERS + 4 + i * 4);
 }
 
 static void copy_read(struct disk *disk, uint32_t handle, unsigned which, uint8_t *block, struct copy *out)

@@ -19,6 +19,12 @@ struct identity_life {
     uint64_t latest; /* its latest start */
 };
 
+/* The numbers of some nodes, in ascending order. */
+struct identity_nodes {
+    uint32_t count;
+    uint32_t ids[IDENTITY_LIVES_MAX];
+};
+
 /* How far a directory has come. */
 enum identity_standing {
     STANDING_MEMBER, /* its node has taken part in the cluster, or may have */
@@ -41,6 +47,7 @@ struct identity {
     uint64_t since;       /* the start with which the node's present life began; 0: its first */
     uint64_t boot;        /* of the machine, in which the last start was; 0: not known */
     char name[IDENTITY_TEXT_MAX], protocol[IDENTITY_TEXT_MAX]; /* of the cluster; empty: not noted */
+    struct identity_nodes founders; /* the members that this directory began with; empty if they are not recorded */
     uint32_t life_count;
     struct identity_life lives[IDENTITY_LIVES_MAX]; /* of the others, as far as they are known; before a node has
                                                        a part in a cluster, of itself: its first start with this

@@ -17,6 +17,7 @@
 #include "base/heap_system.h"
 #include "base/memory_limit.h"
 #include "base/panic.h"
+#include "contract/level.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
@@ -46,17 +47,10 @@ static uint64_t boot_of_machine(void)
     return size > 0 ? hash_keyed(key, text, (size_t)size) : 0;
 }
 
-/* Nodes that agree in different ways are of different clusters, and a directory of one is refused by the other. */
-static uint64_t tag_of(const struct real_host *host, const char *protocol)
-{
-    static const uint64_t key[2] = {UINT64_C(0x61677265656d656e), UINT64_C(0x7470726f746f636f)};
-    uint64_t identity = members_identity(&host->members, host->options.cluster_name);
-    return strcmp(protocol, "raft") == 0 ? identity : hash_mix(identity, hash_keyed(key, protocol, strlen(protocol)));
-}
-
 static uint64_t cluster_identity(const struct real_host *host)
 {
-    return host->joins ? host->joining.tag : tag_of(host, host->options.protocol);
+    return host->joins ? host->joining.tag
+                       : members_tag(&host->members, host->options.cluster_name, host->options.protocol);
 }
 
 /* ---- the specification ---- */
@@ -202,13 +196,15 @@ static int open_keys(struct real_host *host, char *why, size_t why_size)
     if (options->gateway)
         nodes[count++] = options->id;
     int status = proof_sodium_open(&host->keys, path, options->id, nodes, count, sentence, sizeof sentence);
+    if (status == OK)
+        return OK;
     if (status == ERROR_NOT_FOUND)
-        return refuse_keys(host, path, sentence, why, why_size);
-    if (status != OK) {
+        (void)refuse_keys(host, path, sentence, why, why_size);
+    else
         snprintf(why, why_size, "%s", sentence);
-        return status;
-    }
-    return OK;
+    snprintf(why + strlen(why), why_size - strlen(why), ". The keys that are read follow from --id%s",
+             options->gateway ? " and --peers" : ", --peers and --gateways");
+    return status;
 }
 
 /* In builds for tests the node may lie as its script says; others do not know how. */
@@ -350,6 +346,9 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
      * directory is always a new one. */
     node->init = peer_count == 0 || options->gateway;
     node->founds = options->init;
+    node->checks_members = true;
+    (void)members_find_tagged(&host->members, options->id, options->cluster_name, options->protocol, identity,
+                              &node->tagged_members); /* else it stays empty */
     node->holds_level = options->hold_level;
     node->detector = detector_find(options->detector);
     node->missing = host->missing;
@@ -406,6 +405,8 @@ static int check_spec(struct real_host *host, uint64_t identity, char *why, size
     }
     fill_spec(host, protocol, identity);
     int status = spec_check(&host->spec, why, why_size);
+    if (status != OK && host->options.data != NULL && spec_proven(&host->spec) && host->members.count < 4)
+        snprintf(why + strlen(why), why_size - strlen(why), "; list all nodes in --peers");
     if (status == OK && host->options.signatures && !spec_proven(&host->spec)) {
         snprintf(why, why_size, "--signatures is for protocols that mask nodes that lie, and %s does not",
                  protocol->name);
@@ -451,6 +452,37 @@ static void unleash(struct real_host *host)
 #endif
 }
 
+/* The first release recorded neither the protocol nor the name of the cluster, but its tag is a hash of both. */
+static int check_tag(const struct real_host *host, const struct identity *identity, uint64_t tag, char *why,
+                     size_t why_size)
+{
+    static const char *const protocols[] = {"raft", "paxos", "pbft"};
+    const struct host_options *options = &host->options;
+    struct host_options usual;
+    struct identity_nodes found;
+    host_options_default(&usual);
+    /* A restored cluster has the tag of the former one, whose protocol may have been another. */
+    bool same_protocol = strcmp(identity->protocol, options->protocol) == 0;
+    for (size_t i = 0; i < sizeof protocols / sizeof protocols[0] && !same_protocol; i++) {
+        if (strcmp(protocols[i], options->protocol) == 0 ||
+            !members_find_tagged(&host->members, options->id, options->cluster_name, protocols[i], tag, &found))
+            continue;
+        snprintf(why, why_size,
+                 "the data directory %s was written with the protocol %s, and this node is started with %s; give "
+                 "the right --data or --protocol",
+                 options->data, protocols[i], options->protocol);
+        return ERROR_WRONG_CLUSTER;
+    }
+    if (identity->level != LEVEL_OLDEST || identity->name[0] != '\0' ||
+        strcmp(options->cluster_name, usual.cluster_name) == 0 ||
+        !members_find_tagged(&host->members, options->id, usual.cluster_name, options->protocol, tag, &found))
+        return OK;
+    snprintf(why, why_size,
+             "the data directory belongs to another cluster, %s; give the right --data or --cluster-name",
+             usual.cluster_name);
+    return ERROR_WRONG_CLUSTER;
+}
+
 /* The files of a directory bear what made its cluster different when it was made; addresses may have changed since. */
 static int find_tag(const struct real_host *host, uint64_t *tag, char *why, size_t why_size)
 {
@@ -460,26 +492,13 @@ static int find_tag(const struct real_host *host, uint64_t *tag, char *why, size
         snprintf(why, why_size, "there is no memory for a node");
         return ERROR_NO_MEMORY;
     }
-    uint64_t stored = *tag;
-    (void)node_stored_tag(real_disk_door(host->disk), heap, &stored); /* what is wrong the opening of the directory
-                                                                         tells */
+    uint64_t given = *tag;
+    (void)node_stored_tag(real_disk_door(host->disk), heap, tag); /* what is wrong the opening of the directory tells */
     struct identity identity;
-    if (identity_read(real_disk_door(host->disk), heap, &identity) == OK &&
-        strcmp(identity.protocol, host->options.protocol) == 0)
-        *tag = stored; /* a restored cluster has the tag of the former, whose protocol may have been another */
+    if (identity_read(real_disk_door(host->disk), heap, &identity) != OK)
+        identity = (struct identity){0};
     heap_destroy_system(heap);
-    static const char *const protocols[] = {"raft", "paxos", "pbft"};
-    for (size_t i = 0; i < sizeof protocols / sizeof protocols[0] && stored != *tag; i++) {
-        if (strcmp(protocols[i], host->options.protocol) == 0 || tag_of(host, protocols[i]) != stored)
-            continue;
-        snprintf(why, why_size,
-                 "the data directory %s was written with the protocol %s, and this node is started with %s; give "
-                 "the right --data or --protocol",
-                 host->options.data, protocols[i], host->options.protocol);
-        return ERROR_WRONG_CLUSTER;
-    }
-    *tag = stored;
-    return OK;
+    return *tag == given ? OK : check_tag(host, &identity, *tag, why, why_size);
 }
 
 int host_make_node(struct real_host *host, char *why, size_t why_size)

@@ -113,7 +113,9 @@ int members_parse(const char *text, uint32_t self, struct members *out, char *wh
     for (uint32_t i = 0; i < out->count; i++)
         if (out->nodes[i] == self)
             return OK;
-    snprintf(why, why_size, "--peers does not list this node, %" PRIu32 "; it lists all nodes of the cluster", self);
+    snprintf(why, why_size,
+             "--peers does not list this node, %" PRIu32 "; it lists all nodes of the cluster, and --id is one of them",
+             self);
     return ERROR_INVALID;
 }
 
@@ -150,4 +152,62 @@ uint64_t members_identity(const struct members *members, const char *cluster_nam
         identity = hash_mix(identity, hash_keyed(key, members->addresses[i], strlen(members->addresses[i])));
     }
     return identity;
+}
+
+uint64_t members_tag(const struct members *members, const char *cluster_name, const char *protocol)
+{
+    static const uint64_t key[2] = {UINT64_C(0x61677265656d656e), UINT64_C(0x7470726f746f636f)};
+    uint64_t identity = members_identity(members, cluster_name);
+    return strcmp(protocol, "raft") == 0 ? identity : hash_mix(identity, hash_keyed(key, protocol, strlen(protocol)));
+}
+
+/* ---- from a tag back to its list ---- */
+
+enum { GUESSED_NODES_MAX = 16 };
+static const char digits[] = "0123456789";
+_Static_assert((int)MEMBERS_MAX <= (int)IDENTITY_LIVES_MAX, "an identity has room for every list");
+
+/* Makes the list of the nodes 1 to GUESSED_NODES_MAX. `number` points at the digits, within the first address of
+ * `given`, that are counted on for the nodes that it lacks. */
+static void guess_addresses(const struct members *given, const char *number, struct members *out)
+{
+    const char *model = given->addresses[0];
+    int width = (int)strspn(number, digits);
+    for (uint32_t node = 1; node <= GUESSED_NODES_MAX; node++) {
+        const char *known = members_address(given, node);
+        char *address = out->addresses[node - 1];
+        out->nodes[node - 1] = node;
+        if (known[0] != '\0')
+            snprintf(address, MEMBERS_ADDRESS_SIZE_MAX, "%s", known);
+        else
+            snprintf(address, MEMBERS_ADDRESS_SIZE_MAX, "%.*s%0*llu%s", (int)(number - model), model,
+                     number[0] == '0' ? width : 1, strtoull(number, NULL, 10) + node - given->nodes[0], number + width);
+    }
+}
+
+static bool fits_tag(const struct members *members, const char *cluster_name, const char *protocol, uint64_t tag,
+                     struct identity_nodes *out)
+{
+    if (members_tag(members, cluster_name, protocol) != tag)
+        return false;
+    out->count = members->count;
+    memcpy(out->ids, members->nodes, members->count * sizeof out->ids[0]);
+    return true;
+}
+
+bool members_find_tagged(const struct members *given, uint32_t self, const char *cluster_name, const char *protocol,
+                         uint64_t tag, struct identity_nodes *out)
+{
+    struct members guess = {.count = 1, .nodes = {self}};
+    out->count = 0;
+    if (fits_tag(given, cluster_name, protocol, tag, out) || fits_tag(&guess, cluster_name, protocol, tag, out))
+        return true;
+    const char *number = strpbrk(given->addresses[0], digits);
+    for (; number != NULL; number = strpbrk(number + strspn(number, digits), digits)) {
+        guess_addresses(given, number, &guess);
+        for (guess.count = 1; guess.count <= GUESSED_NODES_MAX; guess.count++)
+            if (fits_tag(&guess, cluster_name, protocol, tag, out))
+                return true;
+    }
+    return false;
 }

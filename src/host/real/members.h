@@ -2,8 +2,11 @@
 #ifndef LOCKSTEP_HOST_REAL_MEMBERS_H
 #define LOCKSTEP_HOST_REAL_MEMBERS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "storage/identity.h"
 
 enum {
     MEMBERS_MAX = 64,
@@ -30,5 +33,13 @@ void members_print(const uint32_t *nodes, uint32_t count, char *out, size_t size
 /* What makes two clusters different: a hash of the cluster's name and its first members, in whatever order they were
  * listed. */
 uint64_t members_identity(const struct members *members, const char *cluster_name);
+/* The tag of the files of a cluster that begins with these members and agrees by that protocol. */
+uint64_t members_tag(const struct members *members, const char *cluster_name, const char *protocol);
+
+/* Looks for the list from which a tag was computed. It tries the given list, a lone server `self`, and the nodes 1 to
+ * N. An address that `given` lacks is guessed by counting on one of the numbers in another address, such as its port or
+ * the last part of its host. Returns false, and leaves `out` empty, if none fits, as after a change of addresses. */
+bool members_find_tagged(const struct members *given, uint32_t self, const char *cluster_name, const char *protocol,
+                         uint64_t tag, struct identity_nodes *out);
 
 #endif

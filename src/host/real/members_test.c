@@ -94,6 +94,33 @@ static void identity_depends_on_name_and_nodes_but_not_on_their_order(void **sta
     assert_true(one != identity("1=a:1,2=b:2,3=c:3", "lockstep"));
 }
 
+/* How many nodes the list has that node 2 finds for the tag of `first`, when it is started with `given`. */
+static uint32_t found_count(const char *first, const char *given)
+{
+    struct members members;
+    struct identity_nodes found;
+    assert_int_equal(members_parse(first, 2, &members, why, sizeof why), OK);
+    uint64_t tag = members_tag(&members, "name", "paxos");
+    assert_int_equal(members_parse(given, 2, &members, why, sizeof why), OK);
+    assert_false(members_find_tagged(&members, 2, "name", "raft", tag, &found));
+    assert_false(members_find_tagged(&members, 2, "other", "paxos", tag, &found));
+    (void)members_find_tagged(&members, 2, "name", "paxos", tag, &found);
+    return found.count;
+}
+
+static void a_tag_tells_its_list_where_addresses_are_numbered(void **state)
+{
+    (void)state;
+    assert_int_equal(found_count("2=a:1,7=b:9", "2=a:1,7=b:9"), 2);
+    assert_int_equal(found_count("", "1=a:1,2=b:1,3=c:1"), 1);
+    assert_int_equal(found_count("1=a:1,2=b:1", "1=a:1,2=b:1,3=c:1"), 2);
+    assert_int_equal(found_count("1=10.0.0.9:70,2=10.0.0.10:70,3=10.0.0.11:70", "2=10.0.0.10:70"), 3);
+    assert_int_equal(found_count("1=db-01:70,2=db-02:70,3=db-03:70", "1=db-01:70,2=db-02:70"), 3);
+    assert_int_equal(found_count("1=a:71,2=a:72,3=a:73", "2=a:72,3=a:73"), 3);
+    assert_int_equal(found_count("1=a:1,2=b:1,3=c:1", "1=a:1,2=b:1"), 0);
+    assert_int_equal(found_count("1=a:71,2=a:72,3=a:73", "1=b:71,2=b:72,3=b:73"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +128,7 @@ int main(void)
         cmocka_unit_test(nothing_is_a_cluster_of_one),
         cmocka_unit_test(who_is_no_node_need_not_be_listed),
         cmocka_unit_test(mistakes_are_named),
+        cmocka_unit_test(a_tag_tells_its_list_where_addresses_are_numbered),
         cmocka_unit_test(identity_depends_on_name_and_nodes_but_not_on_their_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -164,6 +164,8 @@ static bool do_now(struct world *world, const struct plan_item *item)
     case PLAN_ADMIT:
     case PLAN_MEMBERS:
         return operator_do(world, item);
+    case PLAN_WRONG_PEERS:
+        return slip_plan(world, item);
     case PLAN_BIRTH:
         return birth_begin(world, item);
     case PLAN_SNAPSHOT:

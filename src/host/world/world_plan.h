@@ -81,6 +81,7 @@
     X(CLOCK_FREEZE, "clock-freeze", "node duration", "both clocks stand still")                                        \
     /* the operator */ \
     X(ADMIT, "admit", "node", "a node that is no founder gets a seat, and learns") \
+    X(WRONG_PEERS, "wrong-peers", "node set", "its next start lists only the set and itself as members, by mistake")    \
     X(MEMBERS, "members", "set amount", "these are to be the members, and node amount is to lead, if not 0") \
     /* clients */                                                                                                      \
     X(REQUEST, "request", "client node text", "the client asks the node: text is the command's words, separated by"    \

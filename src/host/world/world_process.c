@@ -233,6 +233,7 @@ static void options_fill(struct process *process)
     process->options.request_timeout_ns = 2 * NS_PER_S;
     process->options.doubt_ns = (world->options.calm ? 5 : 1) * NS_PER_S;
     process->options.detector = world->options.detector;
+    process->options.checks_members = true;
     process->options.allow_ablations = true;
     process->options.succession_ablations = world->options.succession_ablations;
     world_proof_door(process, &process->options.proofs);
@@ -427,7 +428,7 @@ void process_boot(struct process *process)
     process->options.now_ns = process_mono_ns(process, world->now_ns);
     process->options.wall_ns = process_wall_ns(process, world->now_ns);
     char why[200] = "";
-    int error = node_create(&process->node, process->heap, &process->options, why, sizeof why);
+    int error = slip_create_node(process, why, sizeof why);
     if (error != OK) {
         process->node = NULL;
         boot_failed(process, error, why);
@@ -474,6 +475,7 @@ void process_crash(struct process *process, int64_t restart_delay_ns, uint64_t d
     process->doom_turns = 0;
     process->died_at_ns = world->now_ns;
     acts_died(process);
+    slip_died(process);
     process->node = NULL;
     process->front_count = 0;
     process->heap = NULL;

@@ -20,6 +20,7 @@
 #include "host/world/world_moments.h"
 #include "host/world/world_network.h"
 #include "host/world/world_schedule.h"
+#include "host/world/world_slip.h"
 #include "node/node.h"
 
 enum {
@@ -132,6 +133,7 @@ struct process {
     uint32_t peers[WORLD_NODES_MAX]; /* other members, then of a member the gateways */
     uint32_t peer_count;
     uint32_t introduced[WORLD_NODES_MAX];
+    struct slip slip;
     char address[32];
     void *region;
     size_t region_size;

@@ -76,6 +76,7 @@ static const struct explore_property property = {
 
 static const struct exhibit_spare spares[] = {
     {"log-not-cut", "a group that has a log for itself comes to its checkpoints unasked"},
+    {"vote-comes-first", "takes a second group: succession_groups_test.c plays it"},
     {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "takes a liar that says what one that is behind says: scenario pbft-stale-look shows it"},
     {0},
@@ -88,6 +89,7 @@ static const struct exhibit_need needs[] = {
     {"checkpoint-without-proof", "PBFT-[1-5]|DIGEST|AGREEMENT|INVARIANT|PROGRESS", MISSED_IN_RUNS},
     {"request-unproven", "REPLY|PBFT-5|DIGEST|INVARIANT|PROGRESS", MISSED_IN_RUNS},
     {"begin-by-majority", "BIRTH|PROGRESS", MISSED_IN_RUNS},
+    {"peers-believed", "PBFT-[1-6]|DIGEST|AGREEMENT|PROGRESS|WHOLE|CRASH", MISSED_IN_RUNS},
     {"vote-not-stored", "PBFT-[1-6]|DIGEST|AGREEMENT|PROGRESS|STOP", MISSED_IN_RUNS},
     {"believe-first", "PBFT-5|REPLY", MISSED_IN_RUNS},
     {"own-clock", "TIME|PROGRESS", MISSED_IN_RUNS},

@@ -58,6 +58,7 @@ static const struct exhibit_spare spares[] = {
     {"former-life-counts",
      "takes a vote that is on its way while its node loses the disk, to a candidate that nobody else hears: "
      "raft_recover_test.c plays it"},
+    {"vote-comes-first", "takes a second group: succession_groups_test.c plays it"},
     {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "reads through gateways get places in the order, as all else"},
     {0},
@@ -77,6 +78,7 @@ static const struct exhibit_need needs[] = {
     {"log-not-cut", "PROGRESS", MISSED_IN_RUNS},
     {"begin-by-majority", "BIRTH|PROGRESS", MISSED_IN_RUNS},
     {"damaged-end-cut", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
+    {"peers-believed", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"past-unnoticed", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"ack-before-sync", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"sessions-not-kept", "DIGEST|RAFT-8", MISSED_IN_RUNS},
