@@ -5,6 +5,11 @@
  * has the second name without serving it. Applications set a key and prepare a row for each name that they enlist; some
  * forget to, abort, hang up, or prepare when the transaction is long over.
  *
+ * The database has a synchronous standby, which is sometimes away. A statement that waits for it is then cancelled, and
+ * has taken effect at the primary alone. The standby takes over when the primary is lost, or in a switchover, after
+ * which the former primary keeps its connections. The four functions follow the rules of plugins/postgresql.c, and a
+ * run finds each rule that is left out.
+ *
  *     TOGETHER  the key exists if and only if each of its rows is committed
  *     TOLD      after OK both exist, after ABORTED neither
  *     PREPARED  nothing stays prepared once all has healed
@@ -13,16 +18,17 @@
 #include "front/tx/outside.h"
 #include "host/world/world_sites_testing.h"
 
-enum { NAMES = 2, ATTEMPTS_MAX = 4096, AUDITED_AT_ONCE = 200, LATE_MAX = 64 };
+enum { NAMES = 2, ATTEMPTS_MAX = 4096, AUDITED_AT_ONCE = 200, LATE_MAX = 64, FLAW_SEEDS = 20 };
 static const int64_t HEAL_NS = 14 * NS_PER_S, AUDIT_NS = 22 * NS_PER_S, END_NS = 30 * NS_PER_S;
 
 enum row_state { ROW_NONE, ROW_PREPARED, ROW_COMMITTED, ROW_ABORTED };
-enum twin_flaw { TWIN_SOUND, TWIN_ALWAYS_PREPARED, TWIN_LISTS_NOTHING, TWIN_FORGETS };
+enum twin_flaw { TWIN_SOUND, TWIN_ALWAYS_PREPARED, TWIN_LISTS_NOTHING, TWIN_FORGETS,
+                 TWIN_VOTES_UNREPLICATED, TWIN_TRUSTS_CANCELLED_WAIT, TWIN_TRUSTS_ABSENCE, TWIN_STAYS_WITH_FORMER };
 
 struct attempt {
     struct twin_row {
         char id[LOCKSTEP_PARTICIPANT_ID_SIZE]; /* "": not enlisted */
-        enum row_state state;
+        enum row_state state, at_standby;
         int64_t prepare_ns; /* not 0: a straggler will, then */
     } rows[NAMES];
     char told; /* the first byte of OK or ABORTED */
@@ -40,11 +46,13 @@ struct worker {
     struct outside_result result;
     enum { RESTS, GIVEN, PERFORMED } state;
     int64_t until_ns;
+    uint32_t primary; /* the one that it is connected to; 0: none */
 };
 
 static struct {
     enum twin_flaw flaw;
-    int64_t down_until_ns;
+    int64_t down_until_ns, standby_away_until_ns;
+    uint32_t primary, lost_primary; /* they are numbered from 1; those after the last lost one are still up */
     struct attempt attempts[ATTEMPTS_MAX];
     uint32_t count, audited;
     const struct line *auditor;
@@ -55,7 +63,7 @@ static struct {
     struct outside_door doors[SITES_MAX];
 } run;
 
-static uint64_t committed, rolled_back, stragglers, unheard;
+static uint64_t committed, rolled_back, stragglers, unheard, unconfirmed, failovers, switchovers;
 
 static bool chance(const struct world *world, uint32_t one_in)
 {
@@ -77,11 +85,30 @@ static struct twin_row *prepared_as(const char *id)
     return NULL;
 }
 
+/* True: the standby has all that the primary has. */
+static bool replicate(const struct world *world)
+{
+    if (world->now_ns < run.standby_away_until_ns)
+        return false;
+    for (uint32_t place = 0; place < NAMES * run.count; place++)
+        row_at(place)->at_standby = row_at(place)->state;
+    return true;
+}
+
+/* Says yes only for what the standby has, unless the twin has that flaw. */
+static enum lockstep_participant_answer confirm(const struct world *world, enum twin_flaw flaw)
+{
+    if (replicate(world) || run.flaw == flaw)
+        return LOCKSTEP_PARTICIPANT_YES;
+    unconfirmed++;
+    return LOCKSTEP_PARTICIPANT_UNREACHABLE;
+}
+
 static enum lockstep_participant_answer is_prepared(struct lockstep_participant_call *call, const char *id)
 {
-    (void)call;
-    return prepared_as(id) != NULL || run.flaw == TWIN_ALWAYS_PREPARED ? LOCKSTEP_PARTICIPANT_YES
-                                                                       : LOCKSTEP_PARTICIPANT_NO;
+    if (prepared_as(id) == NULL && run.flaw != TWIN_ALWAYS_PREPARED)
+        return LOCKSTEP_PARTICIPANT_NO;
+    return confirm(call->self, TWIN_VOTES_UNREPLICATED);
 }
 
 static enum lockstep_participant_answer finish(const struct world *world, const char *id, enum row_state state)
@@ -94,9 +121,17 @@ static enum lockstep_participant_answer finish(const struct world *world, const 
     return LOCKSTEP_PARTICIPANT_YES;
 }
 
+/* The standby likes to go away at the worst moment, between the vote and the commit. */
 static enum lockstep_participant_answer commit(struct lockstep_participant_call *call, const char *id)
 {
-    return finish(call->self, id, run.flaw == TWIN_FORGETS && chance(call->self, 10) ? ROW_ABORTED : ROW_COMMITTED);
+    const struct world *world = call->self;
+    bool absent = prepared_as(id) == NULL;
+    if (!absent && chance(world, 20) && replicate(world))
+        run.standby_away_until_ns = world->now_ns + random_between(&sites.random, 0, 2 * NS_PER_S);
+    if (finish(world, id, run.flaw == TWIN_FORGETS && chance(world, 10) ? ROW_ABORTED : ROW_COMMITTED) !=
+        LOCKSTEP_PARTICIPANT_YES)
+        return LOCKSTEP_PARTICIPANT_NO;
+    return confirm(world, absent ? TWIN_TRUSTS_ABSENCE : TWIN_TRUSTS_CANCELLED_WAIT);
 }
 
 static enum lockstep_participant_answer roll_back(struct lockstep_participant_call *call, const char *id)
@@ -112,6 +147,13 @@ static enum lockstep_participant_answer list(struct lockstep_participant_call *c
         if (row_at(place)->state == ROW_PREPARED)
             found(context, row_at(place)->id);
     return LOCKSTEP_PARTICIPANT_YES;
+}
+
+/* A former primary knows nothing of what was prepared since. */
+static void perform_at_former(const struct outside_task *task, struct outside_result *out)
+{
+    out->answer = task->word == TX_VOTE ? LOCKSTEP_PARTICIPANT_NO : LOCKSTEP_PARTICIPANT_YES;
+    out->found_count = 0;
 }
 
 static void perform(struct world *world, const struct outside_task *task, struct outside_result *out)
@@ -134,9 +176,31 @@ static void prepare(const struct world *world, struct twin_row *row)
         row->state = ROW_PREPARED;
 }
 
+/* The new primary has a standby of its own at once. */
+static void promote_standby(void)
+{
+    for (uint32_t place = 0; place < NAMES * run.count; place++)
+        row_at(place)->state = row_at(place)->at_standby;
+    run.standby_away_until_ns = 0;
+    run.primary++;
+}
+
+static void change_primary(const struct world *world)
+{
+    if (world->now_ns < run.standby_away_until_ns && chance(world, 1000)) {
+        run.lost_primary = run.primary;
+        promote_standby();
+        failovers++;
+    } else if (chance(world, 3000) && replicate(world)) {
+        promote_standby();
+        switchovers++;
+    }
+}
+
 static void database_turn(struct world *world)
 {
     static struct outside_result unread;
+    change_primary(world);
     if (chance(world, 1000))
         run.down_until_ns = world->now_ns + random_between(&sites.random, 0, 2 * NS_PER_S);
     if (run.late_count > 0 && random_chance(&sites.random, 1, 100))
@@ -176,6 +240,7 @@ static void equip(struct site *site, struct front_options *options)
         if (worker->state == GIVEN && run.late_count < LATE_MAX)
             run.late[run.late_count++] = worker->task;
         worker->state = RESTS;
+        worker->primary = 0;
     }
     run.doors[place] = (struct outside_door){NAMES, {{"a", true}, {"b", place > 0}}, begin, tell};
     options->outside = &run.doors[place];
@@ -187,7 +252,12 @@ static void work(struct world *world, struct site *site, uint32_t place)
     struct worker *worker = &run.workers[site->process->place][place];
     while (worker->state != RESTS && worker->until_ns <= world->now_ns && !chance(world, 5)) {
         if (worker->state == GIVEN) {
-            perform(world, &worker->task, &worker->result);
+            if (worker->primary <= run.lost_primary || run.flaw != TWIN_STAYS_WITH_FORMER)
+                worker->primary = run.primary;
+            if (worker->primary == run.primary)
+                perform(world, &worker->task, &worker->result);
+            else
+                perform_at_former(&worker->task, &worker->result);
             worker->state = PERFORMED;
         } else {
             worker->state = RESTS;
@@ -309,6 +379,7 @@ static struct world_result run_with(struct world_options options, enum twin_flaw
 {
     memset(&run, 0, sizeof run);
     run.flaw = flaw;
+    run.primary = 1;
     options.heal_at_ns = HEAL_NS;
     options.time_ns = END_NS;
     struct world_result result = sites_run(options,
@@ -326,7 +397,10 @@ static void a_row_and_a_key_change_together(void **state)
     print_message("%llu committed, %llu of them unheard; %llu rows rolled back, %llu prepared late\n",
                   (unsigned long long)committed, (unsigned long long)unheard, (unsigned long long)rolled_back,
                   (unsigned long long)stragglers);
+    print_message("%llu answers withheld for the standby, %llu failovers, %llu switchovers\n",
+                  (unsigned long long)unconfirmed, (unsigned long long)failovers, (unsigned long long)switchovers);
     assert_true(committed > 0 && rolled_back > 0 && stragglers > 0);
+    assert_true(unconfirmed > 0 && failovers > 0 && switchovers > 0);
 }
 
 static void a_participant_that_breaks_its_word_is_found(void **state)
@@ -337,12 +411,37 @@ static void a_participant_that_breaks_its_word_is_found(void **state)
     assert_string_equal(run_with(sites_calm(), TWIN_LISTS_NOTHING).property, "PREPARED");
 }
 
+static void expect_found(enum twin_flaw flaw)
+{
+    for (uint64_t seed = 1; seed <= FLAW_SEEDS; seed++) {
+        struct world_options options = sites_calm();
+        options.seed = seed;
+        struct world_result result = run_with(options, flaw);
+        if (!result.violated)
+            continue;
+        print_message("seed %llu: %s\n", (unsigned long long)seed, result.sentence);
+        assert_true(strcmp(result.property, "TOGETHER") == 0 || strcmp(result.property, "PREPARED") == 0);
+        return;
+    }
+    fail_msg("no run has found flaw %d", flaw);
+}
+
+static void a_participant_that_forgets_its_standby_is_found(void **state)
+{
+    (void)state;
+    expect_found(TWIN_VOTES_UNREPLICATED);
+    expect_found(TWIN_TRUSTS_CANCELLED_WAIT);
+    expect_found(TWIN_TRUSTS_ABSENCE);
+    expect_found(TWIN_STAYS_WITH_FORMER);
+}
+
 int main(int argc, char **argv)
 {
     sites_take_seeds(argc, argv);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_row_and_a_key_change_together),
         cmocka_unit_test(a_participant_that_breaks_its_word_is_found),
+        cmocka_unit_test(a_participant_that_forgets_its_standby_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
