@@ -44,7 +44,9 @@ struct lockstep_participant {
     /* YES is a promise: the work is durable, and stays until `commit` or `abort`, either of which will succeed. NO
      * aborts the transaction. */
     enum lockstep_participant_answer (*is_prepared)(struct lockstep_participant_call *call, const char *id);
-    /* YES: it is done, durably; or nothing is prepared under that identifier. NO: it is asked again. */
+    /* YES: it is done, durably; or nothing is prepared under that identifier. NO: it is asked again. Where the
+     * participant has replicas, a YES of `is_prepared` or `commit` must also hold after a failover, and that includes
+     * the YES for work that is no longer there. */
     enum lockstep_participant_answer (*commit)(struct lockstep_participant_call *call, const char *id);
     enum lockstep_participant_answer (*abort)(struct lockstep_participant_call *call, const char *id);
     /* Tells `found` all that is prepared, the oldest first if it can. Other programs' identifiers may be among them. */

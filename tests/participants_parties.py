@@ -43,9 +43,9 @@ class Sql:
 
 
 class Postgres:
-    """A cluster of its own, on a Unix socket in its folder."""
+    """A cluster of its own, or a standby of `primary`, on a Unix socket in its folder."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, primary=None):
         self.folder, self.process, self.sql = folder, None, None
         self.user = "postgres" if os.getuid() == 0 else None
         os.mkdir(folder)
@@ -53,8 +53,11 @@ class Postgres:
             file.write(PASSWORD)
         if self.user is not None:
             shutil.chown(folder, self.user)
-        subprocess.run([f"{BINARIES}initdb", "-D", "data", "-U", "boss", "-A", "scram-sha-256", "--pwfile", "password",
-                        "--no-sync", "--no-locale"], user=self.user, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        command = [f"{BINARIES}initdb", "-U", "boss", "-A", "scram-sha-256", "--pwfile", "password", "--no-locale"]
+        if primary is not None:
+            command = [f"{BINARIES}pg_basebackup", "-d", primary.conninfo("boss"), "-R", "-c", "fast"]
+        subprocess.run([*command, "-D", "data", "--no-sync"], user=self.user, cwd=folder, check=True,
+                       stdout=subprocess.DEVNULL)
 
     def conninfo(self, user="app", database="postgres", folder=None):
         return f"host={folder or self.folder} port=5432 dbname={database} user={user} password={PASSWORD}"

@@ -15,6 +15,7 @@
 #include <openssl/x509v3.h>
 
 #include "cli/words.h"
+#include "host/real/durable.h"
 #include "host/real/tls/tls_context.h"
 #include "host/real/tls/tls_settings.h"
 
@@ -121,7 +122,8 @@ static bool store(struct authority *authority, const char *name, const X509 *cer
     BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
     bool written = out != NULL && (key != NULL ? PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL)
                                                : PEM_write_bio_X509(out, certificate)) == 1;
-    bool good = written && fsync(fd) == 0 && renameat(authority->fd, draft, authority->fd, file.name) == 0;
+    bool good = written && fsync(fd) == 0 && renameat(authority->fd, draft, authority->fd, file.name) == 0 &&
+                durable_sync_directory(authority->fd);
     int error = errno;
     BIO_free(out);
     close(fd);
@@ -235,7 +237,7 @@ static bool resume(struct authority *authority)
 bool authority_open(struct authority *authority, const char *directory)
 {
     *authority = (struct authority){.directory = directory, .fd = -1};
-    if (mkdir(directory, 0755) == 0 || errno == EEXIST)
+    if (mkdir(directory, 0755) == 0 ? durable_sync_name(directory) : errno == EEXIST)
         authority->fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (authority->fd < 0)
         return cannot(authority, "use the directory", (struct file){""}, strerror(errno));
@@ -248,8 +250,6 @@ void authority_close(struct authority *authority)
 {
     X509_free(authority->certificate);
     EVP_PKEY_free(authority->key);
-    if (authority->fd < 0)
-        return;
-    (void)fsync(authority->fd); /* not every file system can */
-    close(authority->fd);
+    if (authority->fd >= 0)
+        close(authority->fd);
 }

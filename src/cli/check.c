@@ -85,7 +85,10 @@ static bool witness_write(const char *path, const struct record *record, const s
         fprintf(file, "%" PRIu32 "\t%s\n", record->operations[id].line, text);
     }
     bool good = ferror(file) == 0;
-    return fclose(file) == 0 && good;
+    good = fclose(file) == 0 && good;
+    if (!good)
+        fprintf(stderr, "lockstep check: %s cannot be written: %s\n", path, strerror(errno));
+    return good;
 }
 
 static double clock_seconds(void)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/config.h"
+#include "host/real/durable.h"
 
 static const char byte_order_mark[] = "\xef\xbb\xbf"; /* some editors begin a file with it */
 
@@ -261,7 +262,8 @@ static bool line_sets(const char *line, const char *name)
     return line_is(line, name);
 }
 
-static void copy_lines(FILE *in, FILE *out, const struct front_setting *changed, uint32_t count)
+/* False: not all of `in` could be read. */
+static bool copy_lines(FILE *in, FILE *out, const struct front_setting *changed, uint32_t count)
 {
     char *line = NULL;
     size_t capacity = 0;
@@ -270,7 +272,8 @@ static void copy_lines(FILE *in, FILE *out, const struct front_setting *changed,
     long included = -1; /* where the last `include` is: what it reads wins over what is before it */
     while (getline(&line, &capacity, in) > 0)
         included = line_is(line, "include") ? ftell(in) : included;
-    for (rewind(in); getline(&line, &capacity, in) > 0;) {
+    bool rewound = feof(in) && !ferror(in) && fseek(in, 0, SEEK_SET) == 0;
+    while (rewound && getline(&line, &capacity, in) > 0) {
         uint32_t found = 0;
         while (found < count && !line_sets(line, changed[found].name))
             found++;
@@ -288,30 +291,22 @@ static void copy_lines(FILE *in, FILE *out, const struct front_setting *changed,
     for (uint32_t i = 0; i < count; i++)
         if ((written >> i & 1) == 0)
             print_setting(out, &changed[i]);
+    return rewound && feof(in) && !ferror(in);
 }
 
 bool config_file_rewrite(void *path, const struct front_setting *changed, uint32_t count, char *why, size_t why_size)
 {
-    char beside[PATH_MAX];
-    bool fits = (size_t)snprintf(beside, sizeof beside, "%s.new", (const char *)path) < sizeof beside;
-    FILE *in = fits ? fopen(path, "r") : NULL, *out = in != NULL ? fopen(beside, "w") : NULL;
-    bool good = out != NULL;
-    struct stat old;
-    if (good) {
-        copy_lines(in, out, changed, count);
-        good = fstat(fileno(in), &old) == 0 && fchmod(fileno(out), old.st_mode & 07777) == 0 && ferror(in) == 0 &&
-               fflush(out) == 0 && fsync(fileno(out)) == 0;
-    }
-    int error = errno;
-    if (out != NULL && fclose(out) != 0)
-        good = false;
+    char *text = NULL;
+    size_t size = 0;
+    FILE *in = fopen(path, "re"), *out = in != NULL ? open_memstream(&text, &size) : NULL;
+    bool good = out != NULL && copy_lines(in, out, changed, count) && fflush(out) == 0 && !ferror(out) &&
+                durable_replace(path, span_of(text, size), 0600);
+    if (!good)
+        snprintf(why, why_size, "%s", strerror(errno));
+    if (out != NULL)
+        fclose(out);
     if (in != NULL)
         fclose(in);
-    if (good && rename(beside, path) == 0)
-        return true;
-    error = good ? errno : error;
-    if (out != NULL)
-        unlink(beside);
-    snprintf(why, why_size, "%s", fits ? strerror(error) : "its path is too long");
-    return false;
+    free(text);
+    return good;
 }

@@ -9,9 +9,8 @@
 
 #include "base/error.h"
 #include "cli/cli.h"
+#include "host/real/durable.h"
 #include "host/real/proof_sodium.h"
-
-enum { PATH_SIZE = 4096 };
 
 struct wish {
     const char *directory;
@@ -24,26 +23,10 @@ static int fail(const char *why)
     return CLI_FAILED;
 }
 
-/* With those above it, so that DATA/keys can be made before the server makes DATA. */
-static bool make_directory(const char *path)
-{
-    char part[PATH_SIZE];
-    if (strlen(path) >= sizeof part) {
-        errno = ENAMETOOLONG;
-        return false;
-    }
-    for (const char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        snprintf(part, sizeof part, "%.*s", (int)(slash - path), path);
-        if (mkdir(part, 0750) != 0 && errno != EEXIST)
-            return false;
-    }
-    return mkdir(path, 0700) == 0 || errno == EEXIST;
-}
-
 static int make_new(const struct wish *wish)
 {
     char why[512];
-    if (!make_directory(wish->directory)) {
+    if (!durable_make_directory(wish->directory, 0700)) {
         snprintf(why, sizeof why, "cannot make the directory %s: %s", wish->directory, strerror(errno));
         return fail(why);
     }

@@ -1,6 +1,8 @@
 /* The program: finds the subcommand and hands over to it. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
 
@@ -95,6 +97,18 @@ static int complete(int argc, char **argv)
 
 static const struct subcommand cli_complete = {.name = "complete", .run = complete};
 
+/* A file that a full disk has cut short must not pass for a result. A reader that has left early, as `head` does, or a
+ * terminal that has gone is no failure. */
+static int check_output(const char *name, int status)
+{
+    struct stat output;
+    if ((fflush(stdout) == 0 && !ferror(stdout)) || fstat(STDOUT_FILENO, &output) != 0 || S_ISFIFO(output.st_mode) ||
+        S_ISSOCK(output.st_mode) || isatty(STDOUT_FILENO))
+        return status;
+    fprintf(stderr, "lockstep %s: not all of the output could be written; check the disk and its free space\n", name);
+    return status == CLI_OK ? CLI_FAILED : status;
+}
+
 int main(int argc, char **argv)
 {
     if (argc < 2) {
@@ -107,5 +121,5 @@ int main(int argc, char **argv)
     else if (strcmp(name, "--version") == 0 || strcmp(name, "-v") == 0)
         name = "version";
     const struct subcommand *found = command_find(name);
-    return found != NULL ? found->run(argc - 1, argv + 1) : unknown(name);
+    return found != NULL ? check_output(name, found->run(argc - 1, argv + 1)) : unknown(name);
 }

@@ -46,7 +46,7 @@ static int measure(int argc, char **argv)
     measure_progress(&arguments.options, "%s", "");
     if (wrong != NULL)
         fprintf(stderr, "lockstep measure: %s\n", wrong);
-    if (arguments.plot != NULL && fclose(arguments.options.plot) != 0)
+    if (arguments.plot != NULL && (ferror(arguments.options.plot) || fclose(arguments.options.plot) != 0))
         return cannot_write(arguments.plot);
     return wrong != NULL ? CLI_FAILED : CLI_OK;
 }

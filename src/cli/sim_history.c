@@ -57,7 +57,7 @@ int sim_history_end(struct sim_history *history)
 {
     if (history->path == NULL)
         return CLI_OK;
-    bool closed = fclose(history->file) == 0;
+    bool whole = !ferror(history->file), closed = fclose(history->file) == 0 && whole;
     if (history->written && !closed)
         complain(history, strerror(errno));
     return history->written && closed ? CLI_OK : CLI_FAILED;

@@ -14,6 +14,7 @@
 #include "base/error.h"
 #include "cli/systemd.h"
 #include "front/handover/handover.h"
+#include "host/real/acceptor.h"
 
 #define SOCKET_NAME ".handover" /* with a dot, no build takes it for data */
 
@@ -102,15 +103,13 @@ static bool admit(struct real_host *host, int fd)
     return true;
 }
 
-static void on_knock(uv_poll_t *poll, int status, int events)
+static void on_knock(void *context, int fd, const struct socket_address *from)
 {
-    (void)status;
-    (void)events;
-    struct takeover_door *door = poll->data;
-    int fd = accept4(door->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (fd >= 0 && admit(door->host, fd))
+    (void)from;
+    struct takeover_door *door = context;
+    if (door->successor < 0 && admit(door->host, fd))
         door->successor = fd;
-    else if (fd >= 0)
+    else
         close(fd);
 }
 
@@ -119,30 +118,29 @@ void takeover_open(struct takeover_door *door, struct real_host *host, const cha
     int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     struct sockaddr_un address = address_in(directory);
-    *door = (struct takeover_door){.host = host, .directory = directory, .listener = fd, .successor = -1};
+    *door = (struct takeover_door){.host = host, .directory = directory, .successor = -1};
     (void)unlinkat(directory, SOCKET_NAME, 0);
-    if (fchmod(fd, 0600) == 0 && bind(fd, (struct sockaddr *)&address, sizeof address) == 0 && listen(fd, 8) == 0 &&
-        uv_poll_init(real_host_loop(host), &door->poll, fd) == 0) {
-        door->poll.data = door;
-        uv_poll_start(&door->poll, UV_READABLE, on_knock);
+    bool listens = fchmod(fd, 0600) == 0 && bind(fd, (struct sockaddr *)&address, sizeof address) == 0 &&
+                   listen(fd, 8) == 0;
+    if (listens)
+        door->acceptor = acceptor_open(real_host_loop(host), fd, (struct acceptor_handler){door, on_knock, NULL, 1});
+    if (door->acceptor != NULL)
         return;
-    }
     report(real_host_report(host), REPORT_NOTICE, "--take-over will not work: cannot make the socket %s/%s: %s", data,
            SOCKET_NAME, strerror(errno));
-    close(fd);
+    if (!listens)
+        close(fd);
     close(directory);
-    door->listener = door->directory = -1;
 }
 
 void takeover_close(struct takeover_door *door)
 {
-    if (door->listener < 0)
+    if (door->acceptor == NULL)
         return;
     (void)unlinkat(door->directory, SOCKET_NAME, 0);
-    uv_close((uv_handle_t *)&door->poll, NULL);
-    close(door->listener);
+    acceptor_close(door->acceptor);
+    door->acceptor = NULL;
     close(door->directory);
-    door->listener = door->directory = -1;
 }
 
 void takeover_send(int successor, const struct parcel *parcel)

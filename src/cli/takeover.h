@@ -18,9 +18,9 @@
 
 struct takeover_door {
     struct real_host *host;
-    uv_poll_t poll;
-    int directory, listener; /* -1: it is not open */
-    int successor;           /* the connection of the one that was admitted, which is the caller's; -1: none */
+    struct acceptor *acceptor; /* NULL: it is not open */
+    int directory;
+    int successor; /* the connection of the one that was admitted, which is the caller's; -1: none */
 };
 
 /* While the host has the directory. It stops the host for a successor that fits. Where there can be no socket, the log

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/up_keys.h"
+#include "host/real/durable.h"
 
 enum { PATH_SIZE = 4096 };
 
@@ -69,15 +70,10 @@ static int marker_read(const char *root, enum up_root *state)
 
 bool up_data_mark(const char *root, int nodes, enum up_root state)
 {
-    char path[PATH_SIZE], next[PATH_SIZE];
+    char path[PATH_SIZE], text[64];
     snprintf(path, sizeof path, "%s/cluster", root);
-    snprintf(next, sizeof next, "%s/cluster.next", root);
-    FILE *file = fopen(next, "w");
-    if (file == NULL)
-        return false;
-    bool written = fprintf(file, "nodes %d%s\n", nodes, endings[state]) > 0 && fflush(file) == 0 &&
-                   fsync(fileno(file)) == 0;
-    return fclose(file) == 0 && written && rename(next, path) == 0;
+    snprintf(text, sizeof text, "nodes %d%s\n", nodes, endings[state]);
+    return durable_replace(path, span_string(text), 0666);
 }
 
 bool up_data_suits_node(const char *command, const char *data)
@@ -99,7 +95,7 @@ bool up_data_suits_node(const char *command, const char *data)
 
 bool up_data_prepare(struct up_cluster *cluster, bool fresh)
 {
-    if (mkdir(cluster->data, 0750) != 0 && errno != EEXIST) {
+    if (mkdir(cluster->data, 0750) == 0 ? !durable_sync_name(cluster->data) : errno != EEXIST) {
         fprintf(stderr, "lockstep up: cannot make the data directory %s: %s; choose another --data\n", cluster->data,
                 strerror(errno));
         return false;

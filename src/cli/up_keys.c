@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "host/real/durable.h"
 #include "host/real/proof_sodium.h"
 
 enum { PATH_SIZE = 4096 };
@@ -20,7 +21,7 @@ static void directory_of(const char *root, int id, char out[PATH_SIZE])
 
 static bool make_directory(const char *path, char *why, size_t why_size)
 {
-    if (mkdir(path, 0700) == 0 || errno == EEXIST)
+    if (durable_make_directory(path, 0700))
         return true;
     snprintf(why, why_size, "cannot make the directory %s: %s", path, strerror(errno));
     return false;
@@ -46,10 +47,7 @@ static bool give(const char *root, int owner, int reader, char *why, size_t why_
         return false;
     directory_of(root, reader, directory);
     snprintf(path, sizeof path, "%s/node-%d", directory, owner);
-    FILE *file = fopen(path, "wb");
-    bool written = file != NULL && fwrite(key, 1, sizeof key, file) == sizeof key;
-    if (file != NULL)
-        written = fclose(file) == 0 && written;
+    bool written = durable_replace(path, span_of(key, sizeof key), 0644);
     if (!written)
         snprintf(why, why_size, "cannot write %s: %s", path, strerror(errno));
     return written;

@@ -507,6 +507,7 @@ struct node_counters {
     uint64_t refused_full;   /* of `refused`: a disk had no room */
     uint64_t executed_ahead; /* of `updates` and `reads`: in a job of the crew */
     uint64_t checkpoints, checkpoints_failed, adoptions;
+    int checkpoint_error; /* why the last of checkpoints_failed did */
     uint64_t rejected[REJECT_COUNT];
     int64_t last_sync_ns; /* latency of the last durable write */
     int64_t max_sync_ns;

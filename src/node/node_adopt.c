@@ -135,6 +135,10 @@ static void give_up(struct member *member, int error)
 {
     struct adopting *state = &member->adopting;
     state->full = state->full || error == ERROR_NO_SPACE;
+    if (error == ERROR_IO) {
+        member->node->counters.checkpoints_failed++;
+        member->node->counters.checkpoint_error = error;
+    }
     if (leaves_later(member, true)) return;
     drop_files(state);
     if (!state->full) {

@@ -253,6 +253,7 @@ static void finished(struct member *member, int result)
         member->cutting.failures = 0;
     } else {
         member->node->counters.checkpoints_failed++;
+        member->node->counters.checkpoint_error = result;
         if (result == ERROR_NO_SPACE)
             member_make_room(member);
     }
@@ -294,6 +295,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
         buffer_free(&state->piece);
         member->saving.failed = true;
         node->counters.checkpoints_failed++;
+        node->counters.checkpoint_error = error;
         member_queue_state(member, &event, (struct span){0});
         return;
     }

@@ -149,8 +149,9 @@ void node_kept_complete(struct node *node, int status)
     inventory_complete(&node->inventory_file);
     if (status >= 0)
         return;
-    node->inventory.log_end = 0;                            /* nothing of this was noted */
-    if (node->inventory.group_count > INVENTORY_GROUPS_FEW) /* the file grows, which a full disk refuses */
+    node->inventory.log_end = 0; /* nothing of this was noted */
+    /* A long file grows, which a full disk refuses. A closed one is tried again after a pause. */
+    if (node->inventory.group_count > INVENTORY_GROUPS_FEW || status != ERROR_NO_SPACE)
         inventory_close(&node->inventory_file);
     for (uint32_t i = 0; i < node->member_count; i++)
         node->members[i]->kept = false;
@@ -176,5 +177,7 @@ void node_kept_turn(struct node *node)
     if (node->inventory.group_count >= INVENTORY_GROUPS_FEW)
         node_keep_hosted(node);
     node_kept_refresh(node);
-    inventory_write(&node->inventory_file, &node->inventory);
+    int error = inventory_write(&node->inventory_file, &node->inventory);
+    if (error < 0)
+        node_kept_complete(node, error);
 }

@@ -397,9 +397,11 @@ static int open_directory(struct opening *opening)
     int error = check_identity(opening);
     if (error == 0 && opening->unborn)
         error = aside_begin_anew(node->disk);
-    if (error == 0)
-        error = inventory_read(node->disk, node->heap, &node->inventory);
     if (error < 0) return error;
+    error = inventory_read(node->disk, node->heap, &node->inventory);
+    if (error < 0)
+        return refuse(opening, error,
+                      "the file inventory cannot be opened; check its owner, its permissions and the disk");
     take_lives(opening);
     node->incarnation = next_incarnation(opening);
     error = read_note(opening);

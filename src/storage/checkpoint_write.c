@@ -1,8 +1,8 @@
 /* Writing a checkpoint: a row of steps, each begun when what the one before asked of the disk is complete.
  *
- * FILL, then after checkpoint_finish: LAST frame, HEAD, SYNC, VERIFY (a bounded part at each call), RENAME, NAMED,
- * CLEAN (the third oldest goes), DONE. At the first failure nothing more is begun; it is reported once the disk holds
- * none of the writer's memory any more. */
+ * FILL, then after checkpoint_finish: LAST frame, HEAD, SYNC, FETCH and VERIFY (a bounded part at each call), RENAME,
+ * NAMED, CLEAN (the third oldest goes), DONE. At the first failure nothing more is begun; it is reported once the disk
+ * holds none of the writer's memory any more. */
 #include "base/buffer.h"
 #include "base/error.h"
 #include "base/panic.h"
@@ -10,8 +10,18 @@
 
 enum { SLOT_COUNT = 2, KEPT_COUNT = 2 };
 
-enum writer_state { STATE_FILL, STATE_LAST, STATE_HEAD, STATE_SYNC, STATE_VERIFY, STATE_RENAME, STATE_NAMED,
-                    STATE_CLEAN, STATE_DONE };
+enum writer_state {
+    STATE_FILL,
+    STATE_LAST,
+    STATE_HEAD,
+    STATE_SYNC,
+    STATE_FETCH,
+    STATE_VERIFY,
+    STATE_RENAME,
+    STATE_NAMED,
+    STATE_CLEAN,
+    STATE_DONE
+};
 
 struct checkpoint_writer {
     struct heap *heap;
@@ -218,12 +228,25 @@ static int verify_begin(struct checkpoint_writer *writer)
     return result;
 }
 
+static size_t next_part_size(const struct checkpoint_writer *writer)
+{
+    uint64_t left = checkpoint_frames_size(writer->content) - writer->verified;
+    return left < VERIFY_SIZE ? (size_t)left : VERIFY_SIZE;
+}
+
+/* A cache would show what was written even if the medium has lost it. The first part includes the file's head. */
+static void fetch_begin(struct checkpoint_writer *writer)
+{
+    uint64_t end = FILE_HEAD_SIZE + writer->verified + next_part_size(writer);
+    uint64_t offset = writer->verified == 0 ? 0 : FILE_HEAD_SIZE + writer->verified;
+    struct disk_request request = {.op = DISK_FETCH, .offset = offset, .size = (size_t)(end - offset)};
+    writer_submit(writer, &request, NULL);
+}
+
 /* Reads the next part back. */
 static int verify_part(struct checkpoint_writer *writer)
 {
-    uint64_t all = checkpoint_frames_size(writer->content);
-    uint64_t left = all - writer->verified;
-    size_t size = left < VERIFY_SIZE ? (size_t)left : VERIFY_SIZE;
+    size_t size = next_part_size(writer);
     if (size == 0)
         return OK;
     int result = writer->disk->read(writer->disk, writer->handle, FILE_HEAD_SIZE + writer->verified, writer->scratch,
@@ -276,15 +299,18 @@ static int state_begin(struct checkpoint_writer *writer)
         writer->state = STATE_SYNC;
         return head_begin(writer);
     case STATE_SYNC:
-        writer->state = STATE_VERIFY;
+        writer->state = STATE_FETCH;
         writer_submit(writer, &sync, NULL);
+        return OK;
+    case STATE_FETCH:
+        writer->state = STATE_VERIFY;
+        fetch_begin(writer);
         return OK;
     case STATE_VERIFY:
         result = writer->scratch == NULL ? verify_begin(writer) : OK;
         if (result == OK)
             result = verify_part(writer);
-        if (writer->verified == checkpoint_frames_size(writer->content))
-            writer->state = STATE_RENAME;
+        writer->state = next_part_size(writer) == 0 ? STATE_RENAME : STATE_FETCH;
         return result;
     case STATE_RENAME:
         writer->state = STATE_NAMED;

@@ -6,7 +6,12 @@
  * by disk_complete_fn, in any order, never inside submit() unless the host says so by returning DISK_DONE.
  *
  * What is durable: DISK_WRITE_DURABLE when it completes; DISK_WRITE only after a DISK_SYNC of that file completed;
- * create (but for names that end in .tmp), rename, remove when they return or complete. A crash may keep any part of what was not durable. */
+ * create (but for names that end in .tmp), rename, remove when they return or complete. A crash may keep any part of
+ * what was not durable.
+ *
+ * A write that the medium fails is reported once: by that write, or by the next DISK_SYNC. A later DISK_SYNC succeeds,
+ * and reads may still show the lost bytes from a cache. So a file is given up at its first error, and is checked by
+ * DISK_FETCH, in ascending order from offset 0. What DISK_WRITE_DURABLE has written is always read from the medium. */
 #ifndef LOCKSTEP_STORAGE_DISK_H
 #define LOCKSTEP_STORAGE_DISK_H
 
@@ -29,13 +34,19 @@ enum disk_op {
     DISK_RESERVE,       /* the same without writing the blocks: quick, for what cannot wait; the room is certain */
     DISK_RENAME,        /* `name` to `name_to`, replacing it; directory synced */
     DISK_REMOVE,        /* `name`; absent is fine */
+    DISK_FETCH,         /* of a synced file: the next read of that range shows what the medium has, without waiting */
 };
+
+static inline bool disk_op_takes_handle(enum disk_op op)
+{
+    return op == DISK_WRITE_DURABLE || op == DISK_WRITE || op == DISK_SYNC || op == DISK_FETCH;
+}
 
 static inline bool disk_op_creates(enum disk_op op) { return op == DISK_ALLOCATE || op == DISK_RESERVE; }
 
 struct disk_request {
     enum disk_op op;
-    uint32_t handle;     /* of the file, for WRITE and SYNC */
+    uint32_t handle; /* of the file, for WRITE, SYNC and FETCH */
     uint64_t offset;
     const void *data;    /* must live until completion */
     size_t size;
@@ -48,7 +59,8 @@ struct disk {
     int (*submit)(struct disk *disk, const struct disk_request *request);
     /* The same at once, for start-up: 0 or a negative error. */
     int (*now)(struct disk *disk, const struct disk_request *request);
-    /* Opens a file; creates it empty if `create`. 0 and a handle, or ERROR_NOT_FOUND and others. */
+    /* Opens a file; creates it empty if `create`. 0 and a handle, or ERROR_NOT_FOUND and others. ERROR_BUSY, also of
+     * ALLOCATE and RESERVE: there is no descriptor for now. A handle stays valid when its file is renamed. */
     int (*open)(struct disk *disk, const char *name, bool create, uint32_t *handle);
     void (*close)(struct disk *disk, uint32_t handle);
     int (*size)(struct disk *disk, uint32_t handle, uint64_t *size_bytes);

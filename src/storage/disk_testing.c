@@ -130,7 +130,7 @@ static int perform(struct disk_testing *disk, const struct disk_testing_pending 
         if (file->size > 0)
             memcpy(file->stable, file->seen, file->size);
         file->stable_size = file->size;
-    } else {
+    } else if (pending->op != DISK_FETCH) {
         if (pending->op == DISK_RENAME && disk_testing_file(disk, pending->name) == NULL)
             return ERROR_NOT_FOUND;
         perform_name(disk, pending);
@@ -145,7 +145,7 @@ static struct disk_testing_pending pending_of(const struct disk_testing *disk, c
                                            .token = request->token,
                                            .data = request->data,
                                            .size = request->size};
-    if (request->op == DISK_WRITE || request->op == DISK_WRITE_DURABLE || request->op == DISK_SYNC) {
+    if (disk_op_takes_handle(request->op)) {
         invariant(request->handle > 0 && request->handle <= DISK_TESTING_FILES_MAX &&
                       disk->files[request->handle - 1].open_count > 0,
                   "a request names an open file");

@@ -133,7 +133,9 @@ static int copies_read(struct inventory_file *file, struct inventory *out)
     uint64_t size = 0;
     if (!block_reserve(file, COPY_SIZE))
         return ERROR_NO_MEMORY;
-    (void)file->disk->size(file->disk, file->handle, &size);
+    int sized = file->disk->size(file->disk, file->handle, &size);
+    if (sized != OK)
+        return sized;
     for (unsigned place = 0; place < (size > copy_offset(true, 0) ? 2 * COPY_COUNT : COPY_COUNT); place++) {
         int result = copy_read(file, copy_offset(place >= COPY_COUNT, place % COPY_COUNT));
         if (result == ERROR_NO_MEMORY)
@@ -151,8 +153,11 @@ int inventory_read(struct disk *disk, struct heap *heap, struct inventory *out)
 {
     struct inventory_file file = {.disk = disk, .heap = heap};
     *out = (struct inventory){0};
-    file.open = disk->open(disk, file_name, false, &file.handle) == OK;
-    int result = file.open ? copies_read(&file, out) : OK;
+    int result = disk->open(disk, file_name, false, &file.handle);
+    if (result != OK)
+        return result == ERROR_NOT_FOUND ? OK : result;
+    file.open = true;
+    result = copies_read(&file, out);
     inventory_close(&file);
     return result;
 }
@@ -206,9 +211,11 @@ int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *h
     return result;
 }
 
-void inventory_write(struct inventory_file *file, const struct inventory *inventory)
+int inventory_write(struct inventory_file *file, const struct inventory *inventory)
 {
-    file->busy = copy_write(file, inventory, file->disk->submit) == DISK_PENDING;
+    int result = copy_write(file, inventory, file->disk->submit);
+    file->busy = result == DISK_PENDING;
+    return result < 0 ? result : OK;
 }
 
 void inventory_complete(struct inventory_file *file)

@@ -61,8 +61,8 @@ void inventory_free(struct inventory *inventory, struct heap *heap);
 /* Writes it, durably, and keeps the file open. 0 or a negative error. */
 int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *heap, const struct inventory *inventory);
 /* Begins another writing, none being under way; its token has the owner DISK_TOKEN_INVENTORY. What fails is made good
- * by the next one: what was written before still holds. */
-void inventory_write(struct inventory_file *file, const struct inventory *inventory);
+ * by the next one: what was written before still holds. Returns 0, or the error of a writing that failed at once. */
+int inventory_write(struct inventory_file *file, const struct inventory *inventory);
 void inventory_complete(struct inventory_file *file);
 /* The disk must have done with its memory, or be gone. */
 void inventory_close(struct inventory_file *file);

@@ -13,6 +13,12 @@ static int disk_failed(struct wal *wal, int status)
     return status;
 }
 
+/* A process that has no descriptor for another file waits as it does for a full disk. */
+static int busy_as_full(int status)
+{
+    return status == ERROR_BUSY ? ERROR_NO_SPACE : status;
+}
+
 /* Submits; what the disk did at once is completed here. */
 static int spare_submit(struct wal *wal, struct wal_request *request, const struct disk_request *disk_request)
 {
@@ -113,6 +119,11 @@ static int spare_arrived(struct wal *wal, uint32_t number)
     uint32_t handle;
     wal_name(name, "log", number);
     int result = wal->disk->open(wal->disk, name, false, &handle);
+    if (result == ERROR_BUSY) {
+        wal->disk_full = true;
+        wal->counters.allocations_refused++;
+        return remove_submit(wal, "log", number, false);
+    }
     if (result < 0)
         return disk_failed(wal, result);
     return wal_spare_add(wal, number, handle);
@@ -166,7 +177,7 @@ int wal_spare_complete(struct wal *wal, struct wal_request *request, int status)
     if (done.recycles)
         wal->recycling = false;
     if (done.kind == WAL_REQUEST_ALLOCATE)
-        return allocate_complete(wal, done.number, status);
+        return allocate_complete(wal, done.number, busy_as_full(status));
     if (done.kind == WAL_REQUEST_RENAME)
         return rename_complete(wal, &done, status);
     return remove_complete(wal, &done, status);
@@ -226,7 +237,13 @@ static int allocate_now(struct wal *wal, uint64_t size, uint32_t number, uint32_
     }
     request = (struct disk_request){.op = DISK_RENAME, .name = name, .name_to = name_to};
     result = wal->disk->now(wal->disk, &request);
-    return result == OK ? wal->disk->open(wal->disk, name_to, false, handle) : result;
+    if (result == OK)
+        result = wal->disk->open(wal->disk, name_to, false, handle);
+    if (result != ERROR_BUSY)
+        return result;
+    request = (struct disk_request){.op = DISK_REMOVE, .name = name_to};
+    result = wal->disk->now(wal->disk, &request);
+    return result == OK ? ERROR_BUSY : result;
 }
 
 /* Spares that the current segment has overtaken, which only happens when one was allocated at once, are renamed. */
@@ -248,7 +265,7 @@ static int overtaken_rename(struct wal *wal)
 static int make_now(struct wal *wal, uint64_t size, uint32_t number, uint32_t *handle)
 {
     bool left = wal->leave_bytes > 0 && !wal->awaited && wal_disk_room(wal) < size; /* a checkpoint needs it more */
-    int result = left ? ERROR_NO_SPACE : allocate_now(wal, size, number, handle);
+    int result = left ? ERROR_NO_SPACE : busy_as_full(allocate_now(wal, size, number, handle));
     if (result == ERROR_NO_SPACE) {
         wal->disk_full = true;
         wal->counters.allocations_refused++;
@@ -286,10 +303,12 @@ int wal_spare_give(struct wal *wal, uint64_t size, uint32_t number, uint32_t *ha
     if (result == ERROR_NO_SPACE)
         return result;
     spare_drop(wal, 0);
-    wal->disk->close(wal->disk, spare.handle);
-    if (result == OK)
-        result = wal->disk->open(wal->disk, name_to, false, handle);
-    return result < 0 ? disk_failed(wal, result) : OK;
+    if (result < 0) {
+        wal->disk->close(wal->disk, spare.handle);
+        return disk_failed(wal, result);
+    }
+    *handle = spare.handle;
+    return OK;
 }
 
 int wal_spare_create_first(struct wal *wal, const struct wal_head *head)

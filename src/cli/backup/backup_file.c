@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -14,6 +13,7 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "cli/backup/backup_time.h"
+#include "host/real/durable.h"
 
 enum { BLOCK_SIZE = 64 << 10 };
 
@@ -103,11 +103,15 @@ void backup_read(struct backup_reader *out, const char *path)
 
 void backup_sync_name(const char *path)
 {
-    char copy[PATH_MAX];
-    snprintf(copy, sizeof copy, "%s", path);
-    int folder = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    require(folder >= 0 && (fsync(folder) == 0 || errno == EINVAL), "sync the directory of", path);
-    close(folder);
+    require(durable_sync_name(path), "sync the directory of", path);
+}
+
+/* Afterwards reads show what the disk has. The cache would also show what the disk has failed to write. */
+static void sync_and_drop_cache(const struct backup_writer *writer)
+{
+    require(fdatasync(writer->file) == 0, "sync", writer->name);
+    errno = posix_fadvise(writer->file, 0, 0, POSIX_FADV_DONTNEED);
+    require(errno == 0 || errno == ENOSYS || errno == EINVAL, "read back", writer->name);
 }
 
 static void go_on(struct backup_writer *writer)
@@ -115,6 +119,7 @@ static void go_on(struct backup_writer *writer)
     struct backup_reader reader;
     if (flock(writer->file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         moving_fail("another `lockstep backup save` is writing %s", writer->name);
+    sync_and_drop_cache(writer); /* the previous save may have ended with a write error */
     scan(&reader, writer->file, writer->name);
     backup_refuse_damage(&reader);
     if (reader.bytes.size > 0)
@@ -168,10 +173,10 @@ static void read_back(struct backup_writer *writer)
 {
     uint8_t block[BLOCK_SIZE];
     uint32_t crc = 0;
-    require(!is_regular(writer->file) || fdatasync(writer->file) == 0, "sync", writer->name);
+    if (is_regular(writer->file))
+        sync_and_drop_cache(writer);
     if (writer->stream)
         return;
-    (void)posix_fadvise(writer->file, 0, 0, POSIX_FADV_DONTNEED); /* it is the disk that is to answer */
     for (ssize_t count; (count = pread(writer->file, block, sizeof block, (off_t)writer->checked)) != 0;) {
         require(count > 0, "read back", writer->name);
         crc = crc32c(crc, block, (size_t)count);

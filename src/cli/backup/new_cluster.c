@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "cli/up_data.h"
+#include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
@@ -42,16 +43,27 @@ static void remove_unfinished(void)
         fts_close(walk);
 }
 
+const struct dirent *next_entry(DIR *directory, const char *path)
+{
+    errno = 0;
+    const struct dirent *entry = readdir(directory);
+    if (entry == NULL && errno != 0)
+        moving_fail("cannot list the directory %s: %s", path, strerror(errno));
+    return entry;
+}
+
 static void require_empty(const char *path)
 {
     DIR *directory = mkdir(path, 0700) == 0 || errno == EEXIST ? opendir(path) : NULL;
     if (directory == NULL)
         moving_fail("cannot use the directory %s: %s", path, strerror(errno));
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+    for (const struct dirent *entry; (entry = next_entry(directory, path)) != NULL;)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
             strcmp(entry->d_name, "lost+found") != 0)
             moving_fail("%s holds %s, and nothing is overwritten; give a new or empty directory as --data", path,
                         moving_quoted(span_string(entry->d_name)));
+    if (!durable_sync_parents(dirfd(directory)))
+        moving_fail("cannot sync the directories above %s: %s", path, strerror(errno));
     closedir(directory);
 }
 

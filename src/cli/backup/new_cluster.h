@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_CLI_BACKUP_NEW_CLUSTER_H
 #define LOCKSTEP_CLI_BACKUP_NEW_CLUSTER_H
 
+#include <dirent.h>
 #include <limits.h>
 
 #include "cli/backup/points.h"
@@ -37,5 +38,7 @@ typedef struct revival *group_source(void *context, const struct directory_group
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context);
 
 void join_path(char out[PATH_MAX], const char *directory, const char *name);
+/* As readdir, but an error ends the program instead of the list. */
+const struct dirent *next_entry(DIR *directory, const char *path);
 
 #endif

@@ -73,7 +73,7 @@ static struct disk *open_copy(const char *path, uint32_t number)
         moving_fail("a node is running on %s; stop all nodes of the former cluster first", path);
     new_cluster_path(copy, "former", number);
     (void)mkdir(copy, 0700); /* else the first file tells */
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+    for (const struct dirent *entry; (entry = next_entry(directory, path)) != NULL;)
         copy_file(path, copy, entry->d_name);
     closedir(directory);
     return new_cluster_disk(copy);

@@ -1,7 +1,6 @@
 /* lockstep export: the keys and functions of a cluster as an RDB file (rdb_file.h), by SCAN and DUMP. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,6 +10,7 @@
 
 #include "cli/cli.h"
 #include "cli/moving/batch.h"
+#include "host/real/durable.h"
 #include "service/kv/dump/rdb.h"
 #include "service/kv/kv.h"
 
@@ -68,9 +68,8 @@ static void close_draft(struct exporting *exporting)
 {
     require_written(exporting, fflush(exporting->file) == 0 && fsync(fileno(exporting->file)) == 0 &&
                                    fclose(exporting->file) == 0 && rename(draft, exporting->path) == 0);
-    int folder = open(dirname(draft), O_RDONLY);
     draft[0] = '\0';
-    require_written(exporting, folder >= 0 && fsync(folder) == 0 && close(folder) == 0);
+    require_written(exporting, durable_sync_name(exporting->path));
 }
 
 static void drain(struct exporting *exporting)

@@ -2,14 +2,16 @@
 #include "cli/watch/watch.h"
 
 #include <errno.h>
-#include <signal.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/error.h"
 #include "cli/watch/pages.h"
+#include "host/real/acceptor.h"
 #include "host/real/process.h"
+#include "host/real/thread.h"
 
 enum { CONNECTIONS_MAX = 64, CONNECTIONS_OF_ONE_MAX = 32, IDLE_S = 10, STACK_BYTES = 1 << 20 };
 enum { SURVEYS_MAX = 4, DIAGRAMS_MAX = 1, DESCRIPTORS_A_SURVEY = 16 };
@@ -83,6 +85,34 @@ static void on_sent(void *context, struct MHD_Connection *connection, void **own
         sem_post(*own);
 }
 
+/* libmicrohttpd would accept by itself, but it spins while the process has no descriptor left. This is a thread, so
+ * that probes are answered while the node's loop is busy. It ends when the listener is shut down. */
+static void *accept_connections(void *context)
+{
+    struct watch *watch = context;
+    for (;;) {
+        struct pollfd listener = {.fd = watch->listener, .events = POLLIN};
+        if (poll(&listener, 1, -1) > 0 && (listener.revents & POLLHUP) != 0)
+            return NULL;
+        struct socket_address from;
+        int fd = socket_accept(watch->listener, &from);
+        if (fd >= 0) /* the daemon closes a connection that it cannot take */
+            (void)MHD_add_connection(watch->daemon, fd, (const struct sockaddr *)&from.storage, from.size);
+        else if (errno != EAGAIN)
+            (void)poll(NULL, 0, ACCEPTOR_PAUSE_MS);
+    }
+}
+
+static void stop_accepting(struct watch *watch)
+{
+    if (watch->listener < 0)
+        return;
+    shutdown(watch->listener, SHUT_RDWR);
+    pthread_join(watch->acceptor, NULL);
+    close(watch->listener);
+    watch->listener = -1;
+}
+
 /* 0, or an errno. Signals stay with the loop's thread. */
 static int start(struct watch *watch)
 {
@@ -93,7 +123,6 @@ static int start(struct watch *watch)
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, &before);
     struct MHD_OptionItem options[] = {
-        {MHD_OPTION_LISTEN_SOCKET, listener, NULL},
         {MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL},
         {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_OF_ONE_MAX, NULL},
         {MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, NULL},
@@ -101,10 +130,20 @@ static int start(struct watch *watch)
         {MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)on_sent, NULL},
         {MHD_OPTION_END, 0, NULL},
     };
-    watch->daemon = MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC, 0,
-                                     NULL, NULL, on_request, watch, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+    unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC |
+                     MHD_USE_NO_LISTEN_SOCKET;
+    watch->daemon = MHD_start_daemon(flags, 0, NULL, NULL, on_request, watch, MHD_OPTION_ARRAY, options,
+                                     MHD_OPTION_END);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return watch->daemon != NULL ? 0 : ENOMEM;
+    watch->listener = listener;
+    if (watch->daemon != NULL && thread_start_deaf(&watch->acceptor, accept_connections, watch))
+        return 0;
+    if (watch->daemon != NULL)
+        MHD_stop_daemon(watch->daemon);
+    close(listener);
+    watch->daemon = NULL;
+    watch->listener = -1;
+    return ENOMEM;
 }
 
 static int choose_address(struct watch *watch, char *why, size_t why_size)
@@ -163,18 +202,14 @@ void watch_detach(struct watch *watch)
     node_journal_close(&watch->journal);
     if (watch->lookout != NULL)
         lookout_detach(watch->lookout);
-    if (watch->daemon != NULL)
-        watch->listener = MHD_quiesce_daemon(watch->daemon);
-    if (watch->listener >= 0) /* the daemon's thread may still poll it, so it is closed later */
-        shutdown(watch->listener, SHUT_RDWR);
+    stop_accepting(watch);
 }
 
 void watch_close(struct watch *watch)
 {
+    stop_accepting(watch);
     if (watch->daemon != NULL)
         MHD_stop_daemon(watch->daemon);
-    if (watch->listener >= 0)
-        close(watch->listener);
     if (watch->lookout != NULL)
         lookout_free(watch->lookout);
 }

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_WATCH_H
 #define LOCKSTEP_CLI_WATCH_WATCH_H
 
+#include <pthread.h>
 #include <semaphore.h>
 
 #include "cli/watch/lookout.h"
@@ -14,7 +15,8 @@ struct watch {
     struct lookout *lookout; /* NULL: there is no --http-port */
     struct socket_address address;
     struct MHD_Daemon *daemon;
-    int listener;            /* once the daemon has given it back; else -1 */
+    int listener;            /* -1: none, and no acceptor either */
+    pthread_t acceptor;      /* hands the listener's connections to the daemon */
     sem_t surveys, diagrams; /* that may begin: the ones take descriptors, the others memory until they are sent */
 };
 

@@ -9,54 +9,52 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "host/real/acceptor.h"
 
 enum { ACCEPTED_PER_TURN_MAX = 256 };
 
-/* The process has no descriptor left: without this the listener would stay readable and the loop would spin. */
-static void refuse_without_descriptor(struct client_ports *ports, const struct client_port *port)
+/* Without a descriptor for a client, the spare one is used to close its connection: that tells it more than silence. */
+static bool on_failure(void *context, int error)
 {
-    ports->complain(ports->context,
-                    "refused a client: the process has no file descriptor left; raise its limit (ulimit -n)");
+    const struct client_port *port = context;
+    struct client_ports *ports = port->ports;
+    if (error != EMFILE && error != ENFILE)
+        return false;
+    if (ports->spare_fd >= 0)
+        close(ports->spare_fd);
     struct socket_address from;
-    close(ports->spare_fd);
     int fd = socket_accept(port->fd, &from);
+    bool nobody_waits = fd < 0 && errno == EAGAIN;
     if (fd >= 0)
         close(fd);
     ports->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (!nobody_waits)
+        ports->complain(ports->context,
+                        "refused a client: the process has no file descriptor left; raise its limit (ulimit -n)");
+    return fd >= 0 || nobody_waits;
 }
 
-static void on_port(uv_poll_t *poll, int status, int events)
+static void on_accepted(void *context, int fd, const struct socket_address *from)
 {
-    (void)status;
-    (void)events;
-    struct client_ports *ports = poll->data;
-    const struct client_port *port = (const struct client_port *)poll;
-    for (int i = 0; i < ACCEPTED_PER_TURN_MAX; i++) {
-        struct socket_address from;
-        int fd = socket_accept(port->fd, &from);
-        if (fd >= 0)
-            ports->accepted(ports->context, fd, &from, port == ports->tls);
-        else if (errno == EMFILE || errno == ENFILE)
-            refuse_without_descriptor(ports, port);
-        else if (errno != ECONNABORTED && errno != EINTR)
-            return;
-    }
+    const struct client_port *port = context;
+    port->ports->accepted(port->ports->context, fd, from, port == port->ports->tls);
 }
 
 /* Takes over a socket that listens. NULL: there is no memory. */
 static struct client_port *port_make(struct client_ports *ports, int fd, uint16_t number)
 {
-    struct client_port *port = calloc(1, sizeof *port);
-    if (port == NULL || uv_poll_init(ports->loop, &port->poll, fd) != 0) {
-        free(port);
+    struct client_port *port = malloc(sizeof *port);
+    if (port == NULL) {
         close(fd);
         return NULL;
     }
-    port->fd = fd;
-    port->number = number;
-    port->poll.data = ports;
-    uv_poll_start(&port->poll, UV_READABLE, on_port);
-    return port;
+    *port = (struct client_port){.ports = ports, .fd = fd, .number = number};
+    struct acceptor_handler handler = {port, on_accepted, on_failure, ACCEPTED_PER_TURN_MAX};
+    port->acceptor = acceptor_open(ports->loop, fd, handler);
+    if (port->acceptor != NULL)
+        return port;
+    free(port);
+    return NULL;
 }
 
 /* The one that has the number, of whichever kind, or a new one. NULL with a sentence. */
@@ -81,17 +79,12 @@ static struct client_port *port_get(struct client_ports *ports, uint16_t number,
     return port;
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle);
-}
-
 static void close_if_unused(const struct client_ports *ports, struct client_port *port)
 {
     if (port == NULL || port == ports->plain || port == ports->tls)
         return;
-    uv_close((uv_handle_t *)&port->poll, on_closed);
-    close(port->fd);
+    acceptor_close(port->acceptor);
+    free(port);
 }
 
 static void exchange(struct client_ports *ports, struct client_port *plain, struct client_port *tls)

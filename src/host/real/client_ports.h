@@ -8,8 +8,9 @@
 #include "host/real/socket.h"
 
 struct client_port {
-    uv_poll_t poll; /* first: libuv's callbacks get a pointer to it */
-    int fd;
+    struct client_ports *ports;
+    struct acceptor *acceptor;
+    int fd; /* the acceptor's */
     uint16_t number;
 };
 

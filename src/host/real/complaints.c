@@ -3,8 +3,12 @@
  *
  * All of it may come many times a second from one liar, so a sentence about the same comes every ten seconds at most,
  * with the number so far. */
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <unistd.h>
 
+#include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 
@@ -99,6 +103,24 @@ void host_tell_findings(struct real_host *host)
         report(&host->report, REPORT_WARNING, "node %" PRIu32 ": %s", host->options.id, finding);
 }
 
+/* True: the log finds no room because the process can open no file, which to the node looks like a full disk. */
+static bool lacks_descriptors(struct real_host *host, int64_t now_ns)
+{
+    uint64_t refused = node_wal_counters(host->node)->allocations_refused;
+    if (refused == 0)
+        return false;
+    int fd = open("/", O_RDONLY | O_CLOEXEC);
+    bool lacks = fd < 0 && (errno == EMFILE || errno == ENFILE);
+    if (fd >= 0)
+        close(fd);
+    if (lacks && due(&host->descriptors, host->options.id, refused, now_ns))
+        report(&host->report, REPORT_WARNING,
+               "node %" PRIu32 " has no file descriptor left for its log, and refuses writes once that is full; raise "
+               "its limit (ulimit -n)",
+               host->options.id);
+    return lacks;
+}
+
 /* For longer than it takes to cut the log. */
 static void full(struct real_host *host, int64_t now_ns)
 {
@@ -126,6 +148,17 @@ static void cramped(struct real_host *host, int64_t now_ns)
                "node %" PRIu32 " has refused writes for which a disk had no room (%" PRIu64
                " so far); `lockstep doctor` names it",
                host->options.id, refused);
+}
+
+static void failed_checkpoints(struct real_host *host, int64_t now_ns)
+{
+    const struct node_counters *counters = node_counters(host->node);
+    if (due(&host->failed_checkpoints, host->options.id, counters->checkpoints_failed, now_ns))
+        report(&host->report, REPORT_WARNING,
+               "node %" PRIu32 " failed to write a checkpoint: %s (%" PRIu64
+               " so far). It keeps its log and tries again; check the disk of %s",
+               host->options.id, error_text(counters->checkpoint_error), counters->checkpoints_failed,
+               host->options.data);
 }
 
 static void http(struct real_host *host, int64_t now_ns)
@@ -166,9 +199,10 @@ void host_complain(struct real_host *host)
     waits(host, now_ns);
     tell_level(host);
     http(host, now_ns);
-    if (!host->options.gateway) {
+    if (!host->options.gateway && !lacks_descriptors(host, now_ns)) {
         full(host, now_ns);
         cramped(host, now_ns);
+        failed_checkpoints(host, now_ns);
     }
     wrong_clock(host, &host->own_clock, host->options.id, now_ns);
     for (uint32_t place = 0; place < PEERS_MAX && node_peer_status(host->node, place, &peer); place++) {

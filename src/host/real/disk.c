@@ -123,47 +123,61 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Collects the names first: `visit` may remove files. */
-static size_t names_read(DIR *directory, char ***names_out)
+struct names {
+    char **list;
+    size_t count, capacity;
+};
+
+static bool names_add(struct names *names, const char *name)
 {
-    char **names = NULL;
-    size_t count = 0, capacity = 0;
-    for (struct dirent *entry = readdir(directory); entry != NULL; entry = readdir(directory)) {
-        if (!disk_name_is_valid(entry->d_name) || strcmp(entry->d_name, DISK_LOCK_NAME) == 0)
-            continue;
-        if (count == capacity) {
-            capacity = capacity * 2 + 64;
-            char **larger = realloc(names, capacity * sizeof *names);
-            if (larger == NULL)
-                break;
-            names = larger;
-        }
-        names[count] = strdup(entry->d_name);
-        if (names[count] == NULL)
-            break;
-        count++;
+    if (names->count == names->capacity) {
+        char **larger = realloc(names->list, (names->capacity * 2 + 64) * sizeof *larger);
+        if (larger == NULL)
+            return false;
+        names->list = larger;
+        names->capacity = names->capacity * 2 + 64;
     }
-    *names_out = names;
-    return count;
+    names->list[names->count] = strdup(name);
+    return names->list[names->count++] != NULL;
 }
 
+/* A list that ended early would look like a directory that has lost files, so every failure is reported. */
+static int names_read(DIR *directory, struct names *names)
+{
+    for (;;) {
+        errno = 0;
+        const struct dirent *entry = readdir(directory);
+        if (entry == NULL)
+            return errno == 0 ? OK : disk_error_from_errno(errno);
+        bool listed = disk_name_is_valid(entry->d_name) && strcmp(entry->d_name, DISK_LOCK_NAME) != 0;
+        if (listed && !names_add(names, entry->d_name))
+            return ERROR_NO_MEMORY;
+    }
+}
+
+/* Collects the names first: `visit` may remove files. */
 static int door_list(struct disk *door, void (*visit)(void *context, const char *name), void *context)
 {
     int fd = openat(real(door)->home.directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
-    if (directory == NULL)
+    if (fd < 0)
         return disk_error_from_errno(errno);
-    char **names;
-    size_t count = names_read(directory, &names);
-    closedir(directory);
-    if (count > 0)
-        qsort(names, count, sizeof *names, compare_names);
-    for (size_t i = 0; i < count; i++) {
-        visit(context, names[i]);
-        free(names[i]);
+    DIR *directory = fdopendir(fd);
+    if (directory == NULL) {
+        close(fd);
+        return ERROR_NO_MEMORY;
     }
-    free(names);
-    return OK;
+    struct names names = {0};
+    int status = names_read(directory, &names);
+    closedir(directory);
+    if (status == OK && names.count > 0)
+        qsort(names.list, names.count, sizeof *names.list, compare_names);
+    for (size_t i = 0; i < names.count; i++) {
+        if (status == OK)
+            visit(context, names.list[i]);
+        free(names.list[i]);
+    }
+    free(names.list);
+    return status;
 }
 
 /* Asked for every turn, while it changes slowly: the answer may be a little old. */
@@ -194,8 +208,7 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
         .size = request->size,
         .token = request->token,
     };
-    bool on_file = request->op == DISK_WRITE_DURABLE || request->op == DISK_WRITE || request->op == DISK_SYNC;
-    if (on_file) {
+    if (disk_op_takes_handle(request->op)) {
         struct file *file = file_of(disk, request->handle);
         job->handle = request->handle;
         job->fd = file->fd;

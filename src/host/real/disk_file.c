@@ -21,11 +21,13 @@
 
 #include "base/error.h"
 #include "host/real/clock.h"
+#include "host/real/durable.h"
 
 enum {
     WRITE_BEHIND_SIZE = 32 * 1024,
-    FREED_SIZE = 1 << 20,    /* of a removed file at a time */
-    ZEROS_SIZE = 256 * 1024, /* one write of an allocation: large enough to be fast, small enough to let others in */
+    FETCHED_SIZE = 64 * 1024, /* one read of a fetch */
+    FREED_SIZE = 1 << 20,     /* of a removed file at a time */
+    ZEROS_SIZE = 256 * 1024,  /* one write of an allocation: large enough to be fast, small enough to let others in */
 };
 
 int disk_error_from_errno(int error)
@@ -85,10 +87,22 @@ static bool direct_ended(int fd)
     return flags >= 0 && (flags & O_DIRECT) != 0 && fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0;
 }
 
+static int open_error(void)
+{
+    return errno == EMFILE || errno == ENFILE ? ERROR_BUSY : disk_error_from_errno(errno);
+}
+
 static int sync_directory(int directory)
 {
-    bool done = fsync(directory) == 0 || errno == EINVAL || errno == ENOTSUP;
-    return done ? OK : disk_error_from_errno(errno);
+    return durable_sync_directory(directory) ? OK : disk_error_from_errno(errno);
+}
+
+/* When the disk fails to write a page, Linux keeps the page in its cache and treats it as clean. Only after this do
+ * reads show what the disk really has. Pages that still wait to be written are not affected. */
+static int drop_cache(int fd)
+{
+    int error = posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    return error == 0 || error == ENOSYS || error == EINVAL ? OK : disk_error_from_errno(error);
 }
 
 int disk_file_open(int directory, const char *name, bool create, bool *synced)
@@ -97,9 +111,12 @@ int disk_file_open(int directory, const char *name, bool create, bool *synced)
     *synced = is_log(name);
     int fd = *synced ? open_direct(directory, name, flags | O_DSYNC) : openat(directory, name, flags, 0640);
     if (fd < 0)
-        return disk_error_from_errno(errno);
+        return open_error();
     /* The door promises that a created file's name is durable when open returns; a temporary one is renamed later. */
     int status = create && !is_temporary(name) ? sync_directory(directory) : OK;
+    /* Without O_DIRECT, the cache may still show a write of the log that failed and ended the previous process. */
+    if (status == OK && *synced)
+        status = drop_cache(fd);
     if (status == OK)
         return fd;
     close(fd);
@@ -146,7 +163,8 @@ static int reserve(int fd, uint64_t size)
 {
     while (fallocate(fd, 0, 0, (off_t)size) != 0)
         if (errno != EINTR)
-            return disk_error_from_errno(errno) == ERROR_NO_SPACE ? ERROR_NO_SPACE : ERROR_INVALID;
+            return errno == EIO || disk_error_from_errno(errno) == ERROR_NO_SPACE ? disk_error_from_errno(errno)
+                                                                                  : ERROR_INVALID;
     return OK;
 }
 
@@ -174,7 +192,8 @@ static int allocate_end(struct disk_job *job, int status)
     job->remains = false;
     if (status == OK && fsync(job->remains_fd) != 0)
         status = disk_error_from_errno(errno);
-    close(job->remains_fd);
+    if (close(job->remains_fd) != 0 && status == OK)
+        status = disk_error_from_errno(errno);
     if (status == OK)
         return sync_directory(job->directory);
     (void)unlinkat(job->directory, job->name, 0);
@@ -188,7 +207,7 @@ static int allocate_begin(struct disk_job *job)
     int fd = job->size % DISK_ALIGNMENT == 0 ? open_direct(job->directory, job->name, flags)
                                              : openat(job->directory, job->name, flags, 0640);
     if (fd < 0)
-        return disk_error_from_errno(errno);
+        return open_error();
     write_in_place(fd);
     int status = reserve(fd, job->size);
     if (status == ERROR_INVALID && !has_room(fd, job->size))
@@ -214,7 +233,8 @@ static int rename_file(int directory, const char *name, const char *name_to)
 {
     if (renameat(directory, name, directory, name_to) != 0)
         return disk_error_from_errno(errno);
-    return sync_directory(directory);
+    /* Never ERROR_NO_SPACE from here on: after that error, callers go on using the file under its old name. */
+    return durable_sync_directory(directory) ? OK : ERROR_IO;
 }
 
 static int remove_file(int directory, const char *name)
@@ -264,24 +284,62 @@ void disk_job_give_up(struct disk_job *job)
     job->status = ERROR_CLOSED;
 }
 
-/* What is written without being synced goes to the disk at once, a piece at a time: left to one sync at the end, a large
- * checkpoint would flood the disk, and the log's writes would wait behind all of it. Only a hint; DISK_SYNC promises. */
+/* The system lacks sync_file_range, or does not allow it. Nothing is lost by that. */
+static bool is_unsupported(int error)
+{
+    return error == ENOSYS || error == ENOTSUP || error == EINVAL || error == ESPIPE || error == EPERM;
+}
+
+/* What is written without being synced goes to the disk at once, a piece at a time: left to one sync at the end, a
+ * large checkpoint would flood the disk, and the log's writes would wait behind all of it.
+ *
+ * Linux reports a failed write once for each open file, to the first call that waits for it. That is this call, so the
+ * later DISK_SYNC would succeed. */
 static int write_behind(const struct disk_job *job)
 {
     int status = write_all(job->fd, job->data, (size_t)job->size, job->offset);
-    if (status == OK && job->size >= WRITE_BEHIND_SIZE)
-        (void)sync_file_range(job->fd, (off_t)job->offset, (off_t)job->size,
-                              SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+    if (status != OK || job->size < WRITE_BEHIND_SIZE)
+        return status;
+    unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    while (sync_file_range(job->fd, (off_t)job->offset, (off_t)job->size, flags) != 0)
+        if (errno != EINTR)
+            return is_unsupported(errno) ? OK : disk_error_from_errno(errno);
+    return OK;
+}
+
+/* A file that is no log goes through the cache. Its callers read it back, and after a failure they read it to learn
+ * which of its copies is the older one. Both must see the disk. */
+static int write_durably(const struct disk_job *job)
+{
+    int status = write_all(job->fd, job->data, (size_t)job->size, job->offset);
+    if (job->synced)
+        return status;
+    if (status == OK)
+        status = sync_file(job->fd);
+    int dropped = drop_cache(job->fd);
+    return status != OK ? status : dropped;
+}
+
+/* Brings the range from the disk into the cache, so that the event loop does not wait when it reads it. The cache is
+ * dropped once for the whole file, because Linux keeps a large page that lies only partly in a range. */
+static int fetch(const struct disk_job *job)
+{
+    uint8_t unused[FETCHED_SIZE];
+    int status = job->offset == 0 ? drop_cache(job->fd) : OK;
+    for (uint64_t done = 0; status == OK && done < job->size; done += sizeof unused) {
+        size_t size = job->size - done < sizeof unused ? (size_t)(job->size - done) : sizeof unused;
+        status = disk_file_read(job->fd, job->offset + done, unused, size);
+    }
     return status;
 }
 
 static int run(struct disk_job *job)
 {
     switch (job->op) {
-    case DISK_WRITE_DURABLE: {
-        int status = write_all(job->fd, job->data, (size_t)job->size, job->offset);
-        return status == OK && !job->synced ? sync_file(job->fd) : status;
-    }
+    case DISK_WRITE_DURABLE:
+        return write_durably(job);
+    case DISK_FETCH:
+        return fetch(job);
     case DISK_WRITE:
         return write_behind(job);
     case DISK_SYNC:

@@ -23,6 +23,7 @@
 
 #include "base/error.h"
 #include "host/real/disk_file.h"
+#include "host/real/durable.h"
 
 enum { SYSTEM_SIZE = 64, TRIED_SIZE = 2 * DISK_ALIGNMENT };
 
@@ -54,22 +55,14 @@ static void system_name(int directory, char out[SYSTEM_SIZE])
     fclose(mounts);
 }
 
-/* Makes the directory and those above it. */
-static int make_directories(const char *path)
+/* Until a node has stored its identity there, the directory may be new even if somebody else has made it. If its name
+ * were lost in a power failure, all that the node has acknowledged would be lost with it. */
+static int open_directory(struct disk_home *home, const char *path)
 {
-    char part[4096];
-    size_t size = strlen(path);
-    if (size == 0 || size >= sizeof part)
-        return ERROR_INVALID;
-    for (size_t i = 1; i <= size; i++) {
-        if (path[i] != '/' && path[i] != '\0')
-            continue;
-        memcpy(part, path, i);
-        part[i] = '\0';
-        if (mkdir(part, 0750) != 0 && errno != EEXIST)
-            return disk_error_from_errno(errno);
-    }
-    return OK;
+    bool good = durable_make_directory(path, 0750) &&
+                (home->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) >= 0 &&
+                (faccessat(home->directory, "identity", F_OK, 0) == 0 || durable_sync_parents(home->directory));
+    return good ? OK : disk_error_from_errno(errno);
 }
 
 /* ---- whose it is ---- */
@@ -194,11 +187,7 @@ static int try_system(const struct disk_home *home, const char *path, char *why,
 int disk_home_open(struct disk_home *out, const char *path, char *why, size_t why_size)
 {
     *out = (struct disk_home){.directory = -1, .lock = -1, .guard = -1};
-    int status = make_directories(path);
-    if (status == OK) {
-        out->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        status = out->directory >= 0 ? OK : disk_error_from_errno(errno);
-    }
+    int status = open_directory(out, path);
     if (status != OK)
         snprintf(why, why_size, "cannot open data directory %s: %s; %s", path, strerror(errno),
                  status == ERROR_NO_SPACE ? "make room there" : "choose another --data");

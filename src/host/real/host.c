@@ -463,7 +463,7 @@ void real_host_destroy(struct real_host *host)
         transport_free(host->transport);
     if (host->disk != NULL)
         real_disk_free(host->disk);
-    record_file_flush(&host->record, &host->report);
+    record_file_finish(&host->record, &host->report);
     record_file_close(&host->record);
 #ifdef LOCKSTEP_ADVERSARY
     if (host->adversary != NULL)

@@ -4,7 +4,6 @@
  * without a quorum can tell who may log in. There is none while the cluster has no users. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -15,6 +14,7 @@
 
 #include "base/crc32c.h"
 #include "base/error.h"
+#include "host/real/durable.h"
 #include "host/real/host_internal.h"
 
 enum { FILE_BYTES_MAX = 8 << 20, CHECKSUM_SIZE = 4 };
@@ -46,45 +46,10 @@ static const char *file_read(const char *path, struct buffer *out)
     return why;
 }
 
-static bool write_all(int fd, struct span bytes)
-{
-    for (size_t at = 0; at < bytes.size;) {
-        ssize_t size = write(fd, bytes.data + at, bytes.size - at);
-        if (size < 0)
-            return false;
-        at += (size_t)size;
-    }
-    return true;
-}
-
-/* A crash leaves the old file or the new. Only the owner can read one that was not there before. */
-static const char *file_replace(const char *path, struct span head, struct span bytes)
-{
-    char target[PATH_MAX], beside[PATH_MAX + 8];
-    if (realpath(path, target) == NULL)
-        snprintf(target, sizeof target, "%s", path);
-    snprintf(beside, sizeof beside, "%s.new", target);
-    (void)unlink(beside);
-    int fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return strerror(errno);
-    struct stat old;
-    bool done = (stat(target, &old) != 0 || fchmod(fd, old.st_mode & 0777) == 0) && write_all(fd, head) &&
-                write_all(fd, bytes) && fsync(fd) == 0 && rename(beside, target) == 0;
-    const char *why = done ? NULL : strerror(errno);
-    close(fd);
-    if (!done) {
-        (void)unlink(beside);
-    } else if ((fd = open(dirname(target), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) >= 0) {
-        (void)fsync(fd); /* some file systems cannot */
-        close(fd);
-    }
-    return why;
-}
-
+/* Only the owner can read a file that was not there before. */
 static const char *file_write(const char *path, struct span bytes)
 {
-    return file_replace(path, (struct span){0}, bytes);
+    return durable_replace(path, bytes, 0600) ? NULL : strerror(errno);
 }
 
 /* ---- the kept copy ---- */
@@ -95,15 +60,25 @@ static const char *kept_path(const struct real_host *host, char path[PATH_MAX])
     return path;
 }
 
+static const char *write_kept(const char *path, struct span table)
+{
+    if (load_u64(table.data) == 0)
+        return (unlink(path) == 0 ? durable_sync_name(path) : errno == ENOENT) ? NULL : strerror(errno);
+    uint8_t *bytes = malloc(CHECKSUM_SIZE + table.size);
+    if (bytes == NULL)
+        return strerror(ENOMEM);
+    store_u32(bytes, crc32c(0, table.data, table.size));
+    memcpy(bytes + CHECKSUM_SIZE, table.data, table.size);
+    const char *why = file_write(path, span_of(bytes, CHECKSUM_SIZE + table.size));
+    free(bytes);
+    return why;
+}
+
 static bool keep(void *context, struct span table)
 {
     struct real_host *host = context;
     char path[PATH_MAX];
-    if (load_u64(table.data) == 0)
-        return unlink(kept_path(host, path)) == 0 || errno == ENOENT;
-    uint8_t checksum[CHECKSUM_SIZE];
-    store_u32(checksum, crc32c(0, table.data, table.size));
-    const char *why = file_replace(kept_path(host, path), span_of(checksum, sizeof checksum), table);
+    const char *why = write_kept(kept_path(host, path), table);
     if (why != NULL)
         report(&host->report, REPORT_WARNING,
                "cannot write %s: %s. Until it can, a restart without a quorum would go by older users", path, why);

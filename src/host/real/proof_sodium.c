@@ -12,6 +12,7 @@
 #include <sodium.h>
 
 #include "base/error.h"
+#include "host/real/durable.h"
 
 enum { HALF = 32, FILE_SIZE = 2 * HALF, PATH_SIZE = 4096 };
 _Static_assert(PROOF_SIGNATURE_SIZE == crypto_sign_BYTES, "a signature is one of Ed25519");
@@ -61,8 +62,11 @@ static int write_file(const char *path, const uint8_t bytes[FILE_SIZE], mode_t m
     if (file < 0)
         return refuse(why, why_size, ERROR_INVALID, strerror(errno), path);
     bool good = write(file, bytes, FILE_SIZE) == FILE_SIZE && fsync(file) == 0;
-    good = close(file) == 0 && good;
-    return good ? 0 : refuse(why, why_size, ERROR_IO, "it could not be written", path);
+    good = close(file) == 0 && good && durable_sync_name(path);
+    if (good)
+        return 0;
+    (void)unlink(path); /* keys are never overwritten, so half of one would be in the way for ever */
+    return refuse(why, why_size, ERROR_IO, "it could not be written; check the disk and its free space", path);
 }
 
 static int begin(char *why, size_t why_size)
@@ -129,21 +133,12 @@ int proof_sodium_show(const char *directory, uint8_t out[PROOF_KEY_SIZE], char *
 
 static int make_secret(const char *directory, const char *path, char *why, size_t why_size)
 {
-    char next[PATH_SIZE];
     uint8_t secret[FILE_SIZE];
-    snprintf(next, sizeof next, "%s/secret.new", directory);
-    (void)mkdir(directory, S_IRWXU); /* writing tells what is wrong */
-    (void)unlink(next);
     randombytes_buf(secret, sizeof secret);
-    int error = write_file(next, secret, S_IRUSR | S_IWUSR, why, why_size);
+    bool made = durable_make_directory(directory, S_IRWXU) &&
+                durable_replace(path, span_of(secret, sizeof secret), S_IRUSR | S_IWUSR);
+    int error = made ? 0 : refuse(why, why_size, ERROR_IO, strerror(errno), path);
     sodium_memzero(secret, sizeof secret);
-    if (error < 0)
-        return error;
-    int folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (folder < 0 || rename(next, path) != 0 || (fsync(folder) != 0 && errno != EINVAL))
-        error = refuse(why, why_size, ERROR_IO, strerror(errno), path);
-    if (folder >= 0)
-        close(folder);
     return error;
 }
 

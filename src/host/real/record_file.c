@@ -84,6 +84,14 @@ void record_file_flush(struct record_file *record, struct report *reports)
     if (record->file >= 0 && record->recorder.full) give_up(record, reports, "there was no memory for it");
 }
 
+void record_file_finish(struct record_file *record, struct report *reports)
+{
+    record_file_flush(record, reports);
+    if (record->file >= 0 && fdatasync(record->file) != 0 && errno != EINVAL)
+        report(reports, REPORT_WARNING, "the disk has not stored all of the recording %s: %s", record->path,
+               strerror(errno));
+}
+
 void record_file_close(struct record_file *record)
 {
     if (record->file >= 0) close(record->file);

@@ -27,6 +27,8 @@ int record_file_open(struct record_file *record, const char *directory, struct n
                      const char *build, char *why, size_t why_size);
 /* Writes what has gathered. */
 void record_file_flush(struct record_file *record, struct report *reports);
+/* Writes the rest, and waits for the disk: only then does the system tell of a write that has failed. */
+void record_file_finish(struct record_file *record, struct report *reports);
 void record_file_close(struct record_file *record);
 
 #endif

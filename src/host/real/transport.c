@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "host/real/acceptor.h"
 #include "host/real/clock.h"
 #include "host/real/transport_internal.h"
 #include "node/succession/roster.h"
@@ -286,34 +287,35 @@ void transport_schedule(struct transport *transport)
 
 /* ---- listening ---- */
 
-static void on_listener(uv_poll_t *poll, int status, int events)
+static void on_accepted(void *context, int fd, const struct socket_address *from)
 {
-    (void)status;
-    (void)events;
-    struct transport *transport = poll->data;
-    for (int i = 0; i < ACCEPTED_PER_TURN_MAX; i++) {
-        struct socket_address from;
-        int fd = socket_accept(((struct listener *)poll)->fd, &from);
-        if (fd < 0)
-            return;
-        if (transport->stranger_count >= TRANSPORT_STRANGERS_MAX) {
-            close(fd);
-            transport_complain(transport, NULL, true, "too many connections on the peers' port have not greeted yet");
-            continue;
-        }
-        (void)link_open(transport, fd, NULL, &from);
+    struct transport *transport = context;
+    if (transport->stranger_count < TRANSPORT_STRANGERS_MAX) {
+        (void)link_open(transport, fd, NULL, from);
+        return;
     }
+    close(fd);
+    transport_complain(transport, NULL, true, "too many connections on the peers' port have not greeted yet");
 }
 
-static int start_listening(struct transport *transport, struct listener *listener, const char *text, char *why,
+static bool on_accept_failure(void *context, int error)
+{
+    if (error == EMFILE || error == ENFILE)
+        transport_complain(context, NULL, true,
+                           "connections wait on the peers' port: the process has no file descriptor left; raise its "
+                           "limit (ulimit -n)");
+    return false;
+}
+
+static int start_listening(struct transport *transport, struct acceptor **acceptor, const char *text, char *why,
                            size_t why_size)
 {
     struct socket_address address;
     int status = socket_address_resolve(text, &address, why, why_size);
     if (status != OK)
         return status;
-    listener->fd = socket_listen(&address);
-    if (listener->fd < 0) {
+    int listener = socket_listen(&address);
+    if (listener < 0) {
         if (errno == EADDRINUSE)
             snprintf(why, why_size,
                      "port %u of %s, for the other nodes, is in use; stop the process that has it, or choose another "
@@ -323,24 +325,9 @@ static int start_listening(struct transport *transport, struct listener *listene
             snprintf(why, why_size, "cannot listen on %s for the other nodes: %s", text, strerror(errno));
         return ERROR_BUSY;
     }
-    if (uv_poll_init(transport->loop, &listener->poll, listener->fd) != 0) {
-        close(listener->fd);
-        listener->fd = -1;
-        return ERROR_IO;
-    }
-    listener->poll.data = transport;
-    uv_poll_start(&listener->poll, UV_READABLE, on_listener);
-    return OK;
-}
-
-static void stop_listening(struct listener *listener)
-{
-    if (listener->fd < 0)
-        return;
-    uv_poll_stop(&listener->poll);
-    uv_close((uv_handle_t *)&listener->poll, NULL);
-    close(listener->fd);
-    listener->fd = -1;
+    struct acceptor_handler handler = {transport, on_accepted, on_accept_failure, ACCEPTED_PER_TURN_MAX};
+    *acceptor = acceptor_open(transport->loop, listener, handler);
+    return *acceptor != NULL ? OK : ERROR_NO_MEMORY;
 }
 
 static int listen_for_peers(struct transport *transport, const char *const texts[2], char *why, size_t why_size)
@@ -385,7 +372,6 @@ int transport_create(struct transport **out, const struct transport_options *opt
         .peers = peers,
         .named = options->named,
         .peer_capacity = capacity,
-        .listeners = {{.fd = -1}, {.fd = -1}},
     };
     int status = OK;
     for (uint32_t i = 0; i < options->peer_count && status == OK; i++) {
@@ -415,8 +401,10 @@ void transport_close(struct transport *transport)
 {
     transport->closing = true;
     uv_close((uv_handle_t *)&transport->timer, NULL);
-    for (int i = 0; i < 2; i++)
-        stop_listening(&transport->listeners[i]);
+    for (int i = 0; i < 2; i++) {
+        acceptor_close(transport->listeners[i]);
+        transport->listeners[i] = NULL;
+    }
     while (transport->strangers != NULL)
         link_close(transport->strangers);
     for (uint32_t i = 0; i < transport->peer_count; i++) {

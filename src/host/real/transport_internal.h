@@ -63,11 +63,6 @@ struct peer {
     int64_t complained_ns;
 };
 
-struct listener {
-    uv_poll_t poll; /* first: libuv's callbacks get a pointer to it */
-    int fd;         /* -1: none */
-};
-
 struct transport {
     uv_loop_t *loop;
     struct node *node;
@@ -79,7 +74,7 @@ struct transport {
     const struct members *named;
     uint64_t followed, followed_rosters; /* version of the directory; node_roster_changes */
     bool settled;                        /* nothing changes until one of these does */
-    struct listener listeners[2];
+    struct acceptor *listeners[2];
     uv_timer_t timer;
     const struct tls_settings *tls;
     bool tls_changed; /* and the connections that are there have not been judged by it */

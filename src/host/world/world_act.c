@@ -90,6 +90,9 @@ static bool hurt_disk(struct world *world, const struct plan_item *item)
     uint32_t amount = item->amount > 0 ? (uint32_t)item->amount : 1;
     trace_mark(world, process, WORLD_MARK_FAULT, "%s", plan_kind_name(item->kind));
     switch (item->kind) {
+    case PLAN_DISK_WRITE_ERROR:
+        world_disk_fail_writes(disk, amount, item->draw);
+        return true;
     case PLAN_DISK_LOSE:
         world_disk_lose(disk, amount);
         return true;
@@ -174,6 +177,7 @@ static bool do_now(struct world *world, const struct plan_item *item)
     case PLAN_CLOCK_DRIFT:
     case PLAN_CLOCK_STEP:
         return change_clock(world, item);
+    case PLAN_DISK_WRITE_ERROR:
     case PLAN_DISK_LOSE:
     case PLAN_DISK_MISDIRECT:
     case PLAN_DISK_ROT:

@@ -203,6 +203,7 @@ uint32_t contract_class_of(enum plan_kind kind)
         [PLAN_DISK_STALL] = WORLD_DISK,
         [PLAN_DISK_SLOW] = WORLD_DISK,
         [PLAN_DISK_FULL] = WORLD_DISK,
+        [PLAN_DISK_WRITE_ERROR] = WORLD_DISK,
         [PLAN_DISK_LIE] = WORLD_ROT,
         [PLAN_DISK_LOSE] = WORLD_ROT,
         [PLAN_DISK_MISDIRECT] = WORLD_ROT,

@@ -92,6 +92,7 @@ static int prepare(struct world_disk *disk, const struct disk_request *request, 
         break;
     case DISK_WRITE:
     case DISK_SYNC:
+    case DISK_FETCH:
         break;
     case DISK_RENAME:
         if (!name_ok(request->name_to))
@@ -103,7 +104,7 @@ static int prepare(struct world_disk *disk, const struct disk_request *request, 
     case DISK_REMOVE:
         break;
     }
-    if (request->op == DISK_WRITE_DURABLE || request->op == DISK_WRITE || request->op == DISK_SYNC) {
+    if (disk_op_takes_handle(request->op)) {
         out->file = world_disk_find_open(disk, request->handle);
         if (out->file == NULL)
             return ERROR_INVALID;
@@ -140,6 +141,7 @@ static int rename_file(struct world_disk *disk, const char *name, const char *na
     if (replaced != NULL)
         world_disk_remove(disk, replaced);
     world_disk_rename(disk, file, name_to);
+    disk->medium.failure_kept |= file->failed.happened;
     return OK;
 }
 
@@ -150,14 +152,20 @@ static int apply(struct world_disk *disk, const struct world_disk_operation *ope
     if (operation->status != OK)
         return operation->status;
     size_t before = file != NULL ? file->seen.size : 0;
+    int status = OK;
     switch (operation->op) {
     case DISK_WRITE_DURABLE:
+        world_disk_take_write(disk, file, true, operation->offset, operation->data, operation->size);
+        break;
     case DISK_WRITE:
-        world_disk_take_write(disk, file, operation->op == DISK_WRITE_DURABLE, operation->offset, operation->data,
-                              operation->size);
+        status = world_disk_write_back(disk, file, operation->offset, operation->data, operation->size);
         break;
     case DISK_SYNC:
-        world_disk_take_sync(disk, file, operation->sync_mark);
+        status = world_disk_sync(disk, file, operation->sync_mark);
+        break;
+    case DISK_FETCH:
+        if (!disk->manner.overlooks_errors)
+            world_file_drop_cache(disk->heap, file);
         break;
     case DISK_ALLOCATE:
     case DISK_RESERVE:
@@ -174,7 +182,7 @@ static int apply(struct world_disk *disk, const struct world_disk_operation *ope
     }
     if (file != NULL)
         disk->used_bytes += file->seen.size - before;
-    return OK;
+    return status;
 }
 
 /* Geometric with ratio one half: long tails without floating point. */
@@ -317,7 +325,7 @@ static int disk_read(struct disk *door, uint32_t handle, uint64_t offset, void *
         return ERROR_IO;
     if (!world_disk_readable(disk, file, offset, size))
         return ERROR_IO;
-    image_read(&file->seen, offset, data, size);
+    world_file_read(file, offset, data, size);
     return OK;
 }
 
@@ -451,6 +459,8 @@ void world_disk_crash_by(struct world_disk *disk, uint64_t draw)
     for (struct world_file *file = disk->files, *next; file != NULL; file = next) {
         next = file->next;
         size_t before = file->seen.size;
+        if (!disk->manner.runs_on)
+            world_file_drop_cache(disk->heap, file);
         if (disk->manner.runs_on) {
             world_file_crash(disk->heap, file, TEAR_KEPT, &crash.random);
         } else if (file->split) {

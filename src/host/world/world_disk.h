@@ -24,6 +24,7 @@ struct world_disk_manner {
     /* Of every crash's undecided writes, in thousandths: lost whole, kept whole; the rest is torn. */
     uint32_t lost_permille, kept_permille;
     uint32_t unreadable_permille; /* of reads: ERROR_IO */
+    bool overlooks_errors;        /* SAFEGUARD_WRITE_ERROR is off */
     bool runs_on; /* the machine, when its process dies: nothing is torn, and what was written and not synced stays */
 };
 
@@ -33,6 +34,10 @@ struct world_disk_medium {
     bool ill; /* something has struck since the disk was new or wiped */
     uint32_t lose_left, misdirect_left;
     uint64_t misdirect_draw;
+    uint32_t fail_left; /* see world_disk_fail_writes */
+    uint64_t fail_draw;
+    uint64_t failed;
+    bool failure_kept; /* a file with a failed write was renamed, as one that is whole */
     uint64_t lied, lost, misdirected, rotten_bits, latent_sectors, unreadable_reads;
 };
 
@@ -85,6 +90,13 @@ void world_disk_wipe(struct world_disk *disk);
 void world_disk_fill(struct world_disk *disk, uint64_t left_bytes);
 /* They are gone again. */
 void world_disk_relieve(struct world_disk *disk);
+
+/* The medium fails a DISK_WRITE in each of the next so many files, as a thin volume does that is full for a moment. The
+ * cache goes on showing the bytes until DISK_FETCH or a boot of the machine. The error is reported once, by draw % 3:
+ * to that write, to the next sync, or to another program that has the file open. Such a disk is not ill, since its
+ * process can find out in time. */
+enum { WRITE_ERROR_TO_WRITE, WRITE_ERROR_TO_SYNC, WRITE_ERROR_TO_OTHERS, WRITE_ERROR_WAYS };
+void world_disk_fail_writes(struct world_disk *disk, uint32_t files, uint64_t draw);
 
 /* Faults that are placed: flips one bit of a file's durable contents; false if the file is not that long. */
 bool world_disk_flip(struct world_disk *disk, const char *name, uint64_t offset, unsigned bit);

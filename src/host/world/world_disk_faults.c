@@ -143,7 +143,7 @@ bool world_disk_is_ill(const struct world_disk *disk)
 void world_disk_well(struct world_disk *disk)
 {
     world_disk_lie(disk, false);
-    disk->medium.lose_left = disk->medium.misdirect_left = 0;
+    disk->medium.lose_left = disk->medium.misdirect_left = disk->medium.fail_left = 0;
 }
 
 /* ---- what decays ---- */

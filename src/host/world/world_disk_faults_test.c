@@ -226,6 +226,31 @@ static void a_new_disk_is_well(void **state)
     assert_false(disk.medium.ill);
 }
 
+static void a_failed_write_is_reported_once_and_stays_in_the_cache(void **state)
+{
+    (void)state;
+    static const uint8_t zeros[BLOCK];
+    for (uint64_t way = 0; way < WRITE_ERROR_WAYS; way++) {
+        world_disk_free(&disk);
+        new_disk();
+        world_disk_fail_writes(&disk, 1, way);
+        struct disk_request write = {.op = DISK_WRITE, .handle = opened(), .data = written, .size = BLOCK};
+        struct disk_request sync = {.op = DISK_SYNC, .handle = write.handle};
+        assert_int_equal(disk.door.now(&disk.door, &write), way == WRITE_ERROR_TO_WRITE ? ERROR_IO : OK);
+        assert_int_equal(disk.door.now(&disk.door, &sync), way == WRITE_ERROR_TO_SYNC ? ERROR_IO : OK);
+        assert_int_equal(disk.door.now(&disk.door, &sync), OK);
+        assert_int_equal(read_blocks(0, 1), OK);
+        assert_memory_equal(seen, written, BLOCK);
+        if (way == WRITE_ERROR_TO_OTHERS)
+            do_now(DISK_FETCH, 0, NULL, BLOCK);
+        else
+            world_disk_crash(&disk);
+        assert_int_equal(read_blocks(0, 1), OK);
+        assert_memory_equal(seen, zeros, BLOCK);
+        assert_false(world_disk_is_ill(&disk));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +261,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(rot_flips_bits_where_something_was_written, begin, end),
         cmocka_unit_test_setup_teardown(rot_survives_a_crash, begin, end),
         cmocka_unit_test_setup_teardown(a_latent_sector_cannot_be_read_until_it_is_written, begin, end),
+        cmocka_unit_test_setup_teardown(a_failed_write_is_reported_once_and_stays_in_the_cache, begin, end),
         cmocka_unit_test_setup_teardown(a_new_disk_is_well, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -106,6 +106,7 @@ void world_file_free(struct heap *heap, struct world_file *file)
     image_free(heap, &file->durable);
     heap_free(heap, file->dirty);
     heap_free(heap, file->bad);
+    world_file_drop_cache(heap, file);
     heap_free(heap, file);
 }
 

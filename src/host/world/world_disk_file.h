@@ -45,6 +45,11 @@ struct world_file {
     uint64_t *bad;  /* numbers of the sectors that cannot be read */
     size_t bad_count;
     uint32_t bad_capacity;
+    struct failed_write {
+        bool happened, unreported;
+        uint8_t *cached; /* its bytes, while the cache shows them */
+        uint64_t offset, size;
+    } failed;
 };
 
 struct world_file *world_file_create(struct heap *heap);
@@ -75,6 +80,16 @@ void world_disk_take_write(struct world_disk *disk, struct world_file *file, boo
                            const uint8_t *data, size_t size);
 void world_disk_take_sync(struct world_disk *disk, struct world_file *file, size_t mark);
 bool world_disk_readable(struct world_disk *disk, const struct world_file *file, uint64_t offset, size_t size);
+
+/* ---- world_disk_cache.c ---- */
+
+/* A DISK_WRITE or a DISK_SYNC of the process, and what it is told. */
+int world_disk_write_back(struct world_disk *disk, struct world_file *file, uint64_t offset, const uint8_t *data,
+                          size_t size);
+int world_disk_sync(struct world_disk *disk, struct world_file *file, size_t mark);
+/* What a reader sees. */
+void world_file_read(const struct world_file *file, uint64_t offset, uint8_t *out, size_t size);
+void world_file_drop_cache(struct heap *heap, struct world_file *file);
 
 /* ---- world_disk_names.c ---- */
 

@@ -51,12 +51,21 @@ static void fill_full(struct world *world, struct plan_item *item)
     }
 }
 
+static void fill_write_error(struct world *world, struct plan_item *item)
+{
+    item->kind = PLAN_DISK_WRITE_ERROR;
+    item->amount = faults_log(world, 1, 4);
+    item->draw = below(world, WRITE_ERROR_WAYS);
+}
+
 static void fill_disk(struct world *world, struct plan_item *item)
 {
     uint64_t drawn = below(world, 10);
     item->kind = drawn < 4 ? PLAN_DISK_STALL : PLAN_DISK_SLOW;
     if (drawn >= 7)
         fill_full(world, item);
+    else if (drawn == 3)
+        fill_write_error(world, item);
     else if (item->kind == PLAN_DISK_SLOW)
         item->amount = faults_log(world, 2, 64);
 }

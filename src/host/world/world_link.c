@@ -349,6 +349,9 @@ void link_disk_done(struct process *process, struct world_disk_operation *operat
     process->disk.now_ns = process->world->now_ns;
     if (!world_disk_finish(&process->disk, operation, &token, &status))
         return;
+    if (process->disk.medium.failure_kept)
+        world_fail(process->world, "DURABLE", "node %u keeps a checkpoint of which its disk has failed a write",
+                   process->id);
     struct disk_done *done = take(process->world, sizeof *done);
     *done = (struct disk_done){.token = token, .status = status};
     *process->disk_last = done;

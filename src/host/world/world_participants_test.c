@@ -18,12 +18,20 @@
 #include "front/tx/outside.h"
 #include "host/world/world_sites_testing.h"
 
-enum { NAMES = 2, ATTEMPTS_MAX = 4096, AUDITED_AT_ONCE = 200, LATE_MAX = 64, FLAW_SEEDS = 20 };
+enum { NAMES = 2, ATTEMPTS_MAX = 4096, AUDITED_AT_ONCE = 200, LATE_MAX = 64, FLAW_SEEDS = 100 };
 static const int64_t HEAL_NS = 14 * NS_PER_S, AUDIT_NS = 22 * NS_PER_S, END_NS = 30 * NS_PER_S;
 
 enum row_state { ROW_NONE, ROW_PREPARED, ROW_COMMITTED, ROW_ABORTED };
-enum twin_flaw { TWIN_SOUND, TWIN_ALWAYS_PREPARED, TWIN_LISTS_NOTHING, TWIN_FORGETS,
-                 TWIN_VOTES_UNREPLICATED, TWIN_TRUSTS_CANCELLED_WAIT, TWIN_TRUSTS_ABSENCE, TWIN_STAYS_WITH_FORMER };
+enum twin_flaw {
+    TWIN_SOUND,
+    TWIN_ALWAYS_PREPARED,
+    TWIN_LISTS_NOTHING,
+    TWIN_FORGETS,
+    TWIN_VOTES_UNREPLICATED,
+    TWIN_TRUSTS_CANCELLED_WAIT,
+    TWIN_TRUSTS_ABSENCE,
+    TWIN_STAYS_WITH_FORMER
+};
 
 struct attempt {
     struct twin_row {
@@ -95,6 +103,11 @@ static bool replicate(const struct world *world)
     return true;
 }
 
+static void send_standby_away(const struct world *world)
+{
+    run.standby_away_until_ns = world->now_ns + random_between(&sites.random, 0, 2 * NS_PER_S);
+}
+
 /* Says yes only for what the standby has, unless the twin has that flaw. */
 static enum lockstep_participant_answer confirm(const struct world *world, enum twin_flaw flaw)
 {
@@ -127,7 +140,7 @@ static enum lockstep_participant_answer commit(struct lockstep_participant_call 
     const struct world *world = call->self;
     bool absent = prepared_as(id) == NULL;
     if (!absent && chance(world, 20) && replicate(world))
-        run.standby_away_until_ns = world->now_ns + random_between(&sites.random, 0, 2 * NS_PER_S);
+        send_standby_away(world);
     if (finish(world, id, run.flaw == TWIN_FORGETS && chance(world, 10) ? ROW_ABORTED : ROW_COMMITTED) !=
         LOCKSTEP_PARTICIPANT_YES)
         return LOCKSTEP_PARTICIPANT_NO;
@@ -187,11 +200,13 @@ static void promote_standby(void)
 
 static void change_primary(const struct world *world)
 {
-    if (world->now_ns < run.standby_away_until_ns && chance(world, 1000)) {
+    if (chance(world, 300) && replicate(world)) {
+        send_standby_away(world);
+    } else if (world->now_ns < run.standby_away_until_ns && chance(world, 100)) {
         run.lost_primary = run.primary;
         promote_standby();
         failovers++;
-    } else if (chance(world, 3000) && replicate(world)) {
+    } else if (chance(world, 1000) && replicate(world)) {
         promote_standby();
         switchovers++;
     }

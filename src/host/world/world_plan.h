@@ -70,6 +70,8 @@
     X(DISK_SLOW, "disk-slow", "node duration amount", "slower by that factor")                                         \
     X(DISK_FULL, "disk-full", "node duration amount draw", "others fill it but for amount bytes; draw, bits: 1, what"  \
       " is overwritten needs room too; 2, they stay when all else heals")                                              \
+    X(DISK_WRITE_ERROR, "disk-write-error", "node amount draw", "a write fails in each of the next amount"             \
+      " checkpoints; that is reported once, and the cache still shows the bytes")                                      \
     X(DISK_LIE, "disk-lie", "node duration", "says durable what is not")                                               \
     X(DISK_LOSE, "disk-lose", "node amount draw", "the next amount durable writes are acknowledged and lost")          \
     X(DISK_MISDIRECT, "disk-misdirect", "node draw", "the next write lands elsewhere in its file")                     \

@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "contract/safeguard.h"
 #include "host/world/world_desk.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
@@ -281,6 +282,7 @@ static void make(struct process *process, struct world *world, uint32_t place, s
     uint64_t seed = world->options.seed;
     struct random dice = world_dice(seed, KEY_PROCESS, place, 0);
     world_disk_init(&process->disk, world->heap, world_key(seed, KEY_DISK, place, 0), 64 << 20, disk_schedule, process);
+    process->disk.manner.overlooks_errors = (world->options.safeguards_off >> SAFEGUARD_WRITE_ERROR & 1) != 0;
     options_fill(process);
     process->clock.wall_base_ns = INT64_C(1700000000) * NS_PER_S;
     if (!world->options.calm) {

@@ -75,6 +75,7 @@ static const struct exhibit_need needs[] = {
     {"election-timer-not-rearmed", "PROGRESS", MISSED_IN_RUNS},
     {"part-by-name", "RAFT-[1-8D]|WHOLE", MISSED_IN_RUNS},
     {"full-disk-leads", "PROGRESS", MISSED_IN_RUNS},
+    {"write-error-unseen", "DURABLE", MISSED_IN_RUNS},
     {"log-not-cut", "PROGRESS", MISSED_IN_RUNS},
     {"begin-by-majority", "BIRTH|PROGRESS", MISSED_IN_RUNS},
     {"damaged-end-cut", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},

@@ -113,6 +113,7 @@ static void amount_bounds(enum plan_kind kind, int64_t *least, int64_t *most)
         {PLAN_ADVERSARY, 0, DEED_ALL},
         {PLAN_CUT, 0, 3},
         {PLAN_LOSE_FILES, 0, 1000},
+        {PLAN_DISK_WRITE_ERROR, 0, 1000},
         {PLAN_DISK_LOSE, 0, 1000},
         {PLAN_DISK_ROT, 0, 1000},
         {PLAN_DISK_LATENT, 0, 1000},

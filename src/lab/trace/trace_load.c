@@ -221,7 +221,7 @@ int trace_read(struct trace *trace, FILE *in, char *why, size_t why_size)
     }
     free(line);
     heap_free(trace->heap, loader.targets);
-    if (good && ferror(in))
+    if (good && (ferror(in) || !feof(in)))
         fail(&loader, ERROR_IO, "it cannot be read further");
     else if (good && loader.line == 0) {
         loader.line = 1;

@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "host/real/disk_file.h"
+#include "host/real/durable.h"
 
 static const char NAME[] = "calls", NEXT_NAME[] = "calls.tmp";
 
@@ -31,17 +32,11 @@ static void close_file(void *handle)
 /* This and the next two return false with errno. */
 static bool take_directory(struct journal_file *self, const char *path)
 {
-    bool made = mkdir(path, 0700) == 0;
-    if ((!made && errno != EEXIST) || (self->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0 ||
+    if ((mkdir(path, 0700) != 0 && errno != EEXIST) ||
+        (self->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0 ||
         flock(self->directory, LOCK_EX | LOCK_NB) != 0)
         return false;
-    if (!made)
-        return true;
-    int parent = openat(self->directory, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool synced = parent >= 0 && fsync(parent) == 0;
-    if (parent >= 0)
-        close(parent);
-    return synced;
+    return faccessat(self->directory, NAME, F_OK, 0) == 0 || durable_sync_parents(self->directory);
 }
 
 /* No file was ever empty, since it gets its name with its checkpoint. */
@@ -101,8 +96,8 @@ static int write_file(void *handle, struct span bytes, bool anew)
         self->file = openat(self->directory, NEXT_NAME, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     }
     bool done = self->file >= 0 && write_all(self->file, bytes) &&
-                (!anew ||
-                 (renameat(self->directory, NEXT_NAME, self->directory, NAME) == 0 && fsync(self->directory) == 0));
+                (!anew || (renameat(self->directory, NEXT_NAME, self->directory, NAME) == 0 &&
+                           durable_sync_directory(self->directory)));
     return done ? OK : disk_error_from_errno(errno);
 }
 

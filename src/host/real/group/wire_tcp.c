@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/time.h"
+#include "host/real/acceptor.h"
 #include "host/real/group/wire.h"
 
 enum {
@@ -39,9 +40,7 @@ struct tcp {
     uv_loop_t *loop;
     const struct wire_options *options;
     const struct wire_door *door;
-    uv_poll_t poll;
-    uv_timer_t rest; /* of the listener, while the process has no descriptors */
-    int listener;
+    struct acceptor *acceptor;
     struct link *links[LINKS_MAX]; /* the oldest first */
     uint32_t link_count;
     struct link *to[LOCKSTEP_STATIONS_MAX];
@@ -275,28 +274,10 @@ static void make_room(struct tcp *tcp)
             link_close(tcp->links[i]);
 }
 
-static void on_listener(uv_poll_t *poll, int status, int events);
-
-static void on_rested(uv_timer_t *rest)
+static void on_accepted(void *context, int fd, const struct socket_address *from)
 {
-    struct tcp *tcp = rest->data;
-    uv_poll_start(&tcp->poll, UV_READABLE, on_listener);
-}
-
-static void on_listener(uv_poll_t *poll, int status, int events)
-{
-    (void)events;
-    struct tcp *tcp = poll->data;
-    struct socket_address from;
-    int fd = socket_accept(tcp->listener, &from);
-    if (fd >= 0) {
-        make_room(tcp);
-        link_open(tcp, fd, &from, NOBODY);
-    }
-    if (status < 0 || (fd < 0 && errno != EAGAIN)) {
-        uv_poll_stop(poll);
-        uv_timer_start(&tcp->rest, on_rested, REDIAL_MS, 0);
-    }
+    make_room(context);
+    link_open(context, fd, from, NOBODY);
 }
 
 static void tcp_close(struct wire *wire)
@@ -304,30 +285,22 @@ static void tcp_close(struct wire *wire)
     struct tcp *tcp = (struct tcp *)wire;
     while (tcp->link_count > 0)
         link_close(tcp->links[0]);
-    uv_close((uv_handle_t *)&tcp->rest, NULL);
-    uv_close((uv_handle_t *)&tcp->poll, NULL);
-    close(tcp->listener);
+    acceptor_close(tcp->acceptor);
 }
 
 struct wire *wire_open_tcp(uv_loop_t *loop, const struct wire_options *options, const struct wire_door *door)
 {
-    int listener = socket_listen(&options->addresses[options->self]);
-    if (listener < 0)
-        return NULL;
     struct tcp *tcp = calloc(1, sizeof *tcp);
-    if (tcp == NULL || uv_poll_init(loop, &tcp->poll, listener) != 0) {
+    int listener = tcp != NULL ? socket_listen(&options->addresses[options->self]) : -1;
+    if (listener >= 0)
+        tcp->acceptor = acceptor_open(loop, listener, (struct acceptor_handler){tcp, on_accepted, NULL, 1});
+    if (listener < 0 || tcp->acceptor == NULL) {
         free(tcp);
-        close(listener);
-        errno = ENOMEM;
         return NULL;
     }
     tcp->wire = (struct wire){tcp_send, tcp_flush, tcp_close};
     tcp->loop = loop;
     tcp->options = options;
     tcp->door = door;
-    tcp->listener = listener;
-    uv_timer_init(loop, &tcp->rest);
-    tcp->poll.data = tcp->rest.data = tcp;
-    on_rested(&tcp->rest);
     return &tcp->wire;
 }
