@@ -30,6 +30,7 @@ struct delivery {
     bool admitted;   /* the node that took it has looked whether its own limit allows for more data; else the
                         specification's   counts (service_bytes_max) */
     bool asked_here; /* by a client of this very node: for figures alone, since it differs from member to member */
+    bool unawaited;  /* no client gets the answer from this member, so a large one may be left unbuilt */
     struct command command;
 };
 
@@ -55,6 +56,7 @@ struct service_tally {
 
 struct service_out {
     struct buffer *reply; /* append exactly one RESP3 value, unless the request is held; NULL with news */
+    size_t built_max;     /* this node has no memory for longer answers, so they may be left unbuilt; 0: no limit */
     int64_t tick_at_ns;   /* set to the agreed time at which a TICK is wanted, or SERVICE_NO_TICK; kept from delivery
                              to delivery, so write it only to change it */
     struct service_call *calls;
@@ -73,6 +75,18 @@ struct service_out {
 /* The answer, which is no RESP, to a command that cannot be executed yet and has changed nothing: its front hands it in
  * again. Until the next OP_RESUME of that node the service defers all its updates that must not overtake another. */
 #define SERVICE_DEFERRED "?deferred"
+
+/* Answers of up to this size are kept for a repeated request, so every member builds them. A longer one that a member
+ * has not built is replaced by SERVICE_UNBUILT there, which is never kept. */
+enum { SERVICE_ANSWER_KEPT_MAX = 65536 };
+#define SERVICE_UNBUILT                                                                                                \
+    "-ERR the command was executed, but its answer is larger than the node's memory for clients allows, and was "      \
+    "dropped; ask for less at once\r\n"
+
+static inline bool service_left_unbuilt(struct span answer)
+{
+    return answer.size == sizeof SERVICE_UNBUILT - 1 && span_equal(answer, span_string(SERVICE_UNBUILT));
+}
 
 /* The command that the node whose member orders proposes when a tick is due; it has no arguments. Its answer goes
  * nowhere. Op numbers below 16 belong to the contract. LEVEL (u32) raises the group's level; node/ executes it, and no

@@ -78,6 +78,7 @@ struct news {
     enum news_kind kind;
     uint64_t index;  /* of the command that brings it */
     int64_t time_ns; /* agreed */
+    uint32_t level;  /* that the group has agreed on; 0: the newest */
     union {
         struct asker_id left;
         struct {

@@ -118,8 +118,7 @@ uint64_t connection_cookie(const struct connection *connection, uint32_t sequenc
 static void output_changed(struct connection *connection)
 {
     connection_list_add(connection, LIST_READY);
-    uint64_t unsent = connection->output.size - connection->output_sent;
-    if (unsent > connection->output_bytes_max)
+    if (connection_backlog(connection) > connection->output_bytes_max && connection->share.owed == 0)
         connection_break_slow(connection);
 }
 
@@ -136,7 +135,7 @@ static bool write_value(struct buffer *out, struct span value, bool resp3, bool 
 static bool has_room(const struct connection *connection, size_t size)
 {
     uint64_t limit = connection->output_bytes_max;
-    return size <= ANSWER_SMALL || connection->output.size - connection->output_sent + size <= limit;
+    return size <= ANSWER_SMALL || connection_backlog(connection) + size <= limit;
 }
 
 /* Stands for an answer that finds no room, which is counted. */
@@ -151,46 +150,75 @@ static struct span dropped_answer(const struct connection *connection, char text
     return span_of(text, (size_t)size);
 }
 
-static void write_instead(struct connection *connection)
+/* Was memory set aside for an answer of that size? `slot` is NULL for one that the front gives at once. */
+static bool is_provided_for(const struct slot *slot, size_t size)
 {
-    char text[ANSWER_SMALL];
-    struct span error = dropped_answer(connection, text);
-    if (buffer_append(&connection->output, error.data, error.size))
-        output_changed(connection);
-    else
-        connection_break_slow(connection);
+    return slot != NULL && (size <= slot->promised || slot->assured);
 }
 
-static void write_output(struct connection *connection, struct span value, bool resp3, bool null_array)
+/* May the answer hold data that its command has removed? Then it is never dropped, and it does not count against the
+ * connection's limit. A status, an error, a number and a null hold none. */
+static bool is_owed(const struct slot *slot, struct span value)
 {
-    if (connection->broken || connection->gone)
-        return;
+    uint8_t type = value.size > 0 ? value.data[0] : '_';
+    return type != '+' && type != ':' && type != '-' && type != '_' && is_provided_for(slot, value.size) &&
+           (slot->meaning == MEANING_WRITE || (slot->meaning == MEANING_EXEC && !slot->only_reads));
+}
+
+/* The answer, or the error that stands for it. */
+static struct span answer_to_send(struct connection *connection, const struct slot *slot, struct span value,
+                                  char text[ANSWER_SMALL])
+{
+    if (value.size <= ANSWER_SMALL || is_owed(slot, value))
+        return value;
+    if (!has_room(connection, value.size))
+        return dropped_answer(connection, text);
+    if (is_provided_for(slot, value.size) || reserve_allows_output(connection, value.size))
+        return value;
+    connection->front->counters.refused_reserve++;
+    front_count_error(connection->front, span_string(SERVICE_UNBUILT));
+    return span_string(SERVICE_UNBUILT);
+}
+
+/* `resp3` also for bytes that are in the client's protocol already. */
+static bool append_output(struct connection *connection, struct span value, bool resp3, bool null_array)
+{
     struct buffer *output = &connection->output;
-    if (output->capacity == 0)
-        (void)buffer_reserve(output, OUTPUT_FIRST_SIZE);
-    if (has_room(connection, value.size) && write_value(output, value, resp3, null_array))
-        output_changed(connection);
-    else
-        write_instead(connection);
+    size_t capacity = output->capacity;
+    /* A long answer is written in pieces, and the buffer would be copied each time it doubles. */
+    if (capacity == 0 || value.size > OUTPUT_KEPT_MAX)
+        (void)buffer_reserve(output, value.size + OUTPUT_FIRST_SIZE);
+    bool written = write_value(output, value, resp3, null_array);
+    if (output->capacity != capacity)
+        reserve_recount(connection);
+    return written;
 }
 
-/* Bytes that are in the client's protocol already. */
-static void write_raw(struct connection *connection, struct span bytes)
+static void write_output(struct connection *connection, const struct slot *slot, struct span value, bool resp3)
 {
     if (connection->broken || connection->gone)
         return;
-    if (has_room(connection, bytes.size) && buffer_append(&connection->output, bytes.data, bytes.size))
-        output_changed(connection);
-    else
-        write_instead(connection);
+    char text[ANSWER_SMALL];
+    size_t before = connection->output.size;
+    value = answer_to_send(connection, slot, value, text);
+    if (!append_output(connection, value, resp3, slot != NULL && slot->meaning == MEANING_EXEC) &&
+        !append_output(connection, dropped_answer(connection, text), true, false)) {
+        connection_break_slow(connection);
+        return;
+    }
+    if (is_owed(slot, value))
+        connection->share.owed += connection->output.size - before;
+    output_changed(connection);
 }
 
 void connection_push(struct connection *connection, struct span value)
 {
-    if (has_room(connection, value.size) && write_value(&connection->output, value, connection->resp3, false))
-        output_changed(connection);
-    else
+    if (!has_room(connection, value.size) || !reserve_allows_output(connection, value.size) ||
+        !append_output(connection, value, connection->resp3, false) ||
+        connection_backlog(connection) > connection->output_bytes_max)
         connection_break_slow(connection);
+    else
+        output_changed(connection);
 }
 
 /* ---- answers ---- */
@@ -217,8 +245,9 @@ static void flush_early(struct connection *connection)
             return;
         struct slot early = *slot;
         connection->head++;
+        reserve_release(connection, &early);
         if (early.bytes != NULL) {
-            write_raw(connection, span_of(early.bytes, early.size));
+            write_output(connection, &early, span_of(early.bytes, early.size), early.resp3);
             heap_free(connection->front->heap, early.bytes);
         }
         if (connection->listener != NULL)
@@ -232,16 +261,11 @@ static void answer_early(struct connection *connection, struct slot *slot, struc
     slot->answered = true;
     if (slot->silent || connection->broken || connection->gone)
         return;
-    struct front *front = connection->front;
-    buffer_clear(&front->other);
     char text[ANSWER_SMALL];
-    struct span bytes;
-    if (value.size <= connection->output_bytes_max &&
-        write_value(&front->other, value, slot->resp3, slot->meaning == MEANING_EXEC))
-        bytes = buffer_span(&front->other);
-    else
-        bytes = dropped_answer(connection, text);
-    slot->bytes = heap_alloc(front->heap, bytes.size);
+    struct span bytes = answer_to_send(connection, slot, value, text);
+    if (bytes.size > ANSWER_SMALL && bytes.size > slot->promised)
+        reserve_promise(connection, slot, (struct promise){bytes.size - slot->promised, slot->room});
+    slot->bytes = heap_alloc(connection->front->heap, bytes.size);
     if (slot->bytes != NULL) {
         memcpy(slot->bytes, bytes.data, bytes.size);
         slot->size = bytes.size;
@@ -275,8 +299,9 @@ void connection_answer(struct connection *connection, uint32_t sequence, struct 
     }
     struct slot mine = *slot;
     connection->head++;
+    reserve_release(connection, &mine);
     if (!mine.silent)
-        write_output(connection, value, mine.resp3, mine.meaning == MEANING_EXEC);
+        write_output(connection, &mine, value, mine.resp3);
     if (connection->listener != NULL)
         listener_answered(connection);
     if (connection->head != connection->tail)
@@ -292,7 +317,7 @@ void connection_answer_new(struct connection *connection, struct span value)
             front_count_error(connection->front, value);
         bool silent = take_silence(connection);
         if (!silent)
-            write_output(connection, value, connection->resp3, false);
+            write_output(connection, NULL, value, connection->resp3);
         return;
     }
     bool ok;
@@ -322,9 +347,10 @@ void connection_break(struct connection *connection)
     connection->ending = true;
     front_untie(connection);
     buffer_free(&connection->output);
-    connection->output_sent = 0;
+    connection->output_sent = connection->share.owed = 0;
     early_free(connection);
     resp_parser_free(&connection->parser);
+    reserve_leave(connection);
     front_wait_free(connection);
     connection_list_remove(connection, LIST_RUNNABLE);
     connection_list_remove(connection, LIST_ROOM);
@@ -360,6 +386,7 @@ void connection_free(struct connection *connection)
     for (int list = 0; list < LIST_COUNT; list++)
         connection_list_remove(connection, (enum connection_list)list);
     early_free(connection);
+    reserve_release_all(connection);
     front_multi_free(connection);
     listener_free(connection);
     errand_free(connection);
@@ -392,6 +419,7 @@ void connection_shrink(struct connection *connection)
         connection->slots = NULL;
         connection->slot_capacity = 0;
     }
+    reserve_recount(connection);
 }
 
 size_t connection_memory(const struct connection *connection)
@@ -417,10 +445,11 @@ bool connection_wants_read(const struct connection *connection)
 {
     /* Who waits at a service, in a pause or in a handover is read on, so that its leaving is noticed. */
     if ((connection->held || connection_paused(connection) || connection->stall == STALL_HANDOVER) &&
-        connection->parser.rest.size < connection->limits->query_bytes_max)
+        connection->parser.rest.size < connection->limits->query_bytes_max && !connection->unread)
         return !connection->ending;
     /* Who sends all its commands before it reads must be able to: else both sides wait. */
-    return !connection->ending && (connection->stall == STALL_NONE || connection->stall == STALL_OUTPUT);
+    return !connection->ending &&
+           (connection->stall == STALL_NONE || (connection->stall == STALL_OUTPUT && !connection->unread));
 }
 
 struct span connection_output(struct connection *connection)
@@ -439,6 +468,10 @@ void connection_output_sent(struct connection *connection, size_t size)
     connection->output_sent += size;
     connection->front->counters.bytes_out += size;
     connection->bytes_out += size;
+    if (size > 0 && output->size > OUTPUT_FIRST_SIZE)
+        connection->active_ns = connection->front->now_ns; /* a client that works through long answers is not idle */
+    if (connection->share.owed > output->size - connection->output_sent)
+        connection->share.owed = output->size - connection->output_sent;
     if (connection->stall == STALL_OUTPUT)
         front_unstall(connection);
     if (connection->output_sent < output->size) {
@@ -450,8 +483,10 @@ void connection_output_sent(struct connection *connection, size_t size)
     }
     connection->output_sent = 0;
     buffer_clear(output);
-    if (output->capacity > OUTPUT_KEPT_MAX)
+    if (output->capacity > OUTPUT_KEPT_MAX || connection->front->reserve.ahead_max == 0) {
         buffer_free(output);
+        reserve_recount(connection);
+    }
 }
 
 bool connection_closing(const struct connection *connection)

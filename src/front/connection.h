@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "front/front.h"
 #include "front/front_growth.h"
+#include "front/front_reserve.h"
 #include "front/resp_parser.h"
 #include "front/tx/await.h"
 
@@ -39,10 +40,14 @@ enum slot_meaning {
 struct slot {
     uint8_t *bytes; /* an answer that came before its turn; or the command of a trial that failed, or was deferred */
     size_t size;
+    uint64_t promised;         /* bytes of the reserve that are set aside for it (front_reserve.h) */
+    uint8_t room, room_needed; /* for its answer: what it carries, and what it was deferred for; or 0 */
     uint8_t kind, meaning;
     uint16_t op;
     bool answered;
     bool deferred : 1, awaits : 1; /* it is to be handed in again; it has been, to wait (tx/defer.c) */
+    bool only_reads : 1;           /* it is a transaction without a write */
+    bool assured : 1;              /* its answer is sent even if that is larger than what was set aside */
     bool upper;                    /* its name came in capitals */
     bool resp3;  /* the protocol when the request came */
     bool silent; /* CLIENT REPLY OFF or SKIP: nothing is sent */
@@ -58,6 +63,7 @@ enum connection_list {
     LIST_TRIED,     /* has trials that failed (front_trial.h) */
     LIST_DEFERRED,  /* has deferred requests, and none with the node (tx/defer.c) */
     LIST_USERS,     /* stopped until the cluster has told its users (rights/rights_learn.c) */
+    LIST_MEMORY,    /* waits for space in the reserve (front_reserve.h) */
     LIST_COUNT,
 };
 
@@ -80,6 +86,7 @@ enum stall {
     STALL_TIME,        /* postponed */
     STALL_USERS,       /* waits for the cluster's users */
     STALL_OUTPUT,      /* much waits to be sent, or will as soon as it is answered */
+    STALL_MEMORY,      /* the reserve has no space for its next request */
 };
 
 /* MULTI and WATCH; made at the first of them. */
@@ -146,6 +153,7 @@ struct connection {
     size_t output_sent;
     uint64_t output_bytes_max; /* unsent */
     size_t answer_size;        /* of its larger answers lately */
+    struct reserve_share share;
 
     struct slot *slots; /* NULL while nothing is unanswered for long */
     uint32_t slot_capacity; /* a power of two, or 0 */
@@ -174,15 +182,16 @@ struct connection {
     bool gone;      /* the host has let go of it */
     bool told_full; /* the host was told not to read */
 
-    uint64_t tie;        /* its number for services (front_tie.c); 0: none knows it */
     bool held;           /* its request waits at a service */
     bool blocks;         /* its last request is unanswered, and may wait for a key */
     bool may_get_pushes; /* it has said GROUP.ASK */
     bool shared;         /* connection_share */
     bool tls;
+    bool asks_again; /* its input begins with a request that was withdrawn */
+    uint64_t tie;        /* its number for services (front_tie.c); 0: none knows it */
 
+    bool head_awaited;        /* the request before the deferred ones has had its turn */
     uint32_t deferred;        /* slots */
-    bool head_awaited;        /* the one before them has had its turn */
     struct patience patience; /* of theirs */
 
     struct transaction *transaction;
@@ -193,10 +202,11 @@ struct connection {
     struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     int64_t held_ns;         /* since when it waits */
     struct buffer withdrawn; /* the same as a request, while it is taken back (handover/) */
-    bool asks_again;         /* its input begins with such a request */
     struct arrival *arrival; /* NULL unless it comes from another process, and has not gone on yet */
     uint64_t last_write_index;
     uint32_t last_write_group;
+    bool wants_input;     /* it waits in LIST_MEMORY for a request that is arriving */
+    bool unread;          /* the reserve has no space for more of its input while it is stalled */
     char asked_group[32]; /* by GROUP.INFO */
 
     char *peer, *local, *name, *library_name, *library_version;
@@ -215,6 +225,12 @@ uint64_t connection_ahead(const struct connection *connection);
 static inline uint32_t connection_unanswered(const struct connection *connection)
 {
     return connection->tail - connection->head;
+}
+
+/* Unsent output that counts against the connection's limit. Data that its commands have removed does not. */
+static inline uint64_t connection_backlog(const struct connection *connection)
+{
+    return connection->output.size - connection->output_sent - connection->share.owed;
 }
 
 /* By CLIENT PAUSE. */

@@ -81,6 +81,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
         heap_free(heap, front);
         return NULL;
     }
+    reserve_init(front);
     front_stats_init(front);
     listening_init(front);
     front->slowlog = (struct slowlog){.count_max = SLOWLOG_LEN, .slower_ns = SLOWLOG_SLOWER_NS};
@@ -271,6 +272,7 @@ static uint32_t process(struct front *front, struct connection *connection, stru
         resp_parser_free(&connection->parser);
     else if (input.size > 0 && !resp_parser_keep(&connection->parser, input))
         connection_break(connection);
+    reserve_check_input(connection);
     return taken;
 }
 
@@ -278,6 +280,13 @@ static void scratch_shrink(struct buffer *buffer)
 {
     if (buffer->capacity > SCRATCH_KEPT_MAX)
         buffer_free(buffer);
+}
+
+static void scratches_shrink(struct front *front)
+{
+    scratch_shrink(&front->value);
+    scratch_shrink(&front->text);
+    scratch_shrink(&front->other);
 }
 
 static uint32_t receive(struct front *front, struct connection *connection, struct span bytes,
@@ -292,12 +301,11 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
         limits_check_input(connection);
+        reserve_check_input(connection);
         return 0;
     }
     uint32_t taken = process(front, connection, bytes, previews, count);
-    scratch_shrink(&front->value);
-    scratch_shrink(&front->text);
-    scratch_shrink(&front->other);
+    scratches_shrink(front);
     if (front->rights.memory.limit != 0)
         limits_check_memory(front);
     return taken;
@@ -341,6 +349,7 @@ void front_unstall(struct connection *connection)
     case STALL_HANDOVER:
     case STALL_TIME:
     case STALL_USERS:
+    case STALL_MEMORY:
     case STALL_ROOM_READ:
     case STALL_ROOM_UPDATE:
         return;
@@ -354,17 +363,18 @@ void front_unstall(struct connection *connection)
         free = connection_unanswered(connection) == 0;
         break;
     case STALL_OUTPUT:
-        free = connection_ahead(connection) <= FRONT_AHEAD_MAX / 4;
+        free = connection_ahead(connection) <= connection->front->reserve.ahead_max / 4;
         break;
     }
     if (free && !connection->ending)
         connection_list_add(connection, LIST_RUNNABLE);
 }
 
-static void resume(struct front *front, struct connection *connection)
+void front_resume(struct connection *connection)
 {
     connection->stall = STALL_NONE;
-    (void)process(front, connection, (struct span){0}, NULL, 0);
+    connection->unread = false;
+    (void)process(connection->front, connection, (struct span){0}, NULL, 0);
     if (connection->over && !connection->ending)
         connection_input_over(connection);
     if (connection->told_full && connection_wants_read(connection)) {
@@ -385,10 +395,10 @@ static void resume_all(struct front *front)
     struct connection *connection;
     while ((connection = front->queues[LIST_ROOM].first) != NULL && has_room(front, connection)) {
         connection_list_remove(connection, LIST_ROOM);
-        resume(front, connection);
+        front_resume(connection);
     }
     while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL)
-        resume(front, connection);
+        front_resume(connection);
 }
 
 static void sweep(struct front *front)
@@ -433,6 +443,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     if (front->handover.arrives)
         handover_arrive_turn(front);
     trials_turn(front);
+    reserve_turn(front);
     defer_turn(front);
     tx_turn(front, requested || front->handed_in);
     outside_turn(front);
@@ -442,6 +453,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     listening_turn(front);
     sweep(front);
     limits_check_memory(front);
+    scratches_shrink(front);
     if (front->parse.capacity > PIECES_KEPT_MAX)
         resp_scratch_free(&front->parse);
     return front->handed_in;
@@ -456,6 +468,8 @@ int64_t front_next_timer_ns(const struct front *front)
     int64_t next = front_wait_next_ns(front);
     if (defer_next_ns(front) < next)
         next = defer_next_ns(front);
+    if (reserve_next_ns(front) < next)
+        next = reserve_next_ns(front);
     if (tx_next_ns(front) < next)
         next = tx_next_ns(front);
     if (outside_next_ns(front) < next)

@@ -89,6 +89,7 @@ struct front_options {
     uint64_t query_bytes_max;      /* of one command; value_bytes_max + 1 MiB */
     uint64_t output_bytes_max;     /* unsent answers of one connection; over it the connection is closed */
     uint64_t memory_bytes_max;     /* of data, of all groups here; over it what needs more is refused; 0: no limit */
+    uint64_t reserve_bytes;        /* node_reserve_bytes: for input, requests and output of all clients; 0: no limit */
     uint32_t pipeline_max;         /* unanswered requests of one connection; over it it is not read */
     uint32_t tcp_port;             /* for INFO */
     uint32_t process_id;
@@ -177,7 +178,8 @@ struct front_counters {
     uint64_t connections, commands, protocol_errors, bytes_in, bytes_out, refused_connections, closed_slow;
     uint64_t denied[DENIED_LOGIN + 1];     /* by enum denial_kind */
     uint64_t over_limit[USER_LIMIT_COUNT]; /* beside refused_connections and closed_slow */
-    uint64_t evicted;                      /* for maxmemory-clients */
+    uint64_t evicted;                      /* for maxmemory-clients, or for the reserve */
+    uint64_t refused_reserve;              /* requests for which the reserve had no space */
     uint64_t http_requests;                /* of browsers and the like, whose connections were closed */
     char http_from[64];                    /* who sent the last one */
     uint32_t clients;

@@ -4,6 +4,7 @@
 #include "base/number.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
+#include "service/kv/kv_room.h"
 
 /* XREAD and XREADGROUP wait only with the option BLOCK. A name that looks like it costs a tie, no more. */
 static bool asks_to_wait(const struct front_call *call)
@@ -23,14 +24,27 @@ bool front_may_block(const struct front_call *call, uint32_t group)
 enum front_outcome front_block(struct front_call *call, uint32_t group)
 {
     struct front *front = call->front;
-    if (!front_may_submit(call->connection, group, false))
+    struct connection *connection = call->connection;
+    uint32_t updates = connection->updates;
+    if (!front_may_submit(connection, group, false))
         return FRONT_STALL;
     buffer_clear(&front->other);
-    if (!front_encode(&front->other, call->spec->op, front_flags(call->connection), &call->words, 1))
+    if (!front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1))
         return front_group_error(call, "OOM no memory left to hold the request");
-    call->connection->blocks = true;
-    (void)buffer_append(&call->connection->blocking, front->other.data, front->other.size);
-    return front_submit_tied(call, group);
+    /* Nothing is set aside for the answer, since any number of clients may wait for long. What a waiter takes only
+     * moves from the data to its output, so it gets the largest room; XREAD takes nothing, and its answer may be
+     * dropped. */
+    unsigned room = kv_room_within(reserve_answer_max(connection));
+    front_set_room(front->other.data, room);
+    connection->blocks = true;
+    (void)buffer_append(&connection->blocking, front->other.data, front->other.size);
+    enum front_outcome outcome = front_submit_tied(call, group);
+    if (connection->updates > updates) {
+        struct slot *slot = connection_slot(connection, connection->tail - 1);
+        slot->room = (uint8_t)room;
+        slot->assured = call->spec->kind == COMMAND_UPDATE;
+    }
+    return outcome;
 }
 
 uint32_t front_held_count(const struct front *front)

@@ -14,6 +14,7 @@
 #include "front/topics/topics.h"
 #include "front/tx/tx.h"
 #include "service/kv/kv_futile.h"
+#include "service/kv/kv_room.h"
 
 /* ---- encoding ---- */
 
@@ -67,6 +68,11 @@ void front_set_follows(uint8_t *command, bool follows)
 {
     uint16_t others = load_u16(command + FLAGS_AT) & (uint16_t)~KV_FLAG_FOLLOWS;
     store_u16(command + FLAGS_AT, follows ? others | KV_FLAG_FOLLOWS : others);
+}
+
+void front_set_room(uint8_t *command, unsigned room)
+{
+    store_u16(command + FLAGS_AT, (load_u16(command + FLAGS_AT) & (uint16_t)~KV_FLAG_ROOM) | kv_room_flags(room));
 }
 
 static bool append_laid_out(struct buffer *out, struct span laid_out, uint16_t flags)
@@ -206,13 +212,19 @@ static enum front_outcome submit(struct front_call *call)
     bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
     if (!tried && !front_may_submit(connection, group, read))
         return FRONT_STALL;
-    if ((laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1)) > front->command_bytes_max)
+    uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
+    if (size > front->command_bytes_max)
         return too_large(call);
+    struct promise promise;
+    enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
+    if (verdict != RESERVE_GRANTED)
+        return verdict == RESERVE_WAIT ? FRONT_STALL : reject(call, reserve_error_full(front));
     if (front->options.memory_bytes_max != 0 && !growth_admit(call))
         return front_stall(connection, STALL_BARRIER);
 
     bool by_log = !(read || tried) || connection->updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
+    size_t command_at = bundle->size;
     if (laid_out.size > 0 ? !append_laid_out(bundle, laid_out, front_flags(connection))
                           : !front_encode_call(bundle, call)) {
         node_request_abandon(front->node, group, !by_log);
@@ -226,6 +238,8 @@ static enum front_outcome submit(struct front_call *call)
         connection_break(connection);
         return FRONT_DONE;
     }
+    front_set_room(bundle->data + command_at, promise.room);
+    reserve_promise(connection, connection_slot(connection, sequence), promise);
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
     connection->trials += tried;
@@ -469,7 +483,7 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
         connection->heavy_words = 0;
     else if (connection->heavy_words > HEAVY_WORDS_MAX)
         return front_stall(connection, STALL_BARRIER);
-    if (connection_ahead(connection) > FRONT_AHEAD_MAX)
+    if (connection_ahead(connection) > front->reserve.ahead_max)
         return front_stall(connection, STALL_OUTPUT);
 
     struct front_call call = {.front = front, .connection = connection, .words = *command, .preview = preview};

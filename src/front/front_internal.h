@@ -21,6 +21,7 @@
  *     front_multi.c        MULTI EXEC DISCARD
  *     front_watch.c        WATCH UNWATCH
  *     tx/                  transactions that stay open or span groups
+ *     front_reserve.c      the memory that clients may take
  *     front_wait.c         WAIT WAITAOF
  *     front_pause.c        CLIENT PAUSE; commands that wait for a time
  *     front_save.c         SAVE BGSAVE BGREWRITEAOF
@@ -198,6 +199,7 @@ struct front {
     struct latency latency;
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
     int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
+    struct reserve reserve;
     struct listening listening;
     struct rights rights;
     struct handover handover;
@@ -308,6 +310,10 @@ uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
 bool front_may_submit(struct connection *connection, uint32_t group, bool read);
 /* It has handed one in: through the log, or as a read. */
 void front_submitted(struct connection *connection, uint32_t group, bool by_log);
+/* The same for the room of its answer. */
+void front_set_room(uint8_t *command, unsigned room);
+/* Lets a stalled connection go on with its input; not inside the node's turn. */
+void front_resume(struct connection *connection);
 /* Stops the connection's stream for that reason. */
 enum front_outcome front_stall(struct connection *connection, enum stall stall);
 

@@ -286,6 +286,15 @@ static bool exec_encode(struct buffer *out, const struct transaction *transactio
     return true;
 }
 
+static bool only_reads(const struct transaction *transaction)
+{
+    struct span rest = buffer_span(&transaction->queued);
+    for (struct command command; command_next(&rest, &command);)
+        if (command_of_service(command.op)->kind == COMMAND_UPDATE)
+            return false;
+    return true;
+}
+
 static uint32_t group_of(const struct transaction *transaction)
 {
     return transaction->group == GROUP_ANY ? 0 : transaction->group;
@@ -297,7 +306,16 @@ static enum front_outcome exec_submit(struct front_call *call)
     struct connection *connection = call->connection;
     struct transaction *transaction = connection->transaction;
     uint32_t group = group_of(transaction);
+    struct promise promise;
+    enum reserve_verdict verdict = reserve_admit(connection, exec_size(transaction), &promise);
+    if (verdict == RESERVE_WAIT)
+        return FRONT_STALL;
+    if (verdict == RESERVE_REFUSED) {
+        front_multi_reset(connection);
+        return answer(call, reserve_error_full(front));
+    }
     struct buffer *bundle = node_request_begin(front->node, group, false);
+    size_t command_at = bundle->size;
     size_t once_at = call->spec->op == OP_ONCE ? front_wrapper_begin(bundle, call) : 0;
     bool ok = once_at != SIZE_MAX && exec_encode(bundle, transaction, front_flags(call->connection));
     if (ok && call->spec->op == OP_ONCE)
@@ -307,6 +325,9 @@ static enum front_outcome exec_submit(struct front_call *call)
         node_request_abandon(front->node, group, false);
         return no_memory(call);
     }
+    front_set_room(bundle->data + command_at, promise.room);
+    reserve_promise(connection, connection_slot(connection, sequence), promise);
+    connection_slot(connection, sequence)->only_reads = only_reads(transaction);
     node_request_commit(front->node, group, false, connection_cookie(connection, sequence));
     front_submitted(connection, group, true);
     if (transaction->local_count == 0) {

@@ -110,6 +110,13 @@ static inline size_t resp_parser_kept(const struct resp_parser *parser)
     return parser->rest.size - parser->rest_at;
 }
 
+/* Bytes that the client has announced for its present argument, and not sent yet. */
+static inline size_t resp_parser_missing(const struct resp_parser *parser)
+{
+    size_t end = parser->bulk_known ? parser->at + parser->bulk_size + 2 : 0;
+    return end > resp_parser_kept(parser) ? end - resp_parser_kept(parser) : 0;
+}
+
 /* Gives back memory that an idle parser does not need. */
 void resp_parser_shrink(struct resp_parser *parser);
 

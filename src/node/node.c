@@ -135,6 +135,7 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
     struct node *node = heap_alloc_zero(heap, sizeof(struct node));
     if (node == NULL) return ERROR_NO_MEMORY;
     node->options = options;
+    node->answer_bytes_max = (size_t)node_reserve_single_max(node_reserve_bytes(node));
     node->heap = heap;
     node->disk = options->disk;
     node->now_ns = options->now_ns;

@@ -376,6 +376,16 @@ bool node_request_may_follow(const struct node *node, uint32_t group);
 int64_t node_request_timeout_ns(const struct node *node);
 /* NULL, or why the services of two groups cannot call each other. */
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other);
+/* The memory that clients' input, requests and answers may take together: a quarter of options.memory_bytes. */
+uint64_t node_reserve_bytes(const struct node *node);
+#define NODE_RESERVE_UNLIMITED (UINT64_C(1) << 50)
+/* The size of the largest request, and of the largest answer, with such a reserve. For a moment each exists twice: in
+ * its connection and in the node. The added MiB is for the framing of a value whose size is a round number. */
+static inline uint64_t node_reserve_single_max(uint64_t reserve_bytes)
+{
+    return reserve_bytes / 2 + (1 << 20);
+}
+
 /* Does the group's service speak (contract/speech.h), at this node and at the group's level? */
 bool node_speaks(const struct node *node, uint32_t group);
 /* An update for such a group that names its connection, by a number that is not 0 and never used for another: the

@@ -140,6 +140,7 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
 {
     struct member *member = ahead->member;
     struct service_out out = {.reply = &ahead->reply,
+                              .built_max = member->node->answer_bytes_max,
                               .tick_at_ns = ahead->tick_at_ns,
                               .log = &(struct service_log){ahead, note_line},
                               .tally = &(struct service_tally){ahead, note_command, note_error, note_denial},

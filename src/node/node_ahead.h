@@ -36,14 +36,16 @@ static inline struct delivery delivery_of_update(const struct member *member, co
                                                  uint64_t index)
 {
     const struct node *node = member->node;
+    bool own = bundle->node == node->options->id && bundle->incarnation == node->incarnation;
+    bool awaited = own || deliver->result || member_client(member, bundle->node, bundle->incarnation) != NULL;
     return (struct delivery){.read = deliver->kind == DELIVER_READ,
                              .index = index,
                              .time_ns = deliver->time_ns,
                              .origin = bundle->node,
                              .level = member_level(member),
                              .admitted = member->admits && bundle->level >= LEVEL_LIVES,
-                             .asked_here = bundle->node == node->options->id &&
-                                           bundle->incarnation == node->incarnation,
+                             .asked_here = own,
+                             .unawaited = !awaited,
                              .command = *command};
 }
 

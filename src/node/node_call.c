@@ -133,7 +133,7 @@ void member_call_answered(struct member *member, const struct word *word)
 
 static struct span bounded(struct span answer)
 {
-    return answer.size <= SPEECH_BYTES_MAX ? answer : span_string(too_long);
+    return answer.size <= SPEECH_BYTES_MAX && !service_left_unbuilt(answer) ? answer : span_string(too_long);
 }
 
 static void say_answer(struct member *member, uint32_t callee, uint64_t number, struct span value)

@@ -76,6 +76,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
 {
     struct service_call calls[DELIVER_CALLS_MAX];
     struct service_out out = {.reply = &member->reply,
+                              .built_max = member->node->answer_bytes_max,
                               .tick_at_ns = member->tick_at_ns,
                               .log = &member->node->options->service_log,
                               .tally = &member->node->doors[0].tally,
@@ -273,6 +274,7 @@ static bool serve_read(struct member *member, struct span command_bytes, int64_t
                                                 &member->random);
     if (!command_open(command_bytes, &delivery.command)) return false;
     struct service_out out = {.reply = reply,
+                              .built_max = member->node->answer_bytes_max,
                               .log = &member->node->options->service_log,
                               .tally = &member->node->doors[0].tally,
                               .tick_at_ns = member->tick_at_ns,

@@ -472,7 +472,7 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     if (answer->kind == ANSWER_REFUSED && answer->bytes.size > 7 && memcmp(answer->bytes.data, "MISCONF", 7) == 0)
         node->counters.refused_full++;
     if (answer->kind == ANSWER_INDETERMINATE) node->counters.indeterminate++;
-    if (!lane->read && span_equal(answer->bytes, span_string(SERVICE_DEFERRED)))
+    if (!lane->read && answer->bytes.size > 0 && answer->bytes.data[0] == SERVICE_DEFERRED[0])
         member_deferred(member);
     struct answer timed = *answer;
     timed.taken_ns = pending->taken_ns;

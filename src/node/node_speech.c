@@ -245,6 +245,8 @@ void member_hear(struct member *member, struct news news)
     struct service_out out = {.tick_at_ns = member->tick_at_ns,
                               .voice = &member->speech.voice,
                               .notices_wanted = member->node->notices_wanted};
+    out.built_max = member->node->answer_bytes_max;
+    news.level = member->speech.delivery->level;
     news.index = member->speech.delivery->index;
     news.time_ns = member->speech.delivery->time_ns;
     member->service->hear(member->service_self, &news, &out);

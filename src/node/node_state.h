@@ -407,6 +407,7 @@ struct node_delay {
 enum { NODE_DELAYS = 4 };
 
 struct node {
+    size_t answer_bytes_max; /* node_reserve_single_max */
     const struct node_options *options;
     struct identity identity; /* as it is on the disk, or will be once the node has arrived */
     bool arriving;            /* no member has started: node_arrive.c */

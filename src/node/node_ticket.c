@@ -59,7 +59,8 @@ bool member_reply_later(void *context, const struct ticket *ticket, struct span 
     row->flags &= ~(uint32_t)ASKER_WAITS;
     if (!member_lacks(member, ABLATION_REPLY_NOT_KEPT))
         row->flags |= ASKER_ANSWERED;
-    if (value.size <= SPEECH_BYTES_MAX && ledger->kept_bytes + value.size <= SPEECH_KEPT_MAX)
+    if (value.size <= SPEECH_BYTES_MAX && ledger->kept_bytes + value.size <= SPEECH_KEPT_MAX &&
+        !service_left_unbuilt(value))
         ledger_keep(ledger, row, value);
     if (member_view_is_here(member, ticket->asker.node))
         member_tie_reply(member, ticket->asker.connection, value);

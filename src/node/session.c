@@ -134,7 +134,8 @@ void session_record(struct session_table *table, struct session *session, uint64
     if (reply.size <= SESSION_REPLY_INLINE) {
         slot->size = (uint32_t)reply.size;
         memcpy(slot->inline_bytes, reply.data, reply.size);
-    } else if (reply.size <= SESSION_REPLY_BYTES_MAX && session->kept_bytes + reply.size <= SESSION_KEPT_BYTES_MAX) {
+    } else if (reply.size <= SESSION_REPLY_BYTES_MAX && session->kept_bytes + reply.size <= SESSION_KEPT_BYTES_MAX &&
+               !service_left_unbuilt(reply)) {
         session->kept_bytes += reply.size;
         uint8_t *bytes = heap_alloc(table->heap, reply.size);
         invariant(bytes != NULL, "a kept reply has room in the node's heap");

@@ -22,9 +22,10 @@
 #include "base/bytes.h"
 #include "base/heap.h"
 #include "contract/command.h"
+#include "contract/service.h"
 
 enum {
-    SESSION_REPLY_BYTES_MAX = 65536,
+    SESSION_REPLY_BYTES_MAX = SERVICE_ANSWER_KEPT_MAX,
     SESSION_REPLY_INLINE = 19,
     SESSION_KEPT_BYTES_MAX = 64 << 20, /* beside those kept inline */
     SESSION_WINDOW_MAX = 1 << 20,

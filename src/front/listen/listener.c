@@ -149,7 +149,7 @@ static bool is_too_slow(struct connection *connection, size_t size)
     const struct front *front = connection->front;
     const struct push_limit *limit = &front->listening.limits[LIMIT_PUBSUB];
     struct listener *listener = connection->listener;
-    uint64_t unsent = connection_output(connection).size + listener->deferred.size;
+    uint64_t unsent = connection_backlog(connection) + listener->deferred.size;
     if (unsent + size > connection->output_bytes_max)
         return true;
     if (!listener_only_hears(connection))
@@ -170,9 +170,11 @@ void listener_push(struct connection *connection, struct span value)
                 (listener == NULL || !is_too_slow(connection, value.size));
     if (fits && (listener == NULL || !listener->defers)) {
         connection_push(connection, value);
-    } else if (!fits || !buffer_append(&listener->deferred, value.data, value.size)) {
-        connection->front->counters.closed_slow++;
-        connection_break(connection);
+    } else if (!fits || !reserve_allows_output(connection, listener->deferred.size + value.size) ||
+               !buffer_append(&listener->deferred, value.data, value.size)) {
+        connection_break_slow(connection);
+    } else {
+        reserve_recount(connection);
     }
 }
 
@@ -198,6 +200,7 @@ void listener_release(struct connection *connection)
     }
     buffer_free(&listener->deferred);
     listener->defers = false;
+    reserve_recount(connection);
 }
 
 void listener_answered(struct connection *connection)

@@ -150,12 +150,12 @@ void limits_check_address(struct connection *connection)
 void limits_print_stats(const struct front *front, struct buffer *out)
 {
     const struct front_counters *counters = &front->counters;
-    front_print(out,
-                "limit_refused_connections:%llu\r\nlimit_refused_rate:%llu\r\nlimit_refused_size:%llu\r\n"
-                "limit_refused_output:%llu\r\nlimit_refused_memory:%llu\r\nevicted_clients:%llu\r\n",
-                (unsigned long long)(counters->over_limit[USER_CONNECTIONS] + counters->refused_connections),
-                (unsigned long long)counters->over_limit[USER_RATE],
-                (unsigned long long)counters->over_limit[USER_REQUEST],
-                (unsigned long long)(counters->over_limit[USER_OUTPUT] + counters->closed_slow),
-                (unsigned long long)counters->evicted, (unsigned long long)counters->evicted);
+    front_print(
+        out,
+        "limit_refused_connections:%llu\r\nlimit_refused_rate:%llu\r\nlimit_refused_size:%llu\r\n"
+        "limit_refused_output:%llu\r\nlimit_refused_memory:%llu\r\nevicted_clients:%llu\r\n",
+        (unsigned long long)(counters->over_limit[USER_CONNECTIONS] + counters->refused_connections),
+        (unsigned long long)counters->over_limit[USER_RATE], (unsigned long long)counters->over_limit[USER_REQUEST],
+        (unsigned long long)(counters->over_limit[USER_OUTPUT] + counters->closed_slow),
+        (unsigned long long)(counters->evicted + counters->refused_reserve), (unsigned long long)counters->evicted);
 }

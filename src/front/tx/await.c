@@ -1,6 +1,7 @@
 /* Commands that may wait for a transaction (await.h). */
 #include "front/tx/await.h"
 
+#include "base/number.h"
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "node/node_tie.h"
@@ -70,4 +71,13 @@ void await_answered(struct front *front, struct patience *patience)
     if (patience->tie != 0)
         node_untie(front->node, patience->tie);
     patience->tie = 0;
+}
+
+uint64_t await_room_needed(struct span value)
+{
+    int64_t size;
+    size_t word = strlen(SERVICE_DEFERRED);
+    return await_is_deferred(value) && value.size > word && number_parse_i64(span_from(value, word), &size) && size > 0
+               ? (uint64_t)size
+               : 0;
 }

@@ -31,4 +31,7 @@ static inline bool await_is_deferred(struct span value)
     return value.size > 0 && value.data[0] == SERVICE_DEFERRED[0];
 }
 
+/* The size of the answer, if that is why its command was deferred (service/kv/kv_room.h); else 0. */
+uint64_t await_room_needed(struct span value);
+
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/time.h"
 #include "front/front_text.h"
+#include "service/kv/kv_room.h"
 #include "service/kv/once/kv_once.h"
 
 /* A part outlasts its front's patience by so much, since a step that was begun in time may still be on its way. */
@@ -269,13 +270,37 @@ static bool hear_of_token(struct coordinator *coordinator, const struct move *mo
     return true;
 }
 
+/* Its connection takes nothing else while a job runs. */
+static struct slot *slot_of(const struct coordinator *coordinator)
+{
+    return connection_slot(coordinator->connection, coordinator->connection->tail - 1);
+}
+
+/* A step was deferred since its answer needs that many bytes. It is made again, with more room if the reserve has it.
+ */
+static void widen(struct coordinator *coordinator, uint64_t needed)
+{
+    struct connection *connection = coordinator->connection;
+    slot_of(coordinator)->room_needed = (uint8_t)kv_room_holding(needed);
+    if (needed > reserve_answer_max(connection))
+        fail(coordinator, span_string(reserve_error_answer(connection, needed)));
+    else if (!reserve_widen(connection, slot_of(coordinator)) &&
+             await_left_ms(coordinator->front, &coordinator->patience) == 0)
+        fail(coordinator, span_string(reserve_error_full(coordinator->front)));
+    else
+        list(coordinator);
+}
+
 static void hear(struct coordinator *coordinator, const struct answer *answer)
 {
     const struct move *move = &coordinator->moves[coordinator->move];
     struct span value = front_explain_unknown(answer->bytes);
     const char *error = NULL;
     if (answer->kind == ANSWER_VALUE && await_is_deferred(value)) {
-        list(coordinator);
+        if (await_room_needed(value) > 0)
+            widen(coordinator, await_room_needed(value));
+        else
+            list(coordinator);
         return;
     }
     coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
@@ -396,6 +421,14 @@ static bool encode(const struct coordinator *coordinator, const struct move *mov
     return whole;
 }
 
+static const char *hand_in_move(struct coordinator *coordinator, uint32_t group, struct buffer *step)
+{
+    struct front *front = coordinator->front;
+    front_set_room(step->data, slot_of(coordinator)->room);
+    return await_hand_in(front, group, buffer_span(step), &coordinator->patience, 0,
+                         front_door_bits(front) | COOKIE_MOVE | coordinator->connection->place);
+}
+
 static void make_move(struct coordinator *coordinator)
 {
     struct front *front = coordinator->front;
@@ -406,8 +439,7 @@ static void make_move(struct coordinator *coordinator)
                             ? "TRYAGAIN a group of the transaction is no longer on this node; nothing was executed"
                         : !encode(coordinator, move, &step)
                             ? "OOM no memory left to hold the request"
-                            : await_hand_in(front, group, buffer_span(&step), &coordinator->patience, 0,
-                                            front_door_bits(front) | COOKIE_MOVE | coordinator->connection->place);
+                            : hand_in_move(coordinator, group, &step);
     buffer_free(&step);
     coordinator->asks = error == NULL;
     if (error != NULL)
@@ -517,6 +549,8 @@ enum front_outcome coordinator_start(struct coordinator *coordinator, enum job j
     if (coordinator->id.node == 0)
         coordinator->id = (struct tx_id){node_id(front->node), node_incarnation(front->node),
                                          front_door_bits(front) | ++front->coordinators.count};
+    reserve_promise(connection, connection_slot(connection, sequence), reserve_share(connection));
+    connection_slot(connection, sequence)->assured = true; /* it is put together from the answers of several steps */
     coordinator->job = job;
     coordinator->cookie = connection_cookie(connection, sequence);
     coordinator->patience = await_begin(front, node_request_timeout_ns(front->node));

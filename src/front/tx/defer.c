@@ -1,9 +1,13 @@
-/* Requests that a group has deferred, since a transaction has their keys.
+/* Requests that a group has deferred, since a transaction has their keys or since their answers need more room.
  *
  * A deferred request stays in its slot with its command, and so do all that were behind it: updates because the group
  * defers them too (node/node_defer.c), reads because their answers are thrown away. When all are back, the first goes
- * alone, to wait at the group; then the rest go together. The connection takes nothing new meanwhile. */
+ * alone, to wait at the group; then the rest go together. The connection takes nothing new meanwhile.
+ *
+ * A request that needs more room for its answer goes again when the reserve has that much (front_reserve.h) and its
+ * client has read most of the earlier answers. */
 #include "front/tx/tx.h"
+#include "service/kv/kv_room.h"
 
 static bool is_blocking(struct connection *connection, uint32_t sequence)
 {
@@ -71,6 +75,16 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
         forget_command(connection, slot);
         return false;
     }
+    uint64_t needed = await_room_needed(answer->bytes);
+    if (needed > reserve_answer_max(connection)) {
+        forget_command(connection, slot);
+        refuse(connection, sequence, reserve_error_answer(connection, needed));
+        return true;
+    }
+    if (needed > 0) {
+        slot->room_needed = (uint8_t)kv_room_holding(needed);
+        connection->patience = (struct patience){0};
+    }
     if (!keep_command(connection, sequence)) {
         refuse(connection, sequence,
                "TRYAGAIN a key is held by a transaction, and this cannot wait; nothing was executed");
@@ -108,17 +122,47 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
     return error;
 }
 
-static void hand_in(struct connection *connection, uint32_t sequence, bool alone)
+/* A read that only lacked room needs no place in the log, once nothing is before it. */
+static const char *hand_in_as_read(struct connection *connection, uint32_t sequence, struct span command)
+{
+    if (!front_hand_in(connection->front, connection->group, true, command, connection_cookie(connection, sequence)))
+        return "OOM no memory left to hold the request";
+    connection_slot(connection, sequence)->kind = SLOT_READ;
+    connection->updates--;
+    connection->reads++;
+    return NULL;
+}
+
+static bool goes_as_read(struct connection *connection, uint32_t sequence)
+{
+    const struct slot *slot = connection_slot(connection, sequence);
+    return slot->room_needed > slot->room && slot->meaning == MEANING_PLAIN && !is_blocking(connection, sequence) &&
+           node_request_room(connection->front->node, connection->group, true);
+}
+
+/* False: it must wait for space in the reserve. */
+static bool hand_in(struct connection *connection, uint32_t sequence, bool alone)
 {
     struct front *front = connection->front;
     struct slot *slot = connection_slot(connection, sequence);
     struct span command = span_of(slot->bytes, slot->size);
     const char *error = NULL;
+    bool read = alone && goes_as_read(connection, sequence);
+    enum reserve_verdict verdict = alone                             ? reserve_widen_or_wait(connection, slot)
+                                   : reserve_widen(connection, slot) ? RESERVE_GRANTED
+                                                                     : RESERVE_WAIT;
+    if (verdict == RESERVE_WAIT)
+        return false;
+    front_set_room(slot->bytes, slot->room);
     slot->deferred = false;
     connection->deferred--;
     front_set_follows(slot->bytes, connection->pending > 0);
     if (!node_hosts(front->node, connection->group))
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
+    else if (verdict == RESERVE_REFUSED)
+        error = reserve_error_full(front);
+    else if (read)
+        error = hand_in_as_read(connection, sequence, command);
     else if (alone)
         error = hand_in_alone(connection, sequence, command);
     else if (!front_hand_in(front, connection->group, false, command, connection_cookie(connection, sequence)))
@@ -127,6 +171,7 @@ static void hand_in(struct connection *connection, uint32_t sequence, bool alone
         connection->pending++;
     else
         refuse(connection, sequence, error);
+    return true;
 }
 
 /* What is handed in together has no RESUME in between. */
@@ -140,10 +185,39 @@ static void hand_in_some(struct connection *connection)
         bool alone = !together || is_blocking(connection, at);
         if ((alone && connection->pending > 0) || !node_request_room(connection->front->node, connection->group, false))
             return;
-        hand_in(connection, at, alone);
-        if (alone)
+        bool handed_in = hand_in(connection, at, alone);
+        if (!handed_in && !alone)
+            defer_go_on(connection); /* it goes alone, when those before it are back */
+        if (!handed_in || alone)
             return;
     }
+}
+
+void defer_resume(struct connection *connection)
+{
+    if (connection->pending > 0)
+        return;
+    connection_list_remove(connection, LIST_DEFERRED);
+    if (node_request_room(connection->front->node, connection->group, false))
+        hand_in_some(connection);
+    else
+        defer_go_on(connection);
+}
+
+static bool awaits_reader(const struct connection *connection)
+{
+    return connection->deferred > 0 && !connection->broken &&
+           reserve_awaits_reader(connection, &connection->slots[connection->head & (connection->slot_capacity - 1)]);
+}
+
+/* A client may send all its commands before it reads. So while the front waits for it to read, it must be able to send.
+ */
+static void read_on(struct connection *connection)
+{
+    if (connection->stall != STALL_BARRIER && connection->stall != STALL_PIPELINE && connection->stall != STALL_ORDER)
+        return;
+    connection->stall = STALL_OUTPUT;
+    connection_list_add(connection, LIST_RESUMED);
 }
 
 static int64_t due_ns(const struct connection *connection)
@@ -155,6 +229,10 @@ void defer_turn(struct front *front)
 {
     for (struct connection *at = front->queues[LIST_DEFERRED].first, *next; at != NULL; at = next) {
         next = at->links[LIST_DEFERRED].next;
+        if (awaits_reader(at)) {
+            read_on(at);
+            continue;
+        }
         if (!at->broken && (due_ns(at) > front->now_ns || !node_request_room(front->node, at->group, false)))
             continue;
         connection_list_remove(at, LIST_DEFERRED);
@@ -167,7 +245,7 @@ int64_t defer_next_ns(const struct front *front)
     int64_t next_ns = INT64_MAX;
     for (const struct connection *at = front->queues[LIST_DEFERRED].first; at != NULL;
          at = at->links[LIST_DEFERRED].next)
-        if (due_ns(at) < next_ns && node_request_room(front->node, at->group, false))
+        if (due_ns(at) < next_ns && node_request_room(front->node, at->group, false) && !awaits_reader(at))
             next_ns = due_ns(at);
     return next_ns < front->now_ns ? front->now_ns : next_ns;
 }

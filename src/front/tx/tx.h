@@ -19,6 +19,8 @@
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer);
 /* After any answer to a connection that has deferred requests. */
 void defer_go_on(struct connection *connection);
+/* The connection has waited for space in the reserve, and it is its turn. */
+void defer_resume(struct connection *connection);
 void defer_turn(struct front *front);
 int64_t defer_next_ns(const struct front *front);
 

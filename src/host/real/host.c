@@ -286,6 +286,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.seed = host_draw_seed();
     front.now_ns = clock_monotone_ns();
     front.wall_ns = clock_wall_ns();
+    front.reserve_bytes = node_reserve_bytes(host->node);
     host->front_heap = host_make_heap(FRONT_HEAP_BYTES);
     if (host->front_heap != NULL)
         host->front = front_create(host->front_heap, host->node, &front);

@@ -401,6 +401,7 @@ static void front_boot(struct process *process)
     options.wall_ns = process->options.wall_ns;
     process->front_count = world->desk != NULL ? WORLD_FRONTS_MAX : 1;
     for (; options.number < process->front_count; options.number++) {
+        options.reserve_bytes = node_reserve_bytes(process->node);
         process->fronts[options.number] = front_create(process->heap, process->node, &options);
         invariant(process->fronts[options.number] != NULL, "the node's region has room for its fronts");
     }

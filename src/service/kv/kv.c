@@ -8,6 +8,8 @@
  * freed. So the cost of a delivery is that of its command plus a constant. */
 #include "service/kv/kv.h"
 
+#include "contract/safeguard.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_call.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/lock/kv_lock.h"
@@ -21,9 +23,8 @@ enum { COLLECT_BYTES = 32 << 10 }; /* of discarded memory freed with each update
 
 static const uint64_t FIRST_HEAP_BYTES = UINT64_C(16) << 30;
 
-/* A short command can name a large value any number of times, and every member makes the answer of an ordered one. */
+/* A short command can name a large value any number of times. */
 enum { ANSWER_BYTES_MAX = 1 << 30 };
-#define ERROR_ANSWER "ERR the command was executed, but its answer is over the limit of 1 GiB, and was dropped"
 
 typedef void (*kv_function)(struct kv_call *call);
 
@@ -84,7 +85,7 @@ void kv_execute(struct kv_call *call, const struct command *command)
     call->argc = command->argc;
     call->db = flags & KV_FLAG_DATABASE;
     call->resp3 = (flags & KV_FLAG_RESP3) != 0;
-    call->reply_begin = call->reply->size;
+    call->reply_begin = kv_answer_position(call);
     kv_function function = function_of(call, command->op);
     if (function == NULL) {
         kv_call_error(call, KV_ERROR_UNKNOWN);
@@ -106,24 +107,24 @@ void kv_execute(struct kv_call *call, const struct command *command)
     }
     if (!admit(call))
         return;
+    bool only_reads = call->spec->kind == COMMAND_READ;
+    if (only_reads && call->built_max > call->room_end)
+        call->built_max = call->room_end;
     if (call->kv->telling.wanted != 0)
         kv_notice_execute(call, function);
     else
         function(call);
+    if (only_reads)
+        (void)kv_answer_fits(call);
 }
 
 void kv_execute_delivered(struct kv_call *call, const struct command *command)
 {
+    kv_answer_take_room(call, command->flags);
     if (call->kv->settings[KV_POLICY] != POLICY_NOEVICTION && !call->read)
         kv_execute_evicting(call, command);
     else
         kv_execute(call, command);
-}
-
-void kv_call_bound_answer(struct kv_call *call)
-{
-    if (call->reply->size > call->reply_max)
-        (void)kv_call_failed(call, ERROR_ANSWER);
 }
 
 static void *kv_create(struct heap *heap, const struct group_spec *spec)
@@ -202,10 +203,18 @@ static void finish_update(struct kv *kv, uint64_t command_size)
         kv_collect(kv, COLLECT_BYTES + 2 * command_size);
 }
 
+static void prepare_answers(struct kv *kv, uint32_t level, const struct service_out *out)
+{
+    kv->answer.rooms_count = (level == 0 || level >= LEVEL_BOUNDS) &&
+                             !safeguard_is_off(kv->spec, SAFEGUARD_ANSWER_ROOM);
+    kv->answer.bytes_left = out->built_max != 0 ? out->built_max : SIZE_MAX / 2;
+}
+
 static void kv_hear(void *self, const struct news *news, struct service_out *out)
 {
     struct kv *kv = self;
     kv->asked_here = false;
+    prepare_answers(kv, news->level, out);
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
     advance(kv, &(struct delivery){.index = news->index, .time_ns = news->time_ns});
@@ -244,13 +253,17 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         .random = delivery->read ? delivery->random : delivery->index,
         .reply_max = is_typed(delivery) ? out->reply->size + kv->answer_max : SIZE_MAX,
     };
+    prepare_answers(kv, delivery->level, out);
+    kv_answer_begin(&call, !delivery->unawaited);
     if (delivery->command.op == OP_TICK)
         kv_call_null(&call);
     else if (tx_concerns(kv, delivery->command.op))
         tx_execute(&call, &delivery->command);
     else
         kv_execute_delivered(&call, &delivery->command);
-    kv_call_bound_answer(&call);
+    if (kv->answer.needed != 0)
+        tx_defer_for_room(&call, &delivery->command);
+    kv_answer_end(&call);
     if (!delivery->read)
         finish_update(kv, delivery->command.whole.size);
     kv_notices_end(kv, out);

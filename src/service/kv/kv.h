@@ -18,6 +18,7 @@ enum kv_flag {
     KV_FLAG_BORDERS = 1 << 12, /* of a script: one more argument follows the client's (directory_borders.h) */
     KV_FLAG_RIGHTS = 1 << 13,  /* and then a last one, from LEVEL_OPERATED on: its user's name, "\n", selectors */
     KV_FLAG_EVICT = 1 << 14,   /* it is over its limit, and has */
+    KV_FLAG_ROOM = 3 << 8 | 1 << 11 | 1 << 15, /* a mask: the room for its answer (kv_room.h) */
 };
 
 #define KV_ERROR_UNKNOWN "ERR unknown command of the key-value service" /* also of one above the group's level */

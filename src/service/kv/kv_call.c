@@ -1,8 +1,8 @@
 /* Arguments, keys and answers of a command (kv_call.h). */
 #include "service/kv/kv_call.h"
 
-#include "base/panic.h"
 #include "contract/text.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_evict.h"
 
 struct kv_call kv_call_own(struct kv *kv, uint32_t db)
@@ -13,6 +13,8 @@ struct kv_call kv_call_own(struct kv *kv, uint32_t db)
                             .time_ms = kv->now_ms,
                             .random = kv->index,
                             .reply_max = SIZE_MAX,
+                            .built_max = SIZE_MAX,
+                            .room_end = SIZE_MAX,
                             .db = db,
                             .bytes_max = UINT64_MAX};
 }
@@ -127,7 +129,7 @@ bool kv_call_failed(struct kv_call *call, const char *error)
 {
     if (error == NULL)
         return false;
-    call->reply->size = call->reply_begin;
+    kv_answer_cut(call, call->reply_begin);
     kv_call_error(call, error);
     return true;
 }
@@ -145,9 +147,19 @@ void kv_call_count(struct kv_call *call, int64_t value)
     (void)reply_integer(call->reply, value);
 }
 
+static size_t bulk_size(size_t size)
+{
+    size_t digits = 1;
+    for (size_t rest = size; rest >= 10; rest /= 10)
+        digits++;
+    return strlen("$\r\n\r\n") + digits + size;
+}
+
 void kv_call_bulk(struct kv_call *call, struct span bytes)
 {
-    if (call->reply->size <= call->reply_max)
+    enum { FRAMING_MAX = 32 };
+    if (kv_answer_position(call) + bytes.size + FRAMING_MAX <= call->built_max ||
+        !kv_answer_skips(call, bulk_size(bytes.size)))
         (void)reply_bulk(call->reply, bytes);
 }
 
@@ -232,22 +244,9 @@ void kv_call_error_arity(struct kv_call *call)
     kv_call_error_named(call, "ERR wrong number of arguments for '", "' command");
 }
 
-void kv_call_head_insert(struct kv_call *call, size_t begin, size_t end)
-{
-    struct buffer *reply = call->reply;
-    uint8_t head[96];
-    size_t head_size = reply->size - end;
-    if (head_size == 0)
-        return;
-    invariant(head_size <= sizeof head, "KV-CALL a head is short");
-    memcpy(head, reply->data + end, head_size);
-    memmove(reply->data + begin + head_size, reply->data + begin, end - begin);
-    memcpy(reply->data + begin, head, head_size);
-}
-
 void kv_call_array_insert(struct kv_call *call, size_t begin, uint64_t count)
 {
-    size_t end = call->reply->size;
+    size_t end = kv_answer_position(call);
     kv_call_array(call, count);
-    kv_call_head_insert(call, begin, end);
+    kv_answer_insert_head(call, begin, end);
 }

@@ -21,7 +21,10 @@ struct kv_call {
     bool bounded;    /* and on LEVEL_BOUNDS */
     int64_t time_ms; /* for printing a time to live; at least now_ms */
     uint64_t random;
-    size_t reply_max; /* a longer `reply` takes no more bulk strings, and who set this drops the answer */
+    /* Positions in the answer (kv_answer.h): */
+    size_t reply_max; /* an answer that goes beyond this is dropped, on every member */
+    size_t built_max; /* this member only counts what goes beyond this */
+    size_t room_end;  /* a command whose answer goes beyond this takes nothing; SIZE_MAX: it names no room */
 
     /* kv_execute makes these of the command: */
     const struct command *command;
@@ -31,7 +34,7 @@ struct kv_call {
     uint32_t db;
     bool resp3;         /* only where the answer's shape depends on it: the front translates types */
     uint64_t bytes_max; /* that this command may fill the store up to */
-    size_t reply_begin; /* where its answer begins */
+    size_t reply_begin; /* the position where its answer begins */
 };
 
 #define KV_ERROR_SYNTAX "ERR syntax error"
@@ -51,8 +54,6 @@ void kv_execute(struct kv_call *call, const struct command *command);
 
 /* The same for a command that is no part of another: a write pays for itself by eviction. */
 void kv_execute_delivered(struct kv_call *call, const struct command *command);
-/* Puts an error in the place of an answer beyond reply_max. */
-void kv_call_bound_answer(struct kv_call *call);
 
 /* A call in which the service acts by itself, under no limit; who wants answers sets `reply`. */
 struct kv_call kv_call_own(struct kv *kv, uint32_t db);
@@ -135,9 +136,7 @@ void kv_call_error_with(struct kv_call *call, const char *head, struct span word
 void kv_call_error_named(struct kv_call *call, const char *head, const char *tail);
 void kv_call_error_arity(struct kv_call *call);
 
-/* Moves the short head that was appended since the answer had `end` bytes before what was since it had `begin`. */
-void kv_call_head_insert(struct kv_call *call, size_t begin, size_t end);
-/* Puts the head of an array of `count` values there. */
+/* Puts the head of an array of `count` values before what was answered since position `begin`. */
 void kv_call_array_insert(struct kv_call *call, size_t begin, uint64_t count);
 
 /* --- one function for each command of the service --- */

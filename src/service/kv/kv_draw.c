@@ -3,6 +3,7 @@
 #include "service/kv/kv_draw.h"
 
 #include "base/map.h"
+#include "service/kv/kv_answer.h"
 
 enum { REPEATS_MAX = 1000000 };
 #define ERROR_REPEATS "ERR value is out of range, a negative count draws at most 1000000 members and 512 MiB"
@@ -27,12 +28,12 @@ bool kv_draw_read(struct kv_call *call, const char *option, struct kv_draw *out)
 /* False for a blank. */
 static bool answer_one(struct kv_call *call, const struct kv_draw *draw, const struct kv_urn *urn, uint64_t rank)
 {
-    size_t begin = call->reply->size;
+    size_t begin = kv_answer_position(call);
     if (draw->paired && call->resp3)
         kv_call_array(call, 2);
     if (urn->answer(call, urn->value, urn->first + rank, draw->paired))
         return true;
-    call->reply->size = begin;
+    kv_answer_cut(call, begin);
     return false;
 }
 
@@ -51,7 +52,7 @@ static const char *answer_some(struct kv_call *call, const struct kv_draw *draw,
         uint32_t place = (uint32_t)kv_call_random(call, left);
         bool member = answer_one(call, draw, urn, rank_at(moved, place));
         missing -= member;
-        if (draw->repeats && call->reply->size - call->reply_begin > ENTRY_VALUE_SIZE_MAX)
+        if (draw->repeats && kv_answer_position(call) - call->reply_begin > ENTRY_VALUE_SIZE_MAX)
             return ERROR_REPEATS;
         if (member && (draw->repeats || missing == 0))
             continue;

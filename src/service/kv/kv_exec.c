@@ -12,6 +12,8 @@
  * notice. Transactions do not nest. */
 #include "service/kv/kv_exec.h"
 
+#include "service/kv/kv_answer.h"
+
 enum { DATABASE_SHIFT = 59 };
 
 /* Above the index it names the database, which may be another by the time of EXEC. */
@@ -71,10 +73,10 @@ void kv_exec_commands(struct kv_call *call, struct span commands)
     for (uint32_t place = 1; argument_next(&commands, &bytes) && command_next(&bytes, &command); place++) {
         struct kv_call inner = *call;
         inner.nested = true;
+        inner.room_end = SIZE_MAX; /* the answer is judged as a whole */
         inner.random = hash_mix(call->random, place);
         kv_execute(&inner, &command);
-        if (call->reply->size > call->reply_max) /* it will be dropped, and need not grow */
-            call->reply->size = call->reply_max + 1;
+        (void)kv_answer_skips(call, 0); /* many short values add up too */
     }
 }
 

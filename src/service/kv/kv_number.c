@@ -88,5 +88,5 @@ void kv_incrbyfloat(struct kv_call *call)
     char text[NUMBER_DOUBLE_SIZE_MAX];
     size_t size = number_print_double(text, value);
     if (put_number(call, &spot, text, size, "incrbyfloat"))
-        (void)reply_bulk(call->reply, span_of(text, size));
+        kv_call_bulk(call, span_of(text, size));
 }

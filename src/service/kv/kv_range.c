@@ -77,9 +77,9 @@ void kv_getrange(struct kv_call *call)
     if (end >= size)
         end = size - 1;
     if (crossed || start > end || size == 0)
-        (void)reply_bulk(call->reply, span_of(NULL, 0));
+        kv_call_bulk(call, span_of(NULL, 0));
     else
-        (void)reply_bulk(call->reply, span_of(value.data + start, (size_t)(end - start + 1)));
+        kv_call_bulk(call, span_of(value.data + start, (size_t)(end - start + 1)));
 }
 
 void kv_substr(struct kv_call *call)

@@ -3,6 +3,7 @@
  * SCAN's cursor is a position in hash order: the upper 53 bits of the next hash to look at, so that clients which keep
  * numbers as doubles do not spoil it. The order does not depend on the table's size, so a key that is there during the
  * whole walk is returned exactly once, whatever grows or shrinks meanwhile. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_glob.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/set/kv_set.h"
@@ -29,14 +30,14 @@ static uint64_t answer_key(struct kv_call *call, const struct entry *entry, stru
 {
     if (!exists(call->kv, entry) || !matches(pattern, entry_key(entry)))
         return 0;
-    (void)reply_bulk(call->reply, entry_key(entry));
+    kv_call_bulk(call, entry_key(entry));
     return 1;
 }
 
 void kv_keys(struct kv_call *call)
 {
     struct span pattern = kv_call_next(call);
-    size_t begin = call->reply->size;
+    size_t begin = kv_answer_position(call);
     uint64_t count = 0;
     struct table_cursor cursor;
     kv_table_seek(call->kv->databases[call->db]->table, 0, &cursor);
@@ -114,12 +115,12 @@ static uint64_t scan_walk(struct kv_call *call, const struct scan *scan, uint64_
 /* The cursor comes first in the answer, but is known last. */
 static void scan_end(struct kv_call *call, uint64_t next, uint64_t found)
 {
-    size_t end = call->reply->size;
+    size_t end = kv_answer_position(call);
     char text[NUMBER_INTEGER_SIZE_MAX];
     kv_call_array(call, 2);
     kv_call_bulk(call, span_of(text, number_print_u64(text, next)));
     kv_call_array(call, found);
-    kv_call_head_insert(call, call->reply_begin, end);
+    kv_answer_insert_head(call, call->reply_begin, end);
 }
 
 void kv_scan(struct kv_call *call)
@@ -208,5 +209,5 @@ void kv_randomkey(struct kv_call *call)
     if (count == 0)
         (void)reply_null(call->reply);
     else
-        (void)reply_bulk(call->reply, entry_key(choice[hash_mix(call->random, 0) % count]));
+        kv_call_bulk(call, entry_key(choice[hash_mix(call->random, 0) % count]));
 }

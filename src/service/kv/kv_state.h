@@ -90,6 +90,17 @@ struct kv_waiting {
     bool quiet;                   /* changes stir nothing */
 };
 
+/* The answer that is being made (kv_answer.h). */
+struct kv_answer {
+    size_t begin;       /* its position in the reply buffer */
+    size_t gap_at, gap; /* where the bytes that were only counted belong, and how many they are */
+    size_t needed;      /* its size, if the command was refused because that is over its room; else 0 */
+    bool awaited;       /* its client gets it from this member */
+    /* Of the present delivery: */
+    bool rooms_count;  /* the group has agreed on LEVEL_BOUNDS */
+    size_t bytes_left; /* that this node still has memory to build */
+};
+
 /* What notices are made of the present delivery (kv_notice.h). */
 struct kv_telling {
     uint8_t wanted; /* enum notices_wanted */
@@ -136,6 +147,7 @@ struct kv {
     const struct voice *voice;         /* of the present delivery */
     struct buffer notices;             /* of the present delivery (kv_notice.h) */
     struct kv_telling telling;
+    struct kv_answer answer;
     struct script_audit audit;
 };
 

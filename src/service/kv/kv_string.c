@@ -1,14 +1,15 @@
 /* Commands that read and set whole values. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_option.h"
 
-/* Answers the value of a key; false after WRONGTYPE. */
+/* Answers the value of a key; false after WRONGTYPE, and when the answer has no room. */
 static bool answer_string(struct kv_call *call, const struct spot *spot)
 {
     kv_call_looked(call, spot);
     if (!kv_call_holds(call, spot, TYPE_STRING))
         return false;
     kv_call_value(call, spot->entry);
-    return true;
+    return kv_answer_fits(call);
 }
 
 /* False after an answered error. */
@@ -149,7 +150,7 @@ void kv_getex(struct kv_call *call)
     if (spot.entry != NULL && options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms))
         return;
     kv_call_value(call, spot.entry);
-    if (spot.entry == NULL || !getex_changes(&options, &spot, &deadline_ms))
+    if (spot.entry == NULL || !kv_answer_fits(call) || !getex_changes(&options, &spot, &deadline_ms))
         return;
     if (deadline_ms <= call->kv->now_ms)
         kv_call_delete(call, &spot);

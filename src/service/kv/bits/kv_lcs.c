@@ -3,6 +3,7 @@
  * Along a row of the usual table the lengths rise by 0 or 1, so a cell is a bit, and one addition fills 64 of them
  * (Crochemore, Iliopoulos, Pinzon, Reid, Information Processing Letters 2001). */
 #include "service/kv/bits/kv_bits.h"
+#include "service/kv/kv_answer.h"
 
 enum { CELLS_MAX = 1 << 27, WORD_BITS = 64 };
 
@@ -76,7 +77,7 @@ static void answer_positions(struct kv_call *call, const struct lcs *lcs)
 {
     (void)reply_map(call->reply, 2);
     kv_call_bulk(call, span_string("matches"));
-    size_t begin = call->reply->size, count = 0;
+    size_t begin = kv_answer_position(call), count = 0;
     for (struct match match = {lcs->a.size, lcs->b.size, 0}; match_previous(lcs, &match);) {
         if ((int64_t)match.size < lcs->match_size_min)
             continue;

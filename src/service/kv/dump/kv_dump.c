@@ -4,6 +4,7 @@
 
 #include "service/kv/dump/rdb_stream.h"
 #include "service/kv/hash/kv_hash.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/set/kv_set.h"
 #include "service/kv/zset/kv_zset.h"
 
@@ -56,7 +57,7 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
         [TYPE_STRING] = RDB_STRING, [TYPE_LIST] = RDB_LIST, [TYPE_SET] = RDB_SET,
         [TYPE_ZSET] = RDB_ZSET,     [TYPE_HASH] = RDB_HASH, [TYPE_STREAM] = RDB_STREAM_2,
     };
-    size_t begin = writer->out->size;
+    size_t begin = rdb_write_position(writer);
     bool timed = kv_value_first_deadline_ms(&value->items, value->type, value->encoding) != KV_NEVER;
     rdb_write_unsigned(writer, timed ? RDB_HASH_TIMED : tags[value->type], 1);
     switch (value->type) {
@@ -84,19 +85,23 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
     rdb_write_trailer(writer, begin, timed ? RDB_VERSION_VALKEY : RDB_VERSION_WRITTEN);
 }
 
-/* The payload is written where it stays, and becomes a bulk string when its size is known. */
+/* The payload is measured first, since it is written only where the answer is built. */
 static void answer_payload(struct kv_call *call, const struct kv_value *value)
 {
-    struct rdb_writer writer = {.out = call->reply};
-    size_t begin = call->reply->size;
-    write_payload(&writer, value);
-    size_t size = call->reply->size - begin;
+    struct rdb_writer writer = {0};
     char digits[NUMBER_INTEGER_SIZE_MAX];
-    rdb_write_bytes(&writer, span_string("\r\n$"));
-    rdb_write_bytes(&writer, span_of(digits, number_print_u64(digits, size)));
+    write_payload(&writer, value);
+    struct span length = span_of(digits, number_print_u64(digits, writer.counted));
+    if (kv_call_failed(call, writer.counted > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : NULL) ||
+        kv_answer_skips(call, strlen("$\r\n\r\n") + length.size + writer.counted))
+        return;
+    writer.out = call->reply;
+    rdb_write_bytes(&writer, span_string("$"));
+    rdb_write_bytes(&writer, length);
     rdb_write_bytes(&writer, span_string("\r\n"));
-    if (!kv_call_failed(call, size > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : writer.failed ? KV_ERROR_MEMORY : NULL))
-        kv_call_head_insert(call, begin, begin + size + 2);
+    write_payload(&writer, value);
+    rdb_write_bytes(&writer, span_string("\r\n"));
+    (void)kv_call_failed(call, writer.failed ? KV_ERROR_MEMORY : NULL);
 }
 
 /* False: there is none, or all its fields have expired. */

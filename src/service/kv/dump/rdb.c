@@ -131,7 +131,10 @@ struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch)
 
 void rdb_write_bytes(struct rdb_writer *writer, struct span bytes)
 {
-    writer->failed = writer->failed || !buffer_append(writer->out, bytes.data, bytes.size);
+    if (writer->out == NULL)
+        writer->counted += bytes.size;
+    else
+        writer->failed = writer->failed || !buffer_append(writer->out, bytes.data, bytes.size);
 }
 
 void rdb_write_unsigned(struct rdb_writer *writer, uint64_t number, unsigned size)
@@ -161,12 +164,12 @@ void rdb_write_length(struct rdb_writer *writer, uint64_t length)
 size_t rdb_write_length_later(struct rdb_writer *writer)
 {
     rdb_write_length(writer, UINT32_MAX);
-    return writer->out->size;
+    return rdb_write_position(writer);
 }
 
 void rdb_write_length_at(struct rdb_writer *writer, size_t behind, uint64_t length)
 {
-    if (!writer->failed)
+    if (!writer->failed && writer->out != NULL)
         store_u32(writer->out->data + behind - 4, __builtin_bswap32((uint32_t)length));
 }
 
@@ -179,6 +182,8 @@ void rdb_write_string(struct rdb_writer *writer, struct span string)
 void rdb_write_trailer(struct rdb_writer *writer, size_t begin, unsigned version)
 {
     rdb_write_unsigned(writer, version, 2);
-    if (!writer->failed)
+    if (writer->out == NULL)
+        rdb_write_unsigned(writer, 0, 8);
+    else if (!writer->failed)
         rdb_write_unsigned(writer, rdb_checksum(0, span_of(writer->out->data + begin, writer->out->size - begin)), 8);
 }

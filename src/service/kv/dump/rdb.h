@@ -95,9 +95,16 @@ struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch);
 uint64_t rdb_unpacked_size(struct rdb_reader reader);
 
 struct rdb_writer {
-    struct buffer *out; /* appended to */
-    bool failed;        /* its heap was full */
+    struct buffer *out; /* appended to; NULL: bytes are only counted */
+    size_t counted;     /* so many */
+    bool failed; /* its heap was full */
 };
+
+/* Where the next byte goes. */
+static inline size_t rdb_write_position(const struct rdb_writer *writer)
+{
+    return writer->out != NULL ? writer->out->size : writer->counted;
+}
 
 void rdb_write_bytes(struct rdb_writer *writer, struct span bytes);
 void rdb_write_unsigned(struct rdb_writer *writer, uint64_t number, unsigned size);

@@ -197,13 +197,13 @@ struct rdb_packer rdb_packer_begin(struct rdb_writer *writer)
 static void element_end(struct rdb_packer *packer, size_t begin)
 {
     uint8_t bytes[5];
-    rdb_write_bytes(packer->writer, backward_size(bytes, packer->writer->out->size - begin));
+    rdb_write_bytes(packer->writer, backward_size(bytes, rdb_write_position(packer->writer) - begin));
     packer->count++;
 }
 
 void rdb_packer_string(struct rdb_packer *packer, struct span string)
 {
-    size_t begin = packer->writer->out->size;
+    size_t begin = rdb_write_position(packer->writer);
     if (string.size < 1 << 6)
         rdb_write_unsigned(packer->writer, LISTPACK_STRING_6 | string.size, 1);
     else
@@ -214,7 +214,7 @@ void rdb_packer_string(struct rdb_packer *packer, struct span string)
 
 void rdb_packer_integer(struct rdb_packer *packer, uint64_t number)
 {
-    size_t begin = packer->writer->out->size;
+    size_t begin = rdb_write_position(packer->writer);
     unsigned size = number < LISTPACK_STRING_6 ? 1 : number + (1 << 23) < 1 << 24 ? 3 : 8;
     if (size > 1)
         rdb_write_unsigned(packer->writer, size == 3 ? LISTPACK_INTEGER_24 : LISTPACK_INTEGER_64, 1);
@@ -225,7 +225,7 @@ void rdb_packer_integer(struct rdb_packer *packer, uint64_t number)
 void rdb_packer_end(struct rdb_packer *packer)
 {
     rdb_write_unsigned(packer->writer, PACK_END, 1);
-    if (packer->writer->failed)
+    if (packer->writer->failed || packer->writer->out == NULL)
         return;
     struct buffer *out = packer->writer->out;
     rdb_write_length_at(packer->writer, packer->begin, out->size - packer->begin);

@@ -117,7 +117,7 @@ void rdb_write_stream(struct rdb_writer *writer, const struct items *row, size_t
     size_t counted = rdb_write_length_later(writer);
     uint64_t nodes = 0;
     for (struct stream_entry first; kv_stream_next_entry(&walk, &first); nodes++) {
-        if (writer->failed || writer->out->size > size_max)
+        if (writer->failed || rdb_write_position(writer) > size_max)
             return;
         write_node(writer, &first, &walk);
     }

@@ -1,6 +1,7 @@
 /* Commands on hashes that end in "FIELDS count field ...", as Valkey 9 has them: those on the deadlines of fields, and
  * HGETDEL. A deadline that is over already deletes its field. */
 #include "service/kv/hash/kv_hash.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_option.h"
 
 #define ERROR_FIELDS "ERR numfields should be greater than 0 and match the provided number of fields"
@@ -166,10 +167,16 @@ void kv_hpexpiretime(struct kv_call *call)
 
 /* ---- together with values ---- */
 
+static void answer_fields(struct kv_call *call, const void *hash)
+{
+    while (kv_call_more(call))
+        kv_hash_answer(call, hash, kv_call_next(call));
+}
+
 void kv_hgetdel(struct kv_call *call)
 {
     struct kv_value hash;
-    if (!begin_plain(call, ERROR_FIELDS, &hash))
+    if (!begin_plain(call, ERROR_FIELDS, &hash) || !kv_answer_will_fit(call, answer_fields, &hash))
         return;
     while (kv_call_more(call)) {
         struct span name = kv_call_next(call);
@@ -191,6 +198,8 @@ void kv_hgetex(struct kv_call *call)
         !deadline_read(call, &options.expiry, &deadline_ms))
         return;
     kv_call_array(call, count);
+    if (!kv_answer_will_fit(call, answer_fields, &hash))
+        return;
     while (kv_call_more(call)) {
         struct span name = kv_call_next(call);
         kv_hash_answer(call, &hash, name);

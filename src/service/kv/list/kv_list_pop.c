@@ -1,5 +1,6 @@
 /* The commands that take from an end of a list, at once or when there is something. */
 #include "base/panic.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/list/kv_list.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -26,7 +27,8 @@ static void take(struct kv_call *call, struct kv_value *list, bool right, int64_
     struct item item;
     for (uint64_t i = 0; i < count && (right ? items_previous : items_next)(&cursor, &item); i++)
         kv_call_bulk(call, item.value);
-    drop_end(list, right, count);
+    if (kv_answer_fits(call))
+        drop_end(list, right, count);
 }
 
 static bool waits(struct kv_call *call, struct span keys, uint32_t count, int64_t timeout_ms)
@@ -133,6 +135,8 @@ static void move_element(struct kv_call *call, struct kv_value *source, struct s
     if (!kv_value_find(call, to, TYPE_LIST, &target) || !kv_call_room(call, 2 * (uint64_t)element.size))
         return;
     kv_call_bulk(call, element);
+    if (!kv_answer_fits(call))
+        return;
     struct buffer copy = {.heap = call->kv->heap};
     invariant(buffer_append(&copy, element.data, element.size), "KV-LIST room for the element was seen to");
     kv_list_insert(&target, to_right ? items_count(&target.items) : 0, buffer_span(&copy));

@@ -1,4 +1,5 @@
 /* SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites (kv_listen.h). */
+#include "service/kv/kv_answer.h"
 #include "service/kv/listen/kv_listen.h"
 
 enum { SUBSCRIPTION_HEAD_SIZE = 13, SUBSCRIPTION_ROOM = 64 /* in the heap, beside the name */ };
@@ -60,20 +61,19 @@ static void confirm(const struct subscriber *who, const struct span *name)
     static const char *const words[2][TOPIC_KINDS] = {{"unsubscribe", "punsubscribe", "sunsubscribe"},
                                                       {"subscribe", "psubscribe", "ssubscribe"}};
     struct kv_call *call = who->call;
-    struct buffer *reply = call->reply;
-    size_t begin = reply->size;
-    (void)reply_append(reply, span_string(">3\r\n"));
+    size_t begin = kv_answer_position(call);
+    call->built_max = SIZE_MAX; /* a confirmation is read back below, and is no longer than its command */
+    (void)reply_append(call->reply, span_string(">3\r\n"));
     kv_call_bulk(call, span_string(words[who->joins][who->kind]));
     if (name != NULL)
         kv_call_bulk(call, *name);
     else
         kv_call_null(call);
     kv_call_count(call, (int64_t)subscription_count(who));
-    struct span pushed = begin > call->reply_begin ? span_of(reply->data + begin, reply->size - begin)
-                                                   : (struct span){0};
+    struct span pushed = begin > call->reply_begin ? kv_answer_since(call, begin) : (struct span){0};
     if (call->kv->asked_here && name != NULL)
         kv_notice(call->kv, who->joins ? NOTICE_SUBSCRIBED : NOTICE_UNSUBSCRIBED, who->kind, *name, pushed);
-    reply->size -= pushed.size;
+    kv_answer_cut(call, kv_answer_position(call) - pushed.size);
 }
 
 static void recount(struct subscriber *who, struct span name)

@@ -1,4 +1,5 @@
 /* The commands LOCK.…, and how their lines are served (kv_lock.h). */
+#include "service/kv/kv_answer.h"
 #include "service/kv/lock/kv_lease.h"
 #include "service/kv/wait/kv_waiter.h"
 
@@ -306,7 +307,7 @@ void kv_lock_barrier(struct kv_call *call)
     }
     wait_in(call, LINE_BARRIER, wait_ms);
     struct spot spot = kv_lock_spot(&lock);
-    if (call->reply->size == call->reply_begin)
+    if (kv_answer_position(call) == call->reply_begin)
         kv_wait_stir(call->kv, &spot);
 }
 
@@ -345,6 +346,7 @@ void kv_lock_serve(struct kv *kv, const struct spot *name)
     struct kv_call call = kv_call_own(kv, name->db);
     struct lock lock;
     call.reply = &reply;
+    kv_answer_begin(&call, true);
     kv_lock_open(kv, name->db, name->key, &lock);
     serve_claims(&call, &lock);
     serve_observers(&call, &lock);

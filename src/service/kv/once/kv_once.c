@@ -16,6 +16,7 @@
 
 #include "contract/safeguard.h"
 #include "service/directory/directory_borders.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/users/user.h"
@@ -103,7 +104,8 @@ static void record_answer(struct kv_call *call, const struct record *record)
         return;
     }
     for (struct item piece; items_next(&cursor, &piece);)
-        (void)reply_append(call->reply, piece.value);
+        kv_answer_append(call, piece.value);
+    (void)kv_answer_fits(call);
 }
 
 /* Answers with an error, and returns true, if the record is that of another command or user. */
@@ -120,7 +122,7 @@ static bool may_keep(const struct kv_call *call, size_t size)
     struct kv *kv = call->kv;
     bool room = size <= PIECE_SIZE ||
                 (kv->bytes + size <= kv->admitted_max + kv->admitted_max / 8 && kv_store_has_room(kv, size));
-    return room && call->reply->size <= call->reply_max;
+    return room && kv_answer_position(call) <= call->built_max;
 }
 
 static void pieces_append(struct items *row, uint64_t fingerprint, struct span user, struct span rest)
@@ -142,7 +144,7 @@ static void record_store(struct kv *kv, struct record *record, struct items row)
 static void record_make(struct kv_call *call, struct record *record, uint64_t fingerprint, struct span user)
 {
     struct items row = {.pool = &call->kv->pool};
-    struct span reply = span_from(buffer_span(call->reply), call->reply_begin);
+    struct span reply = kv_answer_since(call, call->reply_begin);
     pieces_append(&row, fingerprint, user, may_keep(call, reply.size) ? reply : span_string(REPLY_LOST));
     record_store(call->kv, record, row);
 }
@@ -170,8 +172,10 @@ bool once_reply_asks_again(struct span reply)
  * record, a copy that is still on its way could execute after the client has heard of the failure. */
 static bool is_to_be_tried_again(const struct kv_call *call, uint16_t op)
 {
-    struct span reply = span_from(buffer_span(call->reply), call->reply_begin);
-    if (op == OP_EXEC && reply.size > 0 && reply.data[0] == '_')
+    struct span reply = kv_answer_since(call, call->reply_begin);
+    if (call->kv->answer.needed != 0 || reply.data == NULL)
+        return call->kv->answer.needed != 0;
+    if (op == OP_EXEC && reply.data[0] == '_')
         return true; /* a watched key has changed */
     return !call->kv->change_counted && !call->kv->script_began && once_reply_asks_again(reply);
 }
@@ -198,6 +202,7 @@ void kv_once(struct kv_call *call)
     }
     if (kv_call_failed(call, has_memory(call) ? NULL : KV_ERROR_MEMORY))
         return;
+    kv_answer_build_everywhere(call);
     struct kv_call inner = *call;
     inner.nested = command.op != OP_EXEC; /* so nothing waits */
     kv->script_began = false;
@@ -218,6 +223,7 @@ static void record_answer_as_bulk(struct kv_call *call, const struct record *rec
         gathered = buffer_append(&whole, piece.value.data, piece.value.size);
     kv_call_bulk(call, gathered ? buffer_span(&whole) : span_string(REPLY_LOST));
     buffer_free(&whole);
+    (void)kv_answer_fits(call);
 }
 
 /* The reply of a step that has decided is an array of its commands' answers and an empty parcel. */
@@ -233,7 +239,7 @@ static void record_make_for_transaction(struct kv_call *call, struct record *rec
                                         struct span user, struct span known, struct span other_groups)
 {
     struct items row = {.pool = &call->kv->pool};
-    struct span own = answers_of_step(span_from(buffer_span(call->reply), call->reply_begin));
+    struct span own = answers_of_step(kv_answer_since(call, call->reply_begin));
     bool whole = known.size > 0 && may_keep(call, known.size + own.size);
     pieces_append(&row, fingerprint, user, whole ? known : span_string(REPLY_LOST));
     if (whole && own.size > 0)
@@ -269,10 +275,11 @@ void kv_tx_once(struct kv_call *call)
     }
     if (kv_call_failed(call, has_memory(call) ? NULL : KV_ERROR_MEMORY))
         return;
+    kv_answer_build_everywhere(call);
     struct kv_call inner = *call;
     kv_execute(&inner, &command);
-    bool committed = !tx_is_hindered(kv) && call->reply->size > call->reply_begin &&
-                     call->reply->data[call->reply_begin] == '*';
+    struct span reply = kv_answer_since(call, call->reply_begin);
+    bool committed = !tx_is_hindered(kv) && reply.data != NULL && reply.data[0] == '*';
     if (!committed || safeguard_is_off(kv->spec, SAFEGUARD_TOKEN_AT_HOME))
         return;
     record_find(kv, token, &record); /* the step has changed the table that the spot pointed into */

@@ -4,6 +4,7 @@
  *   "functions"            name in lower case -> u8 enum script_flag, its library's name
  *   "library functions"    library's name, 0, function's name -> u8 flags, u8 1 if it has a description, that */
 #include "service/kv/dump/rdb.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_glob.h"
 #include "service/kv/script/script.h"
 
@@ -156,7 +157,7 @@ static bool library_add(struct kv_call *call, struct span name, struct span sour
     struct script script = {.job = {.source = source, .prepare = script_library_prepare, .act = add_registered},
                             .call = call,
                             .name = name};
-    return script_work(&script) && call->reply->size == call->reply_begin &&
+    return script_work(&script) && kv_answer_position(call) == call->reply_begin &&
            !kv_call_failed(call, call->kv->bytes > call->bytes_max ? KV_ERROR_MEMORY : NULL);
 }
 
@@ -330,7 +331,7 @@ static void list_library(struct kv_call *call, struct item library, bool with_co
     say(call, "functions");
     struct kv_value listed = kv_value_own(call->kv, LISTED);
     struct items_cursor cursor = listed_from(&listed.items, library.key);
-    size_t begin = call->reply->size, count = 0;
+    size_t begin = kv_answer_position(call), count = 0;
     for (struct item function; listed_next(&cursor, library.key, &function); count++)
         list_function(call, function);
     kv_call_array_insert(call, begin, count);

@@ -1,6 +1,7 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
 #include "base/crc32c.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/script/script.h"
 #include "service/kv/tx/tx.h"
 
@@ -166,7 +167,9 @@ static void execute(struct script *script, const struct command_spec *spec, cons
 {
     struct kv_call inner = *script->call;
     inner.nested = true;
-    inner.reply_max = inner.reply->size + script->job.bytes_max; /* script_need ends the script beyond it */
+    /* The script reads this answer on every member, and script_need ends it if the answer is longer. */
+    inner.built_max = kv_answer_position(&inner) + script->job.bytes_max;
+    inner.room_end = SIZE_MAX;
     inner.random = kv_call_random(script->call, UINT64_MAX);
     if ((spec->flags & CMD_WRITE) != 0) {
         script->wrote = true;
@@ -212,8 +215,8 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     uint64_t bytes_before = call->kv->bytes, kept_before = call->kv->undo.bytes;
     script_spend(script_command_steps(script, spec, command));
     execute(script, spec, command);
-    struct span answer = span_of(call->reply->data + call->reply_begin, call->reply->size - call->reply_begin);
-    call->reply->size = call->reply_begin;
+    struct span answer = kv_answer_since(call, call->reply_begin);
+    kv_answer_cut(call, call->reply_begin);
     count_memory(script, spec, bytes_before);
     count_moved(script, bytes_before, kept_before);
     script_need(script, answer.size);

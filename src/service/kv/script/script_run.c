@@ -1,5 +1,6 @@
 /* From a command to the machine and back: arguments, flags, budgets, errors. */
 #include "contract/text.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/script/script.h"
 
 bool script_count_keys(struct script *script, const char *error)
@@ -71,7 +72,7 @@ void script_run(struct script *script)
     script->db = call->db;
     script->job.random = kv_call_random(call, UINT64_MAX);
     kv_undo_begin(call->kv);
-    bool within_budget = script_work(script);
+    bool within_budget = script_work(script) && kv_answer_fits(call);
     kv_undo_end(call->kv, within_budget);
     script_tally_end(script);
     if (within_budget && script->wrote)

@@ -1,5 +1,6 @@
 /* Counting the commands of a script. The error that becomes its answer is counted as that, and so not here. */
 #include "contract/text.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/script/script.h"
 
 static void count_error(const struct script *script)
@@ -28,7 +29,7 @@ void script_tally_end(struct script *script)
 {
     const struct kv_call *call = script->call;
     size_t size = strlen(script->error);
-    if (size > 0 && (call->reply->size - call->reply_begin < size ||
-                     memcmp(call->reply->data + call->reply_begin, script->error, size) != 0))
+    struct span answer = kv_answer_since(call, call->reply_begin);
+    if (size > 0 && (answer.size < size || answer.data == NULL || memcmp(answer.data, script->error, size) != 0))
         count_error(script);
 }

@@ -1,5 +1,6 @@
 /* Answers of commands as values of Lua, and a script's value as its answer. */
 #include "base/panic.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/script/script.h"
 
 enum { DEPTH_MAX = 1000, STACK_PER_DEPTH = 8 };
@@ -249,5 +250,5 @@ void script_answer(lua_State *lua)
     buffer_clear(&script->job.scratch);
     put_value(lua, 0);
     script_need(script, script->job.scratch.size);
-    (void)reply_append(script->call->reply, buffer_span(&script->job.scratch));
+    kv_answer_append(script->call, buffer_span(&script->job.scratch));
 }

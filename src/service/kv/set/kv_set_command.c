@@ -1,4 +1,5 @@
 /* Commands on the members of a set. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_draw.h"
 #include "service/kv/set/kv_set.h"
 
@@ -58,17 +59,46 @@ static void pop_one(struct kv_call *call, struct kv_value *set)
 {
     uint64_t rank = kv_call_random(call, kv_set_count(set));
     (void)answer_rank(call, set, rank, false);
-    kv_set_erase(set, rank);
+    if (kv_answer_fits(call))
+        kv_set_erase(set, rank);
+}
+
+struct popping {
+    const struct kv_value *set;
+    uint64_t count;
+};
+
+/* Each draw depends on the members that were taken before it, so they are taken from a copy. */
+static void rehearse_pops(struct kv_call *call, const void *context)
+{
+    const struct popping *popping = context;
+    struct kv_value copy = kv_value_fresh(call->kv, TYPE_SET);
+    copy.items = items_copy(&popping->set->items);
+    copy.encoding = popping->set->encoding;
+    call->room_end = SIZE_MAX;
+    for (uint64_t i = 0; i < popping->count; i++)
+        pop_one(call, &copy);
+    kv_value_free(&copy);
+}
+
+static bool pops_will_fit(struct kv_call *call, const struct kv_value *set, uint64_t count)
+{
+    enum { MEMBER_EXTRA_MAX = 32 }; /* the framing of a member, or all of one that is stored as an integer */
+    return kv_answer_position(call) + items_bytes(&set->items) + count * MEMBER_EXTRA_MAX <= call->room_end ||
+           kv_answer_will_fit(call, rehearse_pops, &(struct popping){set, count});
 }
 
 static void pop_many(struct kv_call *call, struct kv_value *set, uint64_t count)
 {
     if (count >= kv_set_count(set)) {
         kv_set_answer(call, set);
-        items_clear(kv_value_edit(set));
+        if (kv_answer_fits(call))
+            items_clear(kv_value_edit(set));
         return;
     }
     (void)reply_set(call->reply, count);
+    if (!pops_will_fit(call, set, count))
+        return;
     while (count-- > 0)
         pop_one(call, set);
 }

@@ -1,4 +1,5 @@
 /* Commands that end pending entries or hand them on: XACK, XCLAIM, XAUTOCLAIM. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 void kv_xack(struct kv_call *call)
@@ -200,10 +201,10 @@ void kv_xautoclaim(struct kv_call *call)
     struct stream_id next = sweep(call, &claim, first, (uint64_t)count, &gone);
     claim_end(call, &claim);
 
-    size_t end = call->reply->size;
+    size_t end = kv_answer_position(call);
     kv_call_array(call, 3);
     kv_stream_answer_id(call, next);
-    kv_call_head_insert(call, call->reply_begin, end);
+    kv_answer_insert_head(call, call->reply_begin, end);
     kv_call_array(call, items_count(&gone));
     struct items_cursor cursor = items_from(&gone, 0);
     for (struct item item; items_next(&cursor, &item);)

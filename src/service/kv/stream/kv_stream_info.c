@@ -1,4 +1,5 @@
 /* Commands that describe a stream and its groups: XPENDING, XINFO. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 static struct stream_walk all_pending(const struct items *row, uint64_t group, uint64_t consumer)
@@ -32,7 +33,7 @@ static void answer_first_id(struct kv_call *call, struct stream_walk walk)
 static void answer_owners(struct kv_call *call, const struct items *row, uint64_t group)
 {
     struct stream_walk consumers = kv_stream_consumers(row, group);
-    size_t begin = call->reply->size, count = 0;
+    size_t begin = kv_answer_position(call), count = 0;
     for (struct stream_consumer consumer; kv_stream_next_consumer(&consumers, &consumer);) {
         uint64_t owned = all_pending(row, group, consumer.number).count;
         char digits[NUMBER_INTEGER_SIZE_MAX];

@@ -1,4 +1,5 @@
 /* Commands that read entries: XLEN, XRANGE, XREVRANGE, XREAD, XREADGROUP. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 void kv_xlen(struct kv_call *call)
@@ -256,17 +257,19 @@ static uint64_t deliver(struct kv_call *call, struct reading *reading, struct so
 
 /* ---- the whole ---- */
 
+enum { FRAMING_MAX = 64 }; /* around the entries of one stream, or of an entry that was deleted */
+
 /* False when there is nothing to say of it. */
 static bool answer_source(struct kv_call *call, struct reading *reading, struct source *source)
 {
-    size_t before = call->reply->size;
+    size_t before = kv_answer_position(call);
     if (!call->resp3)
         kv_call_array(call, 2);
     kv_call_bulk(call, source->stream.spot.key);
-    size_t begin = call->reply->size;
+    size_t begin = kv_answer_position(call);
     uint64_t count = reading->grouped ? deliver(call, reading, source) : answer_plain(call, reading, source);
     if (count == 0 && !source->again) {
-        call->reply->size = before;
+        kv_answer_cut(call, before);
         return false;
     }
     kv_call_array_insert(call, begin, count);
@@ -280,10 +283,41 @@ static bool answer_sources(struct kv_call *call, struct reading rest)
         count += answer_source(call, &rest, &source);
     if (count == 0)
         return false;
-    size_t end = call->reply->size;
+    size_t end = kv_answer_position(call);
     (void)(call->resp3 ? reply_map(call->reply, count) : reply_array(call->reply, count));
-    kv_call_head_insert(call, call->reply_begin, end);
+    kv_answer_insert_head(call, call->reply_begin, end);
     return true;
+}
+
+static void rehearse_pending(struct kv_call *call, struct reading *reading, struct source *source)
+{
+    const struct items *row = &source->stream.items;
+    struct stream_consumer consumer;
+    struct stream_id first = source->behind;
+    struct stream_pending pending;
+    struct stream_entry entry;
+    if (!kv_stream_consumer_find(row, source->group.number, reading->consumer, &consumer) || !stream_id_raise(&first))
+        return;
+    struct stream_walk owned = kv_stream_pending(row, source->group.number, consumer.number, first, STREAM_ID_MAX);
+    for (uint64_t count = 0; wants_more(reading, count) && kv_stream_next_pending(&owned, &pending); count++) {
+        if (kv_stream_entry_find(row, pending.id, &entry))
+            reading->bytes += kv_stream_answer_entry(call, entry);
+        else
+            (void)kv_answer_skips(call, FRAMING_MAX);
+    }
+}
+
+/* Measures what XREADGROUP would answer, a little generously. */
+static void rehearse_sources(struct kv_call *call, const void *reading)
+{
+    struct reading rest = *(const struct reading *)reading;
+    for (struct source source; source_next(call, &rest, &source);) {
+        (void)kv_answer_skips(call, FRAMING_MAX + source.stream.spot.key.size);
+        if (source.again)
+            rehearse_pending(call, &rest, &source);
+        else
+            (void)answer_plain(call, &rest, &source);
+    }
 }
 
 /* This XREAD with the ids that "$" and "+" mean now. False when the heap is full. */
@@ -326,7 +360,8 @@ static void read_streams(struct kv_call *call, bool grouped)
         kv_call_error(call, "ERR Missing GROUP option for XREADGROUP");
         return;
     }
-    if (!sources_check(call, reading) || answer_sources(call, reading))
+    if (!sources_check(call, reading) || (grouped && !kv_answer_will_fit(call, rehearse_sources, &reading)) ||
+        answer_sources(call, reading))
         return;
     if (reading.blocks)
         wait_for_entries(call, &reading);

@@ -7,6 +7,7 @@
  * (wait-die with patience; Rosenkrantz, Stearns and Lewis, TODS 1978). Every cycle has such an edge. */
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -180,13 +181,13 @@ static void try_again(struct kv *kv, struct detained detained)
     kv->audit.origin = detained.ticket.asker.node;
     kv->tx.ticket = &detained.ticket;
     kv->tx.hindrance = detained.hindrance;
+    kv_answer_begin_held(&call, &detained.ticket);
     bool waits = !kv->voice->reaches(kv->voice->context, &detained.ticket) || attempt(&call, &detained.command);
     kv->tx.ticket = NULL;
     if (!waits || gives_up(&call, &detained, kv->now_ms + TX_SWEEP_MS > detained.until_ms)) {
         take_out(kv, &detained);
-        kv_call_bound_answer(&call);
-        if (reply.size > 0)
-            (void)kv->voice->reply(kv->voice->context, &detained.ticket, buffer_span(&reply));
+        (void)kv_answer_defer(&call);
+        kv_answer_end_held(&call, &detained.ticket);
     } else if (kv->tx.sweeps && (detained.hindrance.kind != kv->tx.hindrance.kind ||
                                  !tx_id_equal(detained.hindrance.holder, kv->tx.hindrance.holder))) {
         kv->tx.wholes -= detained.hindrance.kind == HINDERED_ANY;

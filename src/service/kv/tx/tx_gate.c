@@ -1,5 +1,6 @@
 /* Who must wait for a transaction (tx.h). A command that must is deferred: its front hands it in again under TX_AWAIT,
  * with its connection, so that it can be held (tx_detain.c). */
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
@@ -78,7 +79,7 @@ bool gate_attempt(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
     struct command meant = *command;
-    size_t begin = call->reply->size;
+    size_t begin = kv_answer_position(call);
     while (command_unwrap(&meant, &meant))
         ;
     kv->tx.hindrance.kind = HINDERED_NOT;
@@ -86,8 +87,10 @@ bool gate_attempt(struct kv_call *call, const struct command *command)
     if (kv->tx.parts == 0 || !(meant.op == OP_EXEC ? stops_exec(kv, &meant) : stops_one(kv, meant)))
         kv_execute_delivered(call, command);
     kv->tx.may_stop = false;
-    if (tx_is_hindered(kv))
-        call->reply->size = begin;
+    if (tx_is_hindered(kv)) {
+        kv_answer_cut(call, begin);
+        kv->answer.needed = 0;
+    }
     return tx_is_hindered(kv);
 }
 
@@ -118,6 +121,14 @@ static bool would_overtake(const struct kv_call *call, const struct command *com
     struct span value;
     return !call->read && (command->flags & KV_FLAG_FOLLOWS) != 0 &&
            kv_row_get(call->kv, TX_DEFERRING, origin, &value) && !tx_lacks(call->kv->spec, TX_FOLLOWERS_PASS);
+}
+
+void tx_defer_for_room(struct kv_call *call, const struct command *command)
+{
+    if (!kv_answer_defer(call) || call->read || command->op == OP_TX_AWAIT)
+        return; /* a front sends nothing behind TX_AWAIT */
+    kv_row_put(call->kv, TX_DEFERRING, tx_number_key(call->kv->audit.origin, 4), (struct span){0});
+    tx_count(call->kv);
 }
 
 void tx_execute(struct kv_call *call, const struct command *command)

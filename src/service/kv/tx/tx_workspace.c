@@ -5,6 +5,7 @@
 #include "base/panic.h"
 #include "service/directory/directory.h"
 #include "service/kv/dump/kv_dump.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/tx/tx_internal.h"
 
@@ -327,7 +328,7 @@ static void clear(struct kv *kv)
 static void answer(struct kv_call *call, struct span parcel)
 {
     kv_call_bulk(call, parcel);
-    if (call->reply->size > call->reply_max)
+    if (kv_answer_position(call) > call->reply_max)
         call->kv->tx.workspace->error = "ERR the answer would be over the limit of 1 GiB; nothing was executed";
 }
 
@@ -342,7 +343,8 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     kv_call_array(call, step->count + 1);
     struct buffer notices = run_for_notices(call, &parcel);
     answer(call, buffer_span(&parcel));
-    bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, space.error) && has_room_to_keep(call, bytes_before);
+    bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, space.error) && kv_answer_fits(call) &&
+                has_room_to_keep(call, bytes_before);
     if (kept)
         keep(kv, part, buffer_span(&notices), &telling);
     clear(kv);

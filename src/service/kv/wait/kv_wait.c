@@ -3,6 +3,7 @@
  * Keys that change while somebody waits for them are *stirred*, and served in that order when the delivery is over. A
  * waiter that is served may stir others, as BLMOVE does. What one stirs that goes on waiting is forgotten, so each
  * round of that takes a waiter away, and it ends. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_waiter.h"
@@ -78,6 +79,7 @@ static struct waiter waiter_for(const struct kv_call *call, const struct kv_wait
 {
     int64_t now_ns = call->kv->now_ns;
     bool ends = wait->timeout_ms > 0 && wait->timeout_ms < (SERVICE_NO_TICK - now_ns) / NS_PER_MS;
+    unsigned room = call->kv->answer.rooms_count ? KV_FLAG_ROOM : 0;
     struct span behind = wait->keys, key;
     for (uint32_t i = 0; i < wait->count; i++)
         (void)argument_next(&behind, &key);
@@ -85,7 +87,7 @@ static struct waiter waiter_for(const struct kv_call *call, const struct kv_wait
         .deadline_ns = ends ? now_ns + wait->timeout_ms * NS_PER_MS : SERVICE_NO_TICK,
         .keys = span_of(wait->keys.data, wait->keys.size - behind.size),
         .command = wait->command.size > 0 ? wait->command : call->command->whole,
-        .flags = call->command->flags & (KV_FLAG_DATABASE | KV_FLAG_RESP3 | KV_FLAG_NO_TOUCH),
+        .flags = (uint16_t)(call->command->flags & (KV_FLAG_DATABASE | KV_FLAG_RESP3 | KV_FLAG_NO_TOUCH | room)),
         .type = (uint8_t)wait->type,
         .needs_key = wait->needs_key,
     };
@@ -97,7 +99,7 @@ bool kv_wait(struct kv_call *call, const struct kv_wait *wait)
     struct kv *kv = call->kv;
     if (call->nested)
         return false;
-    call->reply->size = call->reply_begin;
+    kv_answer_cut(call, call->reply_begin);
     if (kv->waiting.serving)
         return true;
     struct waiter waiter = waiter_for(call, wait);
@@ -134,11 +136,17 @@ static void execute_again(struct kv *kv, const struct waiter *waiter)
     command.flags = waiter->flags;
     call.reply = &reply;
     call.transacts = true; /* what waits has been admitted */
+    kv_answer_begin_held(&call, &waiter->ticket);
+    size_t spare_end = call.built_max;
+    kv_answer_take_room(&call, command.flags);
+    if (command.op == OP_XREAD) /* it takes nothing, so any number of waiters may get the same entries */
+        call.built_max = spare_end;
     kv->waiting.serving = true;
     kv_execute(&call, &command);
     kv->waiting.serving = false;
+    kv_answer_end_held(&call, &waiter->ticket);
     if (reply.size > 0)
-        release(kv, waiter, buffer_span(&reply));
+        kv_waiter_remove(kv, waiter);
     else
         unstir_from(&kv->waiting, stirred);
     buffer_free(&reply);

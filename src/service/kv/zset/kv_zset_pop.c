@@ -1,4 +1,5 @@
 /* Commands that take members from an end of a sorted set, at once or when there are any. */
+#include "service/kv/kv_answer.h"
 #include "service/kv/wait/kv_wait.h"
 #include "service/kv/zset/kv_zset.h"
 
@@ -8,8 +9,10 @@ static struct kv_zset_slice end_of(const struct kv_value *zset, int64_t wanted, 
     return (struct kv_zset_slice){highest ? all - count : 0, count, highest};
 }
 
-static void take(struct kv_value *zset, struct kv_zset_slice end)
+static void take(struct kv_call *call, struct kv_value *zset, struct kv_zset_slice end)
 {
+    if (!kv_answer_fits(call))
+        return;
     kv_zset_erase(zset, end.rank, end.count);
     kv_value_done(zset, end.reverse ? "zpopmax" : "zpopmin");
 }
@@ -26,7 +29,7 @@ static void pop(struct kv_call *call, bool highest)
         return;
     struct kv_zset_slice end = end_of(&zset, count, highest);
     kv_zset_answer_slice(call, &zset, end, counted ? kv_zset_shape(call, true) : ZSET_FLAT);
-    take(&zset, end);
+    take(call, &zset, end);
 }
 
 /* From the first key that exists; false, and nothing is answered, when none does. ZSET_FLAT is for one member. */
@@ -45,7 +48,7 @@ static bool pop_first(struct kv_call *call, struct kv_multipop from, enum kv_zse
             kv_zset_answer(call, kv_zset_at(&zset, end.rank), shape);
         else
             kv_zset_answer_slice(call, &zset, end, shape);
-        take(&zset, end);
+        take(call, &zset, end);
         return true;
     }
     return false;

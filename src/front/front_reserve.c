@@ -1,0 +1,486 @@
+/* Dividing the reserve among connections (front_reserve.h). */
+#include "front/front_reserve.h"
+
+#include "base/time.h"
+#include "front/front_text.h"
+#include "front/tx/tx.h"
+#include "service/kv/kv_room.h"
+
+enum {
+    REQUEST_COPIES = 3,     /* in its bundle, in the log, and in the message to the other nodes */
+    TINY_BYTES = 4 << 10,   /* a request of this size never waits for space, so that a full node still answers */
+    SMALL_BYTES = 64 << 10, /* so much input is read without a claim */
+    SPARED_BYTES = 16 << 10 /* no connection is closed for holding this much */
+};
+static const int64_t LOOK_NS = 100 * NS_PER_MS;
+static const int64_t IDLE_NS = 3 * NS_PER_S;      /* then a client that holds memory may be closed for one that waits */
+static const int64_t PATIENCE_NS = 10 * NS_PER_S; /* of a queue that does not move */
+
+static uint64_t smaller(uint64_t one, uint64_t other)
+{
+    return one < other ? one : other;
+}
+
+static uint64_t left_of(uint64_t limit, uint64_t used)
+{
+    return limit > used ? limit - used : 0;
+}
+
+static uint64_t free_bytes(const struct reserve *reserve)
+{
+    return smaller(left_of(reserve->limit, reserve->held + reserve->promised + reserve->claimed),
+                   left_of(reserve->promised_max, reserve->promised));
+}
+
+static uint64_t unsent_bytes(const struct connection *connection)
+{
+    return connection->output.size - connection->output_sent;
+}
+
+/* Members send a gateway no answer that is larger than a command may be, and drop what passes their limit on unsent
+ * messages, which is 256 MiB. A gateway must not ask for more than that, however much memory it has. */
+void reserve_init(struct front *front)
+{
+    enum { GATEWAY_PROMISED_BYTES = 128 << 20 };
+    struct reserve *reserve = &front->reserve;
+    uint64_t limit = front->options.reserve_bytes != 0 ? front->options.reserve_bytes : NODE_RESERVE_UNLIMITED;
+    *reserve = (struct reserve){.limit = limit,
+                                .single_max = node_reserve_single_max(limit),
+                                .answer_max = smaller(node_reserve_single_max(limit), UINT64_C(1) << 30),
+                                .promised_max = limit,
+                                .ahead_max = FRONT_AHEAD_MAX};
+    if (front_is_gateway(front)) {
+        reserve->answer_max = smaller(reserve->answer_max, front->command_bytes_max);
+        reserve->promised_max = GATEWAY_PROMISED_BYTES + reserve->answer_max;
+    }
+}
+
+/* ---- errors ---- */
+
+static const char *text_of(struct front *front)
+{
+    return buffer_append(&front->text, "", 1) ? (const char *)front->text.data : "OOM no memory left for clients";
+}
+
+const char *reserve_error_full(struct front *front)
+{
+    front->counters.refused_reserve++;
+    buffer_clear(&front->text);
+    front_print(&front->text,
+                "OOM nothing was executed: other requests and unread answers fill the %llu bytes that this node keeps "
+                "for its clients (a quarter of its memory); send it again later",
+                (unsigned long long)front->reserve.limit);
+    return text_of(front);
+}
+
+static const char *error_request(struct front *front)
+{
+    front->counters.refused_reserve++;
+    buffer_clear(&front->text);
+    front_print(&front->text,
+                "OOM nothing was executed: this node has memory for requests of up to %llu bytes (an eighth of its "
+                "memory); send less at once",
+                (unsigned long long)front->reserve.single_max);
+    return text_of(front);
+}
+
+const char *reserve_error_answer(struct connection *connection, uint64_t size)
+{
+    struct front *front = connection->front;
+    uint64_t limit = reserve_answer_max(connection);
+    const char *name = limit == connection->output_bytes_max ? limits_output_name(connection)
+                       : limit == front->reserve.single_max  ? "an eighth of this node's memory,"
+                                                             : "the limit of one answer here,";
+    front->counters.over_limit[USER_OUTPUT]++;
+    buffer_clear(&front->text);
+    front_print(&front->text,
+                "ERR nothing was executed: the answer would have %llu bytes, which is more than %s %llu bytes; ask "
+                "for less at once",
+                (unsigned long long)size, name, (unsigned long long)limit);
+    return text_of(front);
+}
+
+/* ---- buffers ---- */
+
+static uint64_t queued_bytes(const struct connection *connection)
+{
+    const struct transaction *transaction = connection->transaction;
+    return transaction == NULL ? 0 : transaction->queued.size + transaction->watched.size;
+}
+
+static uint64_t input_held(const struct connection *connection)
+{
+    const struct resp_parser *parser = &connection->parser;
+    return parser->rest.capacity + parser->capacity * sizeof *parser->pieces + queued_bytes(connection);
+}
+
+static uint64_t output_held(const struct connection *connection)
+{
+    return connection->output.capacity + (connection->listener != NULL ? connection->listener->deferred.capacity : 0);
+}
+
+void reserve_recount(struct connection *connection)
+{
+    struct reserve *reserve = &connection->front->reserve;
+    uint64_t held = connection->broken ? 0 : input_held(connection) + output_held(connection);
+    reserve->held += held - connection->share.held;
+    connection->share.held = held;
+    reserve->ahead_max = reserve->held > reserve->limit / 4 * 3 ? 0 : FRONT_AHEAD_MAX;
+}
+
+static void set_claim(struct connection *connection, uint64_t bytes)
+{
+    struct reserve *reserve = &connection->front->reserve;
+    reserve->claimed += bytes - connection->share.claimed;
+    connection->share.claimed = (uint32_t)bytes;
+    if (bytes == 0 && reserve->overdrawn == connection)
+        reserve->overdrawn = NULL;
+}
+
+void reserve_leave(struct connection *connection)
+{
+    connection_list_remove(connection, LIST_MEMORY);
+    set_claim(connection, 0);
+    reserve_recount(connection);
+}
+
+/* ---- closing connections to make space ---- */
+
+/* What a connection holds without having asked for it. */
+static uint64_t unforeseen_bytes(const struct connection *connection)
+{
+    return left_of(input_held(connection), UINT64_C(2) * connection->share.claimed) +
+           (connection->listener != NULL || connection->may_get_pushes ? output_held(connection) : 0);
+}
+
+/* What a connection holds although its client has neither sent nor read for some time. */
+static uint64_t idle_bytes(const struct connection *connection)
+{
+    int64_t since_ns = connection->front->now_ns - IDLE_NS;
+    bool waits_for_node = connection->pending > 0 || connection_is_in(connection, LIST_MEMORY);
+    bool idle = connection->active_ns <= since_ns && (!waits_for_node || unsent_bytes(connection) > 0);
+    return idle ? connection->share.held + connection->share.claimed : 0;
+}
+
+/* Closing a connection must not lose what its commands have taken from the data, or are about to. */
+static bool may_close(const struct connection *connection)
+{
+    return connection != NULL && !connection->broken && !connection->shared && connection->share.owed == 0 &&
+           connection->updates == 0;
+}
+
+/* Closes connections for which `measure` is above `spared`, the largest first, until they have given up `bytes`. Each
+ * round takes those that are more than half as large as the largest. */
+static void close_largest(struct front *front, uint64_t (*measure)(const struct connection *), uint64_t spared,
+                          uint64_t bytes)
+{
+    for (uint64_t above = UINT64_MAX, largest = 0; bytes > 0; largest = 0) {
+        for (uint32_t place = 0; bytes > 0 && place < front->place_count; place++) {
+            struct connection *connection = front->places[place].connection;
+            uint64_t size = may_close(connection) ? measure(connection) : 0;
+            if (size <= above) {
+                largest = size > largest ? size : largest;
+                continue;
+            }
+            bytes = left_of(bytes, size);
+            front->counters.evicted++;
+            connection_break(connection);
+        }
+        if (largest <= spared)
+            return;
+        above = largest / 2 > spared ? largest / 2 : spared;
+    }
+}
+
+/* An eighth more is freed than is missing, so that the next message does not look at all connections again. */
+static bool make_space(struct front *front, uint64_t size, uint64_t spared)
+{
+    const struct reserve *reserve = &front->reserve;
+    if (reserve->held + size > reserve->limit)
+        close_largest(front, unforeseen_bytes, spared > SPARED_BYTES ? spared : SPARED_BYTES,
+                      reserve->held + size - reserve->limit + reserve->limit / 8);
+    return reserve->held + size <= reserve->limit;
+}
+
+bool reserve_allows_output(struct connection *connection, size_t size)
+{
+    const struct buffer *output = &connection->output;
+    if (output->size + size <= output->capacity || output->size + size <= SPARED_BYTES)
+        return true;
+    return make_space(connection->front, size, unforeseen_bytes(connection));
+}
+
+/* ---- the queue ---- */
+
+static bool may_overdraw(const struct reserve *reserve, const struct connection *connection)
+{
+    return reserve->overdrawn == NULL &&
+           reserve->held - connection->share.held + reserve->promised <= reserve->limit / 2;
+}
+
+static bool has_space_for(const struct connection *connection)
+{
+    const struct reserve *reserve = &connection->front->reserve;
+    return connection->share.wanted <= free_bytes(reserve) ||
+           (connection->wants_input && may_overdraw(reserve, connection));
+}
+
+/* Those who wait already go first. */
+static enum reserve_verdict ask(struct connection *connection, uint64_t bytes, bool for_input)
+{
+    struct front *front = connection->front;
+    struct reserve *reserve = &front->reserve;
+    bool nobody_waits = front->queues[LIST_MEMORY].first == NULL, served = reserve->served == connection;
+    if (connection_is_in(connection, LIST_MEMORY))
+        return RESERVE_WAIT; /* for something else, after which it asks again */
+    connection->share.wanted = (uint32_t)smaller(bytes, UINT32_MAX);
+    connection->wants_input = for_input;
+    if (served)
+        reserve->served = NULL;
+    if ((nobody_waits || served) && has_space_for(connection))
+        return RESERVE_GRANTED;
+    if (served && reserve->refuses)
+        return RESERVE_REFUSED;
+    if (nobody_waits && !served)
+        reserve->moved_ns = front->now_ns;
+    connection_list_add(connection, LIST_MEMORY);
+    return RESERVE_WAIT;
+}
+
+static void serve(struct connection *connection, bool refuses)
+{
+    struct front *front = connection->front;
+    connection_list_remove(connection, LIST_MEMORY);
+    front->reserve.served = connection;
+    front->reserve.refuses = refuses;
+    if (connection->deferred > 0)
+        defer_resume(connection);
+    if (connection->stall == STALL_MEMORY && !connection->broken)
+        front_resume(connection);
+    front->reserve.served = NULL;
+}
+
+/* Everybody who cannot be served now is refused. */
+static void refuse_all(struct front *front)
+{
+    const struct connection *last = front->queues[LIST_MEMORY].last;
+    front->reserve.moved_ns = front->now_ns;
+    for (struct connection *first = NULL; first != last && (first = front->queues[LIST_MEMORY].first) != NULL;) {
+        if (!connection_is_in(last, LIST_MEMORY))
+            return;
+        serve(first, true);
+    }
+}
+
+void reserve_turn(struct front *front)
+{
+    struct reserve *reserve = &front->reserve;
+    struct connection *first;
+    while ((first = front->queues[LIST_MEMORY].first) != NULL && has_space_for(first)) {
+        reserve->moved_ns = front->now_ns;
+        serve(first, false);
+    }
+    if (first == NULL || front->now_ns < reserve->look_ns)
+        return;
+    reserve->look_ns = front->now_ns + LOOK_NS;
+    if (front->now_ns - reserve->moved_ns >= PATIENCE_NS)
+        refuse_all(front);
+    else if (front->now_ns - reserve->moved_ns >= IDLE_NS)
+        close_largest(front, idle_bytes, SPARED_BYTES, first->share.wanted - free_bytes(reserve));
+}
+
+int64_t reserve_next_ns(const struct front *front)
+{
+    const struct connection *first = front->queues[LIST_MEMORY].first;
+    if (first == NULL)
+        return INT64_MAX;
+    return has_space_for(first) || front->reserve.look_ns < front->now_ns ? front->now_ns : front->reserve.look_ns;
+}
+
+/* ---- input ---- */
+
+/* The rest of the request cannot be told from further commands without reading it, so the connection ends. */
+static void refuse_input(struct connection *connection, const char *error)
+{
+    struct front *front = connection->front;
+    buffer_clear(&front->value);
+    (void)reply_error(&front->value, error);
+    connection_answer_new(connection, buffer_span(&front->value));
+    connection_end(connection);
+    resp_parser_free(&connection->parser);
+    if (front_multi_open(connection))
+        front_multi_reset(connection);
+    set_claim(connection, 0);
+}
+
+static void claim_more(struct connection *connection, uint64_t size, uint64_t claim)
+{
+    struct front *front = connection->front;
+    struct reserve *reserve = &front->reserve;
+    uint64_t missing = resp_parser_missing(&connection->parser);
+    uint64_t more = claim - connection->share.claimed + missing;
+    if (size > reserve->single_max) {
+        refuse_input(connection, error_request(front));
+        return;
+    }
+    enum reserve_verdict verdict = reserve->overdrawn == connection ? RESERVE_GRANTED : ask(connection, more, true);
+    if (verdict == RESERVE_WAIT) {
+        front_stall(connection, STALL_MEMORY);
+    } else if (verdict == RESERVE_REFUSED) {
+        refuse_input(connection, reserve_error_full(front));
+    } else {
+        if (more > free_bytes(reserve))
+            reserve->overdrawn = connection;
+        set_claim(connection, claim);
+        /* In one step, and with space for what follows in the same read: a buffer that doubles is copied each time. */
+        if (missing > SMALL_BYTES)
+            (void)buffer_reserve(&connection->parser.rest, missing + SMALL_BYTES);
+    }
+}
+
+void reserve_check_input(struct connection *connection)
+{
+    const struct resp_parser *parser = &connection->parser;
+    uint64_t received = resp_parser_kept(parser) + queued_bytes(connection), size = received + resp_parser_missing(parser);
+    /* An announcement alone claims nothing. The input itself is one of the copies, and counts as held. */
+    uint64_t claim = received > SMALL_BYTES && !connection->ending ? smaller((REQUEST_COPIES - 1) * size, UINT32_MAX) : 0;
+    if (claim < connection->share.claimed)
+        set_claim(connection, claim);
+    else if (claim > connection->share.claimed && connection->stall == STALL_NONE)
+        claim_more(connection, size, claim);
+    reserve_recount(connection);
+    if (unforeseen_bytes(connection) > SPARED_BYTES && !make_space(connection->front, 0, 0))
+        connection->unread = connection->stall != STALL_NONE;
+}
+
+/* ---- requests ---- */
+
+static unsigned bit_length(uint32_t number)
+{
+    return number == 0 ? 0 : 32 - (unsigned)__builtin_clz(number);
+}
+
+static uint64_t output_left(const struct connection *connection)
+{
+    return left_of(connection->output_bytes_max, unsent_bytes(connection));
+}
+
+uint64_t reserve_answer_max(const struct connection *connection)
+{
+    return smaller(connection->output_bytes_max, connection->front->reserve.answer_max);
+}
+
+/* The n-th request under way gets 1 / (16 n) of what is free, and 1 / (8 n) of what its connection may hold. The sum of
+ * 1 / n grows so slowly that these shares never add up to the whole; yet most answers fit theirs. */
+static unsigned room_by_share(const struct connection *connection, uint64_t free)
+{
+    const struct reserve *reserve = &connection->front->reserve;
+    uint64_t of_node = smaller(free >> (4 + bit_length(reserve->promises)), reserve->answer_max / 2);
+    uint64_t of_connection = output_left(connection) >> (3 + bit_length(connection_unanswered(connection)));
+    return kv_room_within(smaller(of_node, of_connection));
+}
+
+/* The next answers of a connection are likely to be like its last ones. */
+static unsigned room_by_guess(const struct connection *connection)
+{
+    if (connection->answer_size <= TINY_BYTES / 2)
+        return KV_ROOM_SMALLEST;
+    unsigned room = kv_room_holding(connection->answer_size), most = kv_room_within(reserve_answer_max(connection));
+    return room < most ? room : most;
+}
+
+struct promise reserve_share(const struct connection *connection)
+{
+    unsigned room = room_by_share(connection, free_bytes(&connection->front->reserve));
+    return (struct promise){kv_room_bytes(room), (uint8_t)room};
+}
+
+enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct promise *out)
+{
+    uint64_t free = free_bytes(&connection->front->reserve), copies = REQUEST_COPIES * request_size;
+    uint64_t unclaimed = connection->share.claimed > 0 && request_size > SMALL_BYTES ? 0 : copies;
+    unsigned room = room_by_share(connection, free), guess = room_by_guess(connection);
+    if (unclaimed + kv_room_bytes(guess) <= free &&
+        (guess <= room || (connection_unanswered(connection) + 1) * kv_room_bytes(guess) <= output_left(connection))) {
+        room = guess > room ? guess : room;
+    } else if (connection_unanswered(connection) > 0) {
+        front_stall(connection, STALL_BARRIER);
+        return RESERVE_WAIT;
+    } else if (unclaimed > free && request_size > TINY_BYTES) {
+        enum reserve_verdict verdict = ask(connection, unclaimed, false);
+        if (verdict == RESERVE_WAIT)
+            front_stall(connection, STALL_MEMORY);
+        if (verdict != RESERVE_GRANTED)
+            return verdict;
+    }
+    *out = (struct promise){copies + kv_room_bytes(room), (uint8_t)room};
+    return RESERVE_GRANTED;
+}
+
+void reserve_promise(struct connection *connection, struct slot *slot, struct promise promise)
+{
+    struct reserve *reserve = &connection->front->reserve;
+    reserve->promises += slot->promised == 0;
+    reserve->promised += promise.bytes;
+    slot->promised += promise.bytes;
+    slot->room = promise.room;
+}
+
+void reserve_release(struct connection *connection, const struct slot *slot)
+{
+    struct reserve *reserve = &connection->front->reserve;
+    reserve->promises -= slot->promised != 0;
+    reserve->promised -= slot->promised;
+}
+
+void reserve_release_all(struct connection *connection)
+{
+    for (uint32_t at = connection->head; at != connection->tail; at++)
+        reserve_release(connection, connection_slot(connection, at));
+}
+
+/* ---- requests that are handed in again ---- */
+
+static struct promise widening(const struct connection *connection, const struct slot *slot)
+{
+    unsigned room = slot->room_needed != 0 ? slot->room_needed : room_by_guess(connection);
+    if (slot->room == 0 || room <= slot->room)
+        return (struct promise){0};
+    /* A room can be twice the answer that has asked for it, and so more than the reserve ever has free. */
+    uint64_t bytes = smaller(kv_room_bytes(room), connection->front->reserve.single_max);
+    return (struct promise){left_of(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
+}
+
+bool reserve_awaits_reader(const struct connection *connection, const struct slot *slot)
+{
+    struct promise more = widening(connection, slot);
+    uint64_t unsent = unsent_bytes(connection);
+    return more.room != 0 && unsent > 0 &&
+           (unsent > connection->front->reserve.ahead_max || kv_room_bytes(more.room) > output_left(connection));
+}
+
+bool reserve_widen(struct connection *connection, struct slot *slot)
+{
+    struct promise more = widening(connection, slot);
+    if (more.room == 0)
+        return true;
+    uint64_t ahead = (uint64_t)(connection->pending + 1) * kv_room_bytes(more.room);
+    if (more.bytes > free_bytes(&connection->front->reserve) ||
+        (connection->pending > 0 && ahead > smaller(FRONT_AHEAD_MAX, output_left(connection))))
+        return false;
+    reserve_promise(connection, slot, more);
+    return true;
+}
+
+enum reserve_verdict reserve_widen_or_wait(struct connection *connection, struct slot *slot)
+{
+    struct promise more = widening(connection, slot);
+    if (slot->room_needed == 0 || more.room == 0) {
+        (void)reserve_widen(connection, slot); /* nobody waits for a guess */
+        return RESERVE_GRANTED;
+    }
+    enum reserve_verdict verdict = ask(connection, more.bytes, false);
+    if (verdict == RESERVE_GRANTED)
+        reserve_promise(connection, slot, more);
+    return verdict;
+}
