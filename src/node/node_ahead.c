@@ -87,6 +87,16 @@ static void pass_on(const struct note *note, struct span first, struct span seco
         tally->denied(tally->context, first, (unsigned)note->number, second);
 }
 
+/* A large answer ends its job. Its note is freed before the answer is copied once more, for the client; the notices move. */
+static struct span keep_only(struct ahead *ahead, struct span notices)
+{
+    buffer_clear(&ahead->reply);
+    invariant(buffer_append(&ahead->reply, notices.data, notices.size), "notices have room in the heap of their job");
+    buffer_free(&ahead->notes);
+    ahead->taken = 0;
+    return buffer_span(&ahead->reply);
+}
+
 void member_ahead_take(struct member *member, bool read, uint64_t number, struct service_out *out)
 {
     struct ahead *ahead = member->ahead;
@@ -101,6 +111,8 @@ void member_ahead_take(struct member *member, bool read, uint64_t number, struct
     } while (note.kind > NOTE_READ);
     invariant((note.kind == NOTE_READ) == read && note.number == number, "what was executed ahead is delivered next");
     invariant(buffer_append(out->reply, first.data, first.size), "an answer has room in the node's heap");
+    if (first.size > NOTES_BYTES_MAX)
+        second = keep_only(ahead, second);
     out->notices = (struct notices){second, note.missed};
     out->tick_at_ns = note.tick_at_ns;
     out->reports = note.reports;
@@ -161,6 +173,8 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
                         .number = number,
                         .tick_at_ns = out.tick_at_ns};
     note_add(ahead, note, buffer_span(&ahead->reply), out.notices.list);
+    if (ahead->reply.size > NOTES_BYTES_MAX)
+        buffer_free(&ahead->reply);
     return delivery->read || !out.needs_voice || out.voice != NULL;
 }
 

@@ -329,6 +329,8 @@ static bool add_piece(struct member *member, int *error)
     state->added_bytes += size;
     if (state->piece_sent < state->piece.size) return false;
     buffer_clear(&state->piece);
+    if (state->piece.capacity > 4 * PIECE_BYTES)
+        buffer_free(&state->piece); /* it held one large value */
     state->piece_sent = 0;
     return true;
 }

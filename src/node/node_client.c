@@ -118,14 +118,14 @@ static void send_told(struct member *member, const struct told *told)
 void member_answer_clients(struct member *member)
 {
     struct clients *clients = &member->clients;
+    /* The memory of a large answer is not kept for smaller ones, and is freed before the answer is copied again. */
+    if (member->reply.capacity > POOL_BUFFER_BYTES_MAX) buffer_free(&member->reply);
     for (uint32_t i = 0; i < clients->told_count; i++) {
         struct told *told = &clients->told[i];
         if (member_client(member, told->client, told->session) != NULL) send_told(member, told);
         node_buffer_give(member->node, &told->answers);
     }
     clients->told_count = 0;
-    /* A command can ask for an answer as large as the state; its room is not kept for smaller ones. */
-    if (member->reply.capacity > POOL_BUFFER_BYTES_MAX) buffer_free(&member->reply);
 }
 
 /* ---- requests ---- */

@@ -11,6 +11,8 @@
 #include "node/node_ahead.h"
 #include "node/succession/succession.h"
 
+enum { LARGE_BYTES = 16 << 10 }; /* for a smaller bundle it does not pay to free its copies early */
+
 static const char out_of_memory[] = "INDETERMINATE this node has no memory left for the data, and stops";
 static const char reply_lost[] = "INDETERMINATE the command was executed once, but its answer was too large to keep";
 
@@ -188,7 +190,9 @@ static void deliver_in_session(struct member *member, const struct effect_delive
         execute_update(member, deliver, bundle, command, index);
         reply = (struct span){member->reply.data, member->reply.size};
         session_record(&member->sessions, session, number, reply);
+        node->answering.executed = command;
         if (own(member, bundle)) answer_own(member, number, index, reply);
+        node->answering.executed = NULL;
         if (client != NULL)
             member_tell_client(member, client, false, &(struct client_answer){.number = number, .index = index, .bytes = reply});
         break;
@@ -247,6 +251,9 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
         overtaken(member, bundle.node);
         return;
     }
+    if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && own(member, &bundle) &&
+        session_judge(session, bundle.first_number) == SESSION_EXECUTE)
+        lane_forget_bytes(member, &bundle);
     struct span rest = bundle.commands;
     struct command command;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
@@ -351,6 +358,8 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
     if (error < 0)
         node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
     if (member->node->failed) return;
+    if (bytes.size > LARGE_BYTES && deliver->record != 0)
+        wal_delivered(member->node->wal, member->spec->group, deliver->record);
     if (member->marking.last.phase != MARKER_OPEN ||
         !member_marker_holds(member, deliver->index, deliver->time_ns, bytes))
         member_execute_bundle(member, deliver, bytes);

@@ -173,6 +173,9 @@ void lane_given_back(struct member *member, struct lane *lane, uint64_t first, u
  * alone did, a read behind it on the same connection could see an older state than it. */
 void lane_order_reads(struct member *member, uint64_t first, uint32_t count);
 struct outgoing *lane_find(struct lane *lane, uint64_t number);
+/* All commands of this node's bundle are about to be executed from the log, and answered. If the lane's copy of them is
+ * large it is freed now, before they take memory as data. */
+void lane_forget_bytes(struct member *member, const struct bundle *bundle);
 bool lane_waiting(const struct lane *lane, uint64_t number);
 void lane_orderer_changed(struct lane *lane);
 /* Its core is gone with all that it was handed. */

@@ -488,12 +488,25 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
         advance(member, lane); /* last, since it frees the command */
 }
 
+void lane_forget_bytes(struct member *member, const struct bundle *bundle)
+{
+    struct outgoing *outgoing = lane_find(&member->lanes[0], bundle->first_number);
+    if (outgoing != NULL && outgoing->first == bundle->first_number && outgoing->count == bundle->count &&
+        outgoing->bytes.capacity > POOL_BUFFER_BYTES_MAX)
+        buffer_free(&outgoing->bytes);
+}
+
 bool node_answered_command(struct node *node, struct command *out)
 {
     struct answering *state = &node->answering;
     const struct outgoing *outgoing = state->lane == NULL ? NULL : lane_find(state->lane, state->number);
     if (outgoing == NULL)
         return false;
+    if (outgoing->bytes.size == 0) { /* lane_forget_bytes */
+        if (state->executed != NULL)
+            *out = *state->executed;
+        return state->executed != NULL;
+    }
     /* Answers come mostly in the order of the numbers, so the next one is looked for from the last one on. */
     bool same = state->looked_lane == state->lane && state->looked_first == outgoing->first;
     if (!same || state->looked_number > state->number) {

@@ -433,6 +433,7 @@ struct node {
     struct answering {
         struct lane *lane; /* NULL: the door is told nothing now */
         uint64_t number;
+        const struct command *executed; /* NULL, or its command, as it was delivered a moment ago */
         /* The bundle in which a command was looked for last, by its first number; that command's number, and its
          * place. */
         const struct lane *looked_lane;

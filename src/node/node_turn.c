@@ -566,6 +566,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         node_known_turn(node);
     if (node->ports_due)
         node_ports_tell(node);
+    wal_shed(node->wal);
 }
 
 bool member_has_input(const struct member *member)

@@ -10,6 +10,7 @@ enum {
     WAL_HEAD_VERSION = 1,
     WAL_MARK_TYPE = 1,      /* header.type of a mark, whose header.kind is HEADER_NODE */
     WAL_IMAGES_MAX = 3,     /* segments kept in memory, the current one included */
+    WAL_SCRATCH_KEPT_MAX = 2 << 20, /* bytes of the memory for reads from the disk that are always kept */
     WAL_HOLES_MAX = 240,    /* ranges of released sequences that fit into a segment's head */
     WAL_SPARES_MAX = 16,    /* ready for use */
     WAL_LOST_MAX = 1 << 19, /* lost positions in a row that the index keeps; more begin it anew */
@@ -119,6 +120,7 @@ struct wal {
     size_t segment_count;
     uint32_t segment_size;
     uint32_t image_count; /* segments that have one */
+    uint32_t delivered_end; /* oversize segments with lower numbers are to lose their images; 0: none is left */
     struct wal_spare spares[WAL_SPARES_MAX]; /* ascending numbers */
     uint32_t spare_count;
     uint32_t spares_coming; /* requests under way that end in a spare */
@@ -216,6 +218,9 @@ int wal_spare_complete(struct wal *wal, struct wal_request *request, int status)
 int wal_spare_again(struct wal *wal, struct wal_request *request);
 /* Creates a segment file of that number at once, its head durable before the file has its name. */
 int wal_spare_create_first(struct wal *wal, const struct wal_head *head);
+
+/* ---- wal_read.c ---- */
+void wal_scratch_free(struct wal *wal);
 
 /* ---- wal_request.c: what the disk was asked for ---- */
 struct wal_request *wal_request_new(struct wal *wal, enum wal_request_kind kind, uint64_t *token);

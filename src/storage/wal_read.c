@@ -10,12 +10,19 @@ static const struct wal_entry *entry_find(const struct wal *wal, uint32_t group,
     return found == NULL ? NULL : wal_index_at(found, position);
 }
 
+void wal_scratch_free(struct wal *wal)
+{
+    heap_free(wal->heap, wal->scratch_block);
+    wal->scratch_block = NULL;
+    wal->scratch_size = 0;
+    wal->scratch_segment = UINT32_MAX;
+}
+
 static int scratch_reserve(struct wal *wal, size_t size)
 {
     if (size <= wal->scratch_size)
         return OK;
-    heap_free(wal->heap, wal->scratch_block);
-    wal->scratch_size = 0;
+    wal_scratch_free(wal);
     size_t wanted = (size_t)wal_round_up(size, 16 * (uint64_t)WAL_BLOCK_SIZE);
     wal->scratch = disk_memory(wal->heap, wanted, &wal->scratch_block);
     if (wal->scratch == NULL)

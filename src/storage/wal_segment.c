@@ -44,6 +44,11 @@ struct wal_segment *wal_segment_add(struct wal *wal, uint32_t number, uint32_t h
     return segment;
 }
 
+static bool is_oversize(const struct wal *wal, const struct wal_segment *segment)
+{
+    return segment->size > wal->options.segment_bytes;
+}
+
 int wal_segment_image(struct wal *wal, struct wal_segment *segment)
 {
     segment->image = disk_memory(wal->heap, (size_t)segment->size, &segment->image_block);
@@ -87,6 +92,31 @@ static void images_keep(struct wal *wal, uint32_t count)
 void wal_images_trim(struct wal *wal)
 {
     images_keep(wal, WAL_IMAGES_MAX);
+}
+
+void wal_delivered(struct wal *wal, uint32_t group, uint64_t position)
+{
+    const struct wal_group *found = wal_group_find(wal, group);
+    const struct wal_entry *entry = found != NULL ? wal_index_at(found, position) : NULL;
+    if (entry != NULL && entry->size > wal->options.segment_bytes / 2 && entry->segment >= wal->delivered_end)
+        wal->delivered_end = entry->segment + 1;
+}
+
+void wal_shed(struct wal *wal)
+{
+    if (wal->scratch_size > wal->options.segment_bytes && wal->scratch_size > WAL_SCRATCH_KEPT_MAX)
+        wal_scratch_free(wal);
+    if (wal->delivered_end == 0)
+        return;
+    bool unwritten = false;
+    for (size_t i = 0; i < wal->segment_count && wal->segments[i]->number < wal->delivered_end; i++) {
+        struct wal_segment *segment = wal->segments[i];
+        if (is_oversize(wal, segment) && segment_idle(segment))
+            wal_segment_image_drop(wal, segment);
+        unwritten |= is_oversize(wal, segment) && segment->image != NULL;
+    }
+    if (!unwritten)
+        wal->delivered_end = 0;
 }
 
 /* ---- released ranges ---- */
