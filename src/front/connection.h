@@ -188,7 +188,6 @@ struct connection {
     bool shared;         /* connection_share */
     bool tls;
     bool asks_again; /* its input begins with a request that was withdrawn */
-    uint64_t tie;        /* its number for services (front_tie.c); 0: none knows it */
 
     bool head_awaited;        /* the request before the deferred ones has had its turn */
     uint32_t deferred;        /* slots */
@@ -199,6 +198,7 @@ struct connection {
     struct wait *wait;
     struct listener *listener; /* listen/listening.h */
     struct errand *errand;
+    uint64_t tie;            /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     int64_t held_ns;         /* since when it waits */
     struct buffer withdrawn; /* the same as a request, while it is taken back (handover/) */
