@@ -91,10 +91,13 @@ static void change(struct buffer *inbox, uint8_t which, struct span changes)
 
 static void say(struct lockstep_station *station, uint8_t what, struct span bytes)
 {
-    static const uint8_t sizes[8] = {[WORD_PIECE] = 16, [WORD_STATE] = 36, [WORD_JOIN] = 30, [WORD_TOLD] = 17};
-    size_t size = sizes[what & 7] < bytes.size ? sizes[what & 7] : bytes.size;
-    struct outgoing word = {what & 7, what & 16 ? MANNER_FIFO | MANNER_CUTS : MANNER_FIFO,
-                            span_string(names[what >> 3 & 1]), span_of(bytes.data, size)};
+    static const uint8_t sizes[WORD_KINDS] = {[WORD_PIECE] = 16, [WORD_STATE] = 36, [WORD_JOIN] = 30,
+                                              [WORD_TOLD] = 17,  [WORD_KEPT] = 25,  [WORD_ENDED] = 12};
+    uint16_t kind = (what & 39) == 39 ? WORD_ENDED : what & 7;
+    size_t size = sizes[kind] < bytes.size ? sizes[kind] : bytes.size;
+    struct outgoing word = {kind < WORD_KEPT ? kind : WORD_NOTHING, what & 16 ? MANNER_FIFO | MANNER_CUTS : MANNER_FIFO,
+                            span_string(names[what >> 3 & 1]), span_of(bytes.data, size),
+                            (uint16_t)(kind << WORD_KIND_SHIFT | what >> 5)};
     memcpy(outbox_add(&station->outbox, &word, bytes.size - size), bytes.data + size, bytes.size - size);
     station_wake(station);
 }

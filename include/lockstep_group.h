@@ -21,6 +21,9 @@
  * multicast, but neither dispatch nor close. What they are given is valid during the call. Callbacks that compute from
  * their context and their arguments alone also run in a simulated world: lockstep_group_simulate.
  *
+ * `save` and `restore` may take longer than the timeout: meanwhile a thread of the library answers the other stations,
+ * and further callbacks wait. The station may then be ahead of what the program has been told.
+ *
  * Link with `pkg-config --libs lockstep`. */
 #ifndef LOCKSTEP_GROUP_H
 #define LOCKSTEP_GROUP_H
@@ -92,7 +95,7 @@ int lockstep_station_fd(struct lockstep_station *station);
 
 /* Instead of those two: starts a thread that dispatches until the station is closed. From then on any thread may call
  * the other functions; before, only one at a time. Each of them waits while a callback runs, so call none while you
- * hold a lock that a callback takes. */
+ * hold a lock that a callback takes. The thread does not survive fork: in the child the station has failed. */
 int lockstep_station_start(struct lockstep_station *station);
 
 struct lockstep_station_status {
@@ -127,8 +130,8 @@ enum lockstep_order {
 enum lockstep_level {
     LOCKSTEP_RELIABLE = 0, /* delivered by all members that stay together, or by none of them */
     LOCKSTEP_SAFE = 1      /* and, one round later, only when all members have it who go on. So what a member delivers
-                              outlasts its crash, unless partitionable stations part at that time, or some restart
-                              and, with those that are cut off or down, are half or more */
+                              outlasts pauses and cuts, and its crash if another member has the state. groups.md lists
+                              the exceptions, such as partitionable stations that part */
 };
 
 enum lockstep_change {
@@ -191,7 +194,8 @@ struct lockstep_group_options {
     /* Of the state that the program has read from its disk. When no member has the state in memory, the group waits for
      * those who may have a more recent one, and goes on from the most recent. With an empty disk give all zeros: if
      * nobody has more, that waits for all stations, or for the members that you fill in. NULL: the state is in memory
-     * alone, and a group that has lost it goes on from the best that is there. All members must choose alike. */
+     * alone, and a group that has lost it goes on from the best that is there; but one that has had a safe message
+     * first waits for silent members that had the state last. All members must choose alike. */
     const struct lockstep_mark *mark;
     /* The group waits so for these stations to join. */
     void (*wait)(void *context, const uint32_t *ids, size_t count);
@@ -252,8 +256,8 @@ enum lockstep_fault {
     LOCKSTEP_REORDERING = 4,
     LOCKSTEP_DELAY = 8,
     LOCKSTEP_PARTITION = 16, /* in both directions, or in one */
-    LOCKSTEP_PAUSE = 32,
-    LOCKSTEP_CRASH = 64, /* of one process, or of all. One of three or more may stay down; the rest start again */
+    LOCKSTEP_PAUSE = 32,     /* of one process, of several in turn, or of a program in `save` or `restore` */
+    LOCKSTEP_CRASH = 64,     /* of one process, or of all. One of three or more may stay down; the rest start again */
     LOCKSTEP_ALL_FAULTS = 127
 };
 

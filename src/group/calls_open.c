@@ -27,31 +27,63 @@ void calls_store(void *context, enum rpc_record type, const void *body)
         station_out_of_memory(calls->station);
 }
 
-/* It stands for the records of this turn too. */
-static int write_checkpoint(struct lockstep_calls *calls)
+struct checkpoint {
+    struct lockstep_calls *calls;
+    bool in_turn; /* so the station can go on working during the long steps */
+    struct lockstep_state state;
+    struct buffer bytes;
+    int error;
+};
+
+static void call_save(struct task *task)
 {
+    struct checkpoint *checkpoint = *(struct checkpoint **)task_data(task);
+    checkpoint->calls->options.save(checkpoint->calls->options.context, &checkpoint->state);
+}
+
+static void write_file(struct task *task)
+{
+    struct checkpoint *checkpoint = *(struct checkpoint **)task_data(task);
+    journal_seal(&checkpoint->bytes);
+    checkpoint->error = task->station->door.journals->write(checkpoint->calls->file, buffer_span(&checkpoint->bytes),
+                                                            true);
+}
+
+static void long_step(struct checkpoint *checkpoint, const struct task_kind *kind)
+{
+    struct task *task = task_make(checkpoint->calls->station, NULL, kind, sizeof checkpoint);
+    if (task == NULL)
+        return;
+    *(struct checkpoint **)task_data(task) = checkpoint;
+    task->slow = checkpoint->in_turn ? SLOW_CHECKPOINT : SLOW_NONE;
+    backlog_run_now(task);
+}
+
+/* It stands for the records of this turn too. */
+static int write_checkpoint(struct lockstep_calls *calls, bool in_turn)
+{
+    static const struct task_kind saving = {.call = call_save}, writing = {.call = write_file};
     struct lockstep_station *station = calls->station;
-    struct lockstep_state state = {.station = station};
-    buffer_init(&state.bytes, station->heap);
-    if (buffer_grow(&state.bytes, JOURNAL_HEAD_SIZE + CHECKPOINT_HEAD_SIZE) == NULL)
-        return ERROR_NO_MEMORY;
+    struct checkpoint checkpoint = {calls, in_turn, {.station = station}, {.heap = station->heap}, ERROR_NO_MEMORY};
     if (calls->options.save != NULL)
-        calls->options.save(calls->options.context, &state);
-    uint8_t *head = state.bytes.data + JOURNAL_HEAD_SIZE;
-    store_u32(head, VERSION);
-    store_u32(head + 4, station->spec.self);
-    store_u64(head + 8, calls->group);
-    store_u64(head + 16, state.bytes.size - JOURNAL_HEAD_SIZE - CHECKPOINT_HEAD_SIZE);
-    head[24] = calls->options.save != NULL;
-    int error = ERROR_NO_MEMORY;
-    if (rpc_checkpoint(&calls->rpc, &state.bytes) && station->failure == NULL) {
-        journal_seal(&state.bytes);
-        error = station->door.journals->write(calls->file, buffer_span(&state.bytes), true);
+        long_step(&checkpoint, &saving);
+    size_t size = checkpoint.state.size;
+    if (buffer_grow(&checkpoint.bytes, JOURNAL_HEAD_SIZE + CHECKPOINT_HEAD_SIZE + size) != NULL) {
+        uint8_t *head = checkpoint.bytes.data + JOURNAL_HEAD_SIZE;
+        store_u32(head, VERSION);
+        store_u32(head + 4, station->spec.self);
+        store_u64(head + 8, calls->group);
+        store_u64(head + 16, size);
+        head[24] = calls->options.save != NULL;
+        state_read(&checkpoint.state, head + CHECKPOINT_HEAD_SIZE, size);
+        if (rpc_checkpoint(&calls->rpc, &checkpoint.bytes) && station->failure == NULL)
+            long_step(&checkpoint, &writing);
     }
-    calls->checkpoint_size = state.bytes.size;
+    calls->checkpoint_size = checkpoint.bytes.size;
     calls->appended_size = 0;
-    buffer_free(&state.bytes);
-    return error;
+    state_free(&checkpoint.state);
+    buffer_free(&checkpoint.bytes);
+    return checkpoint.error;
 }
 
 void calls_sync(struct lockstep_calls *calls)
@@ -63,7 +95,7 @@ void calls_sync(struct lockstep_calls *calls)
     journal_seal(&calls->frame);
     bool long_enough = calls->appended_size >= calls->options.checkpoint_bytes &&
                        calls->appended_size >= calls->checkpoint_size;
-    int error = long_enough ? write_checkpoint(calls)
+    int error = long_enough ? write_checkpoint(calls, true)
                             : station->door.journals->write(calls->file, buffer_span(&calls->frame), false);
     buffer_clear(&calls->frame);
     if (error == ERROR_NO_MEMORY)
@@ -130,7 +162,7 @@ static int open_journal(struct lockstep_calls *calls, struct text *why)
     if (error == OK && bytes.size > 0)
         error = read_journal(calls, buffer_span(&bytes), why);
     buffer_free(&bytes);
-    if (error != OK || (error = write_checkpoint(calls)) == OK)
+    if (error != OK || (error = write_checkpoint(calls, false)) == OK)
         return error;
     refuse_data(calls, error, why, "takes no checkpoint: ");
     return refuse(error, why, error_text(error));

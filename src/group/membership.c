@@ -29,28 +29,92 @@ static size_t list_changes(const struct lockstep_station *station, uint32_t set,
     return count;
 }
 
-static void tell(struct lockstep_group *own, struct change change, bool last)
+/* The data of a task that tells a view. */
+struct told_view {
+    struct lockstep_view view;
+    struct mark mark;
+    uint32_t token;                /* the watch's */
+    struct lockstep_member list[]; /* the members, then those who are gone */
+};
+
+static bool begin_view(struct task *task)
 {
+    const struct told_view *told = task_data(task);
+    struct lockstep_station *station = task->station;
+    struct lockstep_group *own = task->own;
+    own->called_mark = told->mark;
+    own->doubts_waiting -= told->view.in_doubt != 0;
+    if (told->view.last)
+        own->group->ending = false;
+    station->callbacks++;
+    if (told->token != 0)
+        station->watch->shown(station->watch->context, own, told->token);
+    return true;
+}
+
+static void call_view(struct task *task)
+{
+    const struct told_view *told = task_data(task);
+    if (task->own->options.view != NULL)
+        task->own->options.view(task->own->options.context, &told->view);
+}
+
+static void end_view(struct task *task)
+{
+    const struct told_view *told = task_data(task);
+    if (told->view.last)
+        heap_free(task->station->heap, task->own);
+}
+
+enum telling { TELL_PLAIN, TELL_WITH_TRANSFER, TELL_LAST };
+
+static void tell(struct lockstep_group *own, struct change change, enum telling telling)
+{
+    static const struct task_kind view_task = {begin_view, call_view, end_view};
     struct lockstep_station *station = own->station;
     const struct group *group = own->group;
-    struct lockstep_member members[LOCKSTEP_STATIONS_MAX], gone[LOCKSTEP_STATIONS_MAX];
-    struct lockstep_view view = {
+    size_t count = (size_t)__builtin_popcount(group->members), gone_count = (size_t)__builtin_popcount(change.gone);
+    struct task *task = task_make(station, own, &view_task,
+                                  sizeof(struct told_view) + (count + gone_count) * sizeof(struct lockstep_member));
+    if (task == NULL)
+        return;
+    struct told_view *told = task_data(task);
+    struct lockstep_member *members = told->list, *gone = told->list + count;
+    told->view = (struct lockstep_view){
         .group = own,
-        .number = last ? station->view + group->ahead : group->number,
+        .number = telling == TELL_LAST ? station->view + group->ahead : group->number,
         .members = members,
         .member_count = list_changes(station, group->members, LOCKSTEP_STAYED, change.joined, LOCKSTEP_JOINED, members),
         .gone = gone,
         .gone_count = list_changes(station, change.gone, LOCKSTEP_FAILED, change.left, LOCKSTEP_LEFT, gone),
         .primary = group->primary,
         .in_doubt = own->in_doubt,
-        .last = last,
+        .last = telling == TELL_LAST,
     };
+    told->mark = own->mark;
+    own->doubts_waiting += own->in_doubt;
     own->in_doubt = false;
-    station->callbacks++;
-    if (station->watch != NULL)
-        station->watch->viewed(station->watch->context, &view);
-    if (own->options.view != NULL)
-        own->options.view(own->options.context, &view);
+    told->token = station->watch != NULL ? station->watch->viewed(station->watch->context, &told->view) : 0;
+    if (own->options.view != NULL && (own->durable || telling == TELL_WITH_TRANSFER))
+        task->slow = SLOW_VIEW;
+    backlog_add(task);
+}
+
+static void call_wait(struct task *task)
+{
+    task->station->callbacks++;
+    task->own->options.wait(task->own->options.context, task_data(task), task->size / sizeof(uint32_t));
+}
+
+static void tell_awaited(struct lockstep_group *own, uint32_t awaited)
+{
+    static const struct task_kind wait_task = {.end = call_wait};
+    struct task *task = task_make(own->station, own, &wait_task,
+                                  (size_t)__builtin_popcount(awaited) * sizeof(uint32_t));
+    if (task == NULL)
+        return;
+    station_ids(own->station, awaited, task_data(task));
+    backlog_add(task);
 }
 
 /* For who is not current, all members of its former view have failed, and all of this one join. */
@@ -68,7 +132,7 @@ static void say_leave(struct lockstep_group *own)
     own->station->cut_wanted = true;
 }
 
-void membership_enter(struct lockstep_group *own, struct change change)
+void membership_enter(struct lockstep_group *own, struct change change, bool with_transfer)
 {
     const struct group *group = own->group;
     own->begun = own->current = true;
@@ -79,7 +143,7 @@ void membership_enter(struct lockstep_group *own, struct change change)
     multicast_send_early(own);
     if (own->leaving == LEAVE_WANTED)
         say_leave(own);
-    tell(own, change, false);
+    tell(own, change, with_transfer ? TELL_WITH_TRANSFER : TELL_PLAIN);
 }
 
 void membership_view(struct lockstep_group *own, uint32_t awaited)
@@ -91,7 +155,8 @@ void membership_view(struct lockstep_group *own, uint32_t awaited)
         struct change change = change_since_told(own);
         if (!listens(own) && group->transfer.donor == station->self)
             transfer_begin(own, change);
-        membership_enter(own, change);
+        else
+            membership_enter(own, change, false);
         return;
     }
     if (own->current) {
@@ -99,11 +164,8 @@ void membership_view(struct lockstep_group *own, uint32_t awaited)
         own->in_doubt = true;
         station->some_gave_way = !station_breaks(station, STATION_DOUBTFUL_SENT);
     }
-    if (awaited != 0 && own->options.wait != NULL) {
-        uint32_t ids[LOCKSTEP_STATIONS_MAX], count = station_ids(station, awaited, ids);
-        station->callbacks++;
-        own->options.wait(own->options.context, ids, count);
-    }
+    if (awaited != 0 && own->options.wait != NULL)
+        tell_awaited(own, awaited);
 }
 
 void membership_left_out(struct lockstep_group *own)
@@ -122,9 +184,9 @@ void membership_end(struct lockstep_group *own)
     change.left |= station->self;
     transfer_end(own);
     own->group->own = NULL;
+    own->group->ending = true;
     station->own_count--;
-    tell(own, change, true);
-    heap_free(station->heap, own);
+    tell(own, change, TELL_LAST);
 }
 
 /* ---- joining and leaving ---- */
@@ -163,6 +225,7 @@ static void take_mark(struct lockstep_group *own, const struct lockstep_mark *ma
     if (mark->member_count == 0)
         own->mark.members = UINT32_MAX >> (LOCKSTEP_STATIONS_MAX - spec->member_count);
     own->told = mark->view != 0 ? own->mark.members : 0;
+    own->called_mark = own->mark;
 }
 
 static bool makes_sense(const struct lockstep_group_options *options)
@@ -182,6 +245,8 @@ static int join(struct lockstep_station *station, struct span name, const struct
     if (name.size > LOCKSTEP_GROUP_NAME_BYTES_MAX || station->own_count == LOCKSTEP_GROUPS_MAX)
         return LOCKSTEP_ERROR_TOO_LARGE;
     struct group *group = table_obtain(&station->table, name);
+    if (group != NULL && group->ending)
+        return LOCKSTEP_ERROR_BUSY;
     if (group != NULL && group->own != NULL)
         return group->own->leaving == STAYING ? LOCKSTEP_ERROR_INVALID : LOCKSTEP_ERROR_BUSY;
     struct lockstep_group *own = group != NULL ? heap_alloc(station->heap, sizeof *own) : NULL;
@@ -189,13 +254,12 @@ static int join(struct lockstep_station *station, struct span name, const struct
         station_out_of_memory(station);
         return LOCKSTEP_ERROR_CLOSED;
     }
-    *own = (struct lockstep_group){.station = station, .group = group, .state.station = station};
+    *own = (struct lockstep_group){.station = station, .group = group, .saved.station = station};
     memcpy(&own->options, options, options->size < sizeof *options ? options->size : sizeof *options);
     if (options->mark != NULL)
         take_mark(own, options->mark);
     buffer_init(&own->early, station->heap);
-    buffer_init(&own->held, station->heap);
-    buffer_init(&own->state.bytes, station->heap);
+    buffer_init(&own->received, station->heap);
     group->own = own;
     station->own_count++;
     membership_announce(own);
@@ -234,9 +298,9 @@ void lockstep_group_mark(struct lockstep_group *group, struct lockstep_mark *out
 {
     station_enter(group->station);
     memset(out, 0, sizeof *out);
-    out->view = group->mark.view;
-    out->position = group->mark.position;
-    out->member_count = station_ids(group->station, group->mark.members, out->members);
+    out->view = group->called_mark.view;
+    out->position = group->called_mark.position;
+    out->member_count = station_ids(group->station, group->called_mark.members, out->members);
     station_exit(group->station);
 }
 

@@ -4,12 +4,17 @@
  * together, since it may be in the group by the time that the last one comes. */
 #include "group/station_internal.h"
 
-/* A message that waits in a buffer, before its bytes. */
+/* A message that waits for the group's first view, before its bytes. */
 struct parked {
-    uint64_t number; /* held */
-    uint32_t place;  /* held: its sender */
-    uint32_t manner; /* early */
+    uint32_t manner;
     size_t size;
+};
+
+/* The data of a task that delivers a message. */
+struct arrived {
+    uint64_t number;
+    struct lockstep_member sender;
+    uint8_t bytes[];
 };
 
 enum { PIECES_KEPT_BYTES_MAX = 2 << 20 }; /* of memory, for the next large message of the same sender */
@@ -91,6 +96,7 @@ static void enqueue(struct lockstep_group *own, unsigned manner, const struct lo
 {
     struct lockstep_station *station = own->station;
     struct outgoing word = {.op = WORD_MESSAGE, .manner = (uint8_t)manner, .name = own->group->name};
+    word.flags = manner_has(manner, MANNER_SAFE) ? WORD_IS_SAFE : 0;
     struct reader reader = {parts, 0};
     size_t before = outbox_bytes(&station->outbox);
     if (size <= outbox_data_max(&station->outbox, &word))
@@ -114,14 +120,23 @@ void multicast_send_early(struct lockstep_group *own)
     buffer_free(&own->early);
 }
 
-/* While a state is under way each member sends one queue's worth at most, which bounds what the needy hold back. */
+/* The needy hold back what is sent while a state is under way. All members together may send as much as a backlog
+ * takes, and as much again as has come of the state: so a large state leaves them more. */
+static size_t transfer_allowance(const struct lockstep_group *own)
+{
+    const struct group *group = own->group;
+    return (own->station->backlog.bytes_max + group->transfer.bytes) /
+           (size_t)__builtin_popcount(group->members | own->station->self);
+}
+
+/* A multicast from before a view with `in_doubt` must never be delivered behind it. */
 static bool has_room(const struct lockstep_group *own)
 {
     const struct lockstep_station *station = own->station;
     if (!own->begun)
         return station->early_bytes < station->queue_bytes_max;
-    return own->current && outbox_bytes(&station->outbox) < station->queue_bytes_max &&
-           (own->group->transfer.donor == 0 || own->sent_meanwhile < station->queue_bytes_max);
+    return own->current && own->doubts_waiting == 0 && outbox_bytes(&station->outbox) < station->queue_bytes_max &&
+           (own->group->transfer.donor == 0 || own->sent_meanwhile < transfer_allowance(own));
 }
 
 static int multicast(struct lockstep_group *own, unsigned manner, const struct lockstep_part *parts, size_t count,
@@ -210,24 +225,64 @@ void multicast_take_back(struct lockstep_station *station)
 
 /* ---- in ---- */
 
-static void hand_up(struct lockstep_group *own, uint32_t place, uint64_t number, struct lockstep_part bytes)
+static struct lockstep_message message_of(struct lockstep_group *own, struct lockstep_member sender, struct span data)
 {
-    struct lockstep_station *station = own->station;
-    struct lockstep_message message = {
-        .group = own,
-        .sender = station_member(station, place),
-        .own = set_of(place) == station->self,
-        .data = bytes.data,
-        .size = bytes.size,
-    };
-    own->mark.position++;
-    station->callbacks++;
+    return (struct lockstep_message){.group = own,
+                                     .sender = sender,
+                                     .own = sender.id == own->station->spec.self,
+                                     .data = data.data,
+                                     .size = data.size};
+}
+
+static struct lockstep_message message_in(struct task *task)
+{
+    const struct arrived *arrived = task_data(task);
+    return message_of(task->own, arrived->sender, span_of(arrived->bytes, task->size - sizeof *arrived));
+}
+
+/* From here on the message is part of the member's state, even if the program gets it later. */
+static void take_in(const struct lockstep_message *message, uint64_t number)
+{
+    const struct lockstep_station *station = message->group->station;
+    message->group->mark.position++;
     if (station->watch != NULL)
-        station->watch->delivered(station->watch->context, &message, number);
+        station->watch->delivered(station->watch->context, message, number);
+}
+
+static void hand_up(const struct lockstep_message *message)
+{
+    struct lockstep_group *own = message->group;
+    struct lockstep_station *station = own->station;
+    own->called_mark.position++;
+    station->callbacks++;
     if (own->options.deliver != NULL)
-        own->options.deliver(own->options.context, &message);
+        own->options.deliver(own->options.context, message);
     if (station->door.delivered != NULL)
         station->door.delivered(station->door.context);
+}
+
+static void hand_up_late(struct task *task)
+{
+    struct lockstep_message message = message_in(task);
+    hand_up(&message);
+}
+
+static void keep_for_later(const struct lockstep_message *message, uint64_t number)
+{
+    static const struct task_kind message_task = {.end = hand_up_late};
+    struct lockstep_group *own = message->group;
+    struct task *task = task_make(own->station, own, &message_task, sizeof(struct arrived) + message->size);
+    if (task == NULL)
+        return;
+    struct arrived *arrived = task_data(task);
+    arrived->number = number;
+    arrived->sender = message->sender;
+    if (message->size > 0)
+        memcpy(arrived->bytes, message->data, message->size);
+    if (own->current)
+        backlog_add(task);
+    else
+        tasks_append(&own->held, task);
 }
 
 static void arrive(struct lockstep_station *station, uint32_t place, uint64_t number, struct span name,
@@ -239,24 +294,31 @@ static void arrive(struct lockstep_station *station, uint32_t place, uint64_t nu
         return;
     if ((group->leavers & set_of(place)) != 0 && station_breaks(station, STATION_LEAVES_AT_ONCE))
         return;
-    struct lockstep_part bytes = {data.data, data.size};
-    if (group->own->current)
-        hand_up(group->own, place, number, bytes);
-    else if (group->transfer.donor != 0 && !station_breaks(station, STATION_NOTHING_HELD_BACK))
-        park(station, &group->own->held, (struct parked){.number = number, .place = place, .size = data.size}, &bytes);
+    struct lockstep_group *own = group->own;
+    struct lockstep_message message = message_of(own, station_member(station, place), data);
+    if (own->current)
+        take_in(&message, number);
+    if (own->current && backlog_is_empty(&station->backlog))
+        hand_up(&message);
+    else if (own->current || (group->transfer.donor != 0 && !station_breaks(station, STATION_NOTHING_HELD_BACK)))
+        keep_for_later(&message, number);
 }
 
+/* They go behind the task that restores the state. They are not counted as owed, so the program gets them over many
+ * turns. */
 void multicast_deliver_held(struct lockstep_group *own)
 {
-    struct span rest = buffer_span(&own->held);
-    struct parked head;
-    struct lockstep_part message;
-    while (unpark(&rest, &head, &message))
-        hand_up(own, head.place, head.number, message);
+    for (struct task *task; (task = tasks_take(&own->held)) != NULL;) {
+        struct lockstep_message message = message_in(task);
+        take_in(&message, ((struct arrived *)task_data(task))->number);
+        tasks_append(&own->station->backlog.waiting, task);
+    }
 }
 
 bool multicast_hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word)
 {
+    if (word->safe)
+        keepers_hear_safe(station, word->name);
     if (word->kind == WORD_MESSAGE) {
         arrive(station, place, number, word->name, word->data);
         return true;

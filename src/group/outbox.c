@@ -57,7 +57,7 @@ uint8_t *outbox_add(struct outbox *outbox, const struct outgoing *command, size_
         outbox->last.first_number = outbox->next_number;
         store_u32(buffer_grow(out, ENTRY_HEAD_SIZE + BUNDLE_HEADER_SIZE) + 4, command->manner);
     }
-    size_t start = command_begin(out, command->op, 0, ARGUMENT_COUNT);
+    size_t start = command_begin(out, command->op, command->flags, ARGUMENT_COUNT);
     command_argument(out, command->name);
     command_argument(out, command->fields);
     uint8_t *data = buffer_grow(out, ARGUMENT_HEADER_SIZE + data_size);

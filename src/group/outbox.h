@@ -13,6 +13,7 @@ struct outgoing {
     uint16_t op;
     uint8_t manner;
     struct span name, fields;
+    uint16_t flags;
 };
 
 struct outbox {

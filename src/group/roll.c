@@ -3,7 +3,8 @@
  * All of it is a function of the stream, so the stations of a circle decide alike without another message. Whose state
  * counts: that of the members who have it; in a merge, that of the circle that leads, or else of the latest view; and
  * when nobody has it, the claim with the latest mark. A durable one must wait for the members of its view, since one of
- * them may have seen a later one: Skeen, "Determining the last process to fail" (TOCS 1985). */
+ * them may have seen a later one: Skeen, "Determining the last process to fail" (TOCS 1985). One that is in
+ * memory must wait for the group's keepers (keepers.c). */
 #include "group/station_internal.h"
 
 enum occasion {
@@ -45,13 +46,18 @@ static uint32_t prevailing(const struct lockstep_station *station, const struct 
 }
 
 /* Makes the latest claimant a holder; or returns who must come first. */
-static uint32_t rebuild(const struct lockstep_station *station, struct group *group)
+static uint32_t rebuild(struct lockstep_station *station, struct group *group)
 {
     uint32_t place = latest(group, group->needy);
     const struct word_join *claim = &group->claims[place];
     uint32_t awaited = claim->members & ~group->members;
     if (claim->durable != 0 && awaited != 0 && !station_breaks(station, STATION_NOBODY_AWAITED))
         return awaited;
+    if (claim->durable == 0 && (awaited = group->keepers & ~station->present) != 0) {
+        station->keepers.awaited |= group->own != NULL ? awaited : 0;
+        return awaited;
+    }
+    group->keepers = 0;
     group->holders = set_of(place);
     group->needy &= ~group->holders;
     return 0;
@@ -87,15 +93,17 @@ static void make_view(struct lockstep_station *station, struct group *group, enu
 
 static void settle(struct lockstep_station *station, struct group *group, enum occasion occasion)
 {
-    uint32_t before = group->members;
+    uint32_t before = group->members, keepers_before = group->keepers;
+    keepers_note(station, group);
     group->wanted &= station->present;
     group->members = group->wanted & (occasion == OCCASION_APART ? before : UINT32_MAX);
     group->holders = occasion == OCCASION_MERGED ? prevailing(station, group) : group->holders & group->members;
     group->needy = group->members & ~group->holders & ~with_standing(group, STANDING_LISTENS);
+    keepers_settle(station, group, occasion == OCCASION_MERGED);
     if (occasion != OCCASION_APART)
         group->ahead = most_ahead(group, occasion == OCCASION_PLAIN && before != 0 ? group->ahead : 0);
     if (group->members != before || group->primary != station->primary ||
-        (occasion == OCCASION_MERGED && group->needy != 0))
+        ((occasion == OCCASION_MERGED || group->keepers != keepers_before) && group->needy != 0))
         make_view(station, group, occasion);
     if (group->own != NULL && group->own->leaving == LEAVE_HEARD)
         membership_end(group->own);
@@ -121,6 +129,7 @@ static void begin_epoch(struct lockstep_station *station, uint32_t same_past)
     station->some_gave_way = maybe_bypassed;
     station->epoch = station->view;
     station->told = 0;
+    station->keepers.ended_heard = 0;
     if (station->circle == 0)
         outbox_clear(&station->outbox);
     for (uint32_t place = 0; place < station->spec.member_count; place++)
@@ -130,6 +139,7 @@ static void begin_epoch(struct lockstep_station *station, uint32_t same_past)
         struct group *group = station->table.groups[i];
         group->wanted &= station->circle & ~(maybe_bypassed ? durable_in(group) : 0);
         group->transfer.donor = 0;
+        group->heard = (struct word_kept){0};
         if (group->own == NULL)
             continue;
         transfer_end(group->own);
@@ -143,8 +153,11 @@ static void announce(struct lockstep_station *station)
     for (uint32_t i = 0; i < station->table.count; i++)
         if (station->table.groups[i]->own != NULL)
             membership_announce(station->table.groups[i]->own);
+    keepers_announce(station);
     struct word_told told = {station->epoch, station->circle, station->tag, station->leads};
-    station_say(station, WORD_TOLD, span_of(NULL, 0), &told);
+    uint8_t known[8];
+    store_u64(known, station->keepers.known);
+    station_say_with(station, WORD_TOLD, span_of(NULL, 0), &told, span_of(known, sizeof known));
 }
 
 /* Takes over the view's members. Returns those who have the own past; nobody, if it has none. */
@@ -188,6 +201,7 @@ void roll_view(struct lockstep_station *station, const struct effect_view *view)
     }
     station->primary = station->majority && (occasion != OCCASION_APART || (station->primary && station->leads));
 
+    keepers_view(station, occasion == OCCASION_MERGED);
     struct table *table = &station->table;
     if (mixed || occasion == OCCASION_MERGED || station->present != present)
         for (uint32_t i = 0; i < table->count; i++)
@@ -197,16 +211,20 @@ void roll_view(struct lockstep_station *station, const struct effect_view *view)
     if (station->some_gave_way)
         multicast_take_back(station);
     station->some_gave_way = false;
+    station->keepers.ended_heard = 0;
     if (mixed)
         announce(station);
     table_sweep(table);
 }
 
-static void hear_told(struct lockstep_station *station, uint32_t place, const struct word_told *told)
+static void hear_told(struct lockstep_station *station, uint32_t place, const struct word *word)
 {
+    const struct word_told *told = &word->fields.told;
     if (station->epoch == 0 || told->epoch != station->epoch)
         return;
     station->peers[place].told = *told;
+    station->peers[place].knows_keepers = word->data.size >= 8;
+    station->peers[place].known = word->data.size >= 8 ? load_u64(word->data.data) : 0;
     station->told |= set_of(place);
     /* One asks for the view. Should that one fail, a view comes anyway. */
     if ((station->present & ~station->told) == 0 && set_of(set_first(station->present)) == station->self)
@@ -216,7 +234,7 @@ static void hear_told(struct lockstep_station *station, uint32_t place, const st
 bool roll_hear(struct lockstep_station *station, uint32_t place, const struct word *word)
 {
     if (word->kind == WORD_TOLD) {
-        hear_told(station, place, &word->fields.told);
+        hear_told(station, place, word);
         return true;
     }
     const struct word_join *claim = &word->fields.join;

@@ -32,21 +32,39 @@ void station_wake(struct lockstep_station *station)
         station->door.wake(station->door.context);
 }
 
+void station_fail(struct lockstep_station *station, const char *why)
+{
+    station->failure = why;
+}
+
 void station_out_of_memory(struct lockstep_station *station)
 {
-    station->failure = "the station has run out of memory; raise memory_bytes_max";
+    station_fail(station, "the station has run out of memory; raise memory_bytes_max");
+    station_wake(station);
+}
+
+void station_say_with(struct lockstep_station *station, enum word_kind kind, struct span name, const void *fields,
+                      struct span data)
+{
+    uint8_t encoded[MESSAGE_HEAD_SIZE_MAX];
+    struct outgoing word = {.op = kind < WORD_KEPT ? (uint16_t)kind : WORD_NOTHING,
+                            .flags = kind < WORD_KEPT ? 0 : (uint16_t)(kind << WORD_KIND_SHIFT),
+                            .manner = MANNER_FIFO,
+                            .name = name,
+                            .fields = word_encode(kind, fields, encoded)};
+    if (kind == WORD_LEAVE && station_breaks(station, STATION_LEAVES_AT_ONCE))
+        word.manner = MANNER_RELIABLE;
+    uint8_t *room = outbox_add(&station->outbox, &word, data.size);
+    if (room == NULL)
+        station_out_of_memory(station);
+    else if (data.size > 0)
+        memcpy(room, data.data, data.size);
     station_wake(station);
 }
 
 void station_say(struct lockstep_station *station, enum word_kind kind, struct span name, const void *fields)
 {
-    uint8_t encoded[MESSAGE_HEAD_SIZE_MAX];
-    struct outgoing word = {(uint16_t)kind, MANNER_FIFO, name, word_encode(kind, fields, encoded)};
-    if (kind == WORD_LEAVE && station_breaks(station, STATION_LEAVES_AT_ONCE))
-        word.manner = MANNER_RELIABLE;
-    if (outbox_add(&station->outbox, &word, 0) == NULL)
-        station_out_of_memory(station);
-    station_wake(station);
+    station_say_with(station, kind, name, fields, span_of(NULL, 0));
 }
 
 uint32_t station_ids(const struct lockstep_station *station, uint32_t set, uint32_t *out)
@@ -116,6 +134,16 @@ void station_repeat_beat(struct lockstep_station *station)
     station->counts.datagrams_sent += count;
 }
 
+/* It is a datagram for calls, to a group of calls that nobody has. */
+void station_probe(struct lockstep_station *station, uint32_t node)
+{
+    uint8_t sealed[HEADER_SIZE];
+    station_seal(station, CALLS_SLOT, 0, 0, span_of(NULL, 0), span_of(NULL, 0), sealed);
+    station->door.send(station->door.context, &node, 1,
+                       (struct span[STATION_DATAGRAM_PARTS]){span_of(sealed, sizeof sealed)});
+    station->counts.datagrams_sent++;
+}
+
 static void arm(struct lockstep_station *station, const struct effect_arm *timer)
 {
     for (uint32_t i = 0; i < station->timer_count; i++) {
@@ -142,6 +170,9 @@ static bool hear(struct lockstep_station *station, uint32_t place, uint64_t numb
     case WORD_LEAVE:
     case WORD_TOLD:
         return roll_hear(station, place, word);
+    case WORD_KEPT:
+    case WORD_ENDED:
+        return keepers_hear(station, word);
     case WORD_NOTHING:
     case WORD_KINDS:
         break;
@@ -232,10 +263,36 @@ static uint64_t *refusal(struct lockstep_station *station, struct span datagram,
     return NULL;
 }
 
+/* Calls run procedures of the program, so their inputs wait in the backlog while that is away. */
+static void receive_call_late(struct task *task)
+{
+    const struct header *header = task_data(task);
+    if (!calls_receive(task->station, header, task->bytes + sizeof *header))
+        task->station->counts.refused_damaged++;
+}
+
+static bool receive_call(struct lockstep_station *station, const struct header *header, const uint8_t *body)
+{
+    static const struct task_kind late_call = {.end = receive_call_late};
+    if (station->backlog.slow == NULL)
+        return calls_receive(station, header, body);
+    if (backlog_is_full(&station->backlog))
+        return true; /* it is lost, as any datagram may be */
+    struct task *task = task_make(station, NULL, &late_call, sizeof *header + header->length);
+    if (task != NULL) {
+        memcpy(task->bytes, header, sizeof *header);
+        memcpy(task->bytes + sizeof *header, body, header->length);
+        backlog_add(task);
+    }
+    return true;
+}
+
 static bool step_message(struct lockstep_station *station, const struct header *header, const uint8_t *body)
 {
     if (header->slot == CALLS_SLOT)
-        return calls_receive(station, header, body);
+        return receive_call(station, header, body);
+    if (backlog_is_full(&station->backlog) && synchrony_can_do_without(station->member, header->slot, header->type))
+        return true;
     _Alignas(max_align_t) uint8_t decoded[MESSAGE_STRUCT_SIZE_MAX];
     const struct message_type *type = protocol_message(&station->protocol, header->slot, header->type);
     if (type == NULL || !message_decode(type, span_of(body, header->length), decoded))
@@ -269,6 +326,11 @@ void station_begin(struct lockstep_station *station, uint64_t incarnation, uint6
     step(station, &(struct event){.kind = EVENT_START, .start = {.kind = START_FIRST, .incarnation = incarnation}});
 }
 
+static void renew_calls(struct task *task)
+{
+    calls_renew(task->station);
+}
+
 /* The new member's first view has no past, which empties the outbox and joins the groups again. */
 void station_renew(struct lockstep_station *station, uint64_t incarnation, int64_t now_ns)
 {
@@ -277,7 +339,10 @@ void station_renew(struct lockstep_station *station, uint64_t incarnation, int64
     buffer_clear(&station->echoes);
     buffer_clear(&station->beat);
     station_begin(station, incarnation, incarnation, now_ns);
-    calls_renew(station);
+    static const struct task_kind renewal = {.end = renew_calls};
+    struct task *task = task_make(station, NULL, &renewal, 0);
+    if (task != NULL)
+        backlog_add(task);
 }
 
 uint32_t station_receive(struct lockstep_station *station, struct span datagram, int64_t now_ns)
@@ -294,6 +359,8 @@ uint32_t station_receive(struct lockstep_station *station, struct span datagram,
         return 0;
     }
     station->counts.datagrams_received++;
+    if (station->keepers.ended != 0)
+        station->keepers.ended &= ~set_of((uint32_t)spec_member_place(&station->spec, header.sender));
     return header.sender;
 }
 
@@ -366,7 +433,7 @@ static bool has_work(struct lockstep_station *station)
 {
     struct event_request request;
     return station->again || station->cut_wanted || station->echoes.size > 0 || can_hand_in(station, &request) ||
-           transfer_is_due(station);
+           transfer_is_due(station) || (station->backlog.slow == NULL && !backlog_is_empty(&station->backlog));
 }
 
 int64_t station_turn(struct lockstep_station *station, int64_t now_ns)
@@ -375,11 +442,15 @@ int64_t station_turn(struct lockstep_station *station, int64_t now_ns)
     station->again = false;
     hear_echoes(station);
     fire_timers(station);
+    keepers_turn(station);
     transfer_donate(station);
     hand_in(station);
     step(station, &(struct event){.kind = EVENT_TURN});
-    multicast_offer_room(station);
-    int64_t next_ns = calls_turn(station);
+    backlog_turn(station);
+    bool away = station->backlog.slow != NULL;
+    if (!away)
+        multicast_offer_room(station);
+    int64_t next_ns = away ? INT64_MAX : calls_turn(station);
     if (station->failure != NULL)
         return INT64_MAX;
     station->turn_due = false;

@@ -41,6 +41,10 @@ struct station_options {
     uint32_t ablations; /* for tests: enum station_ablation (group/station_internal.h) */
 };
 
+/* The callbacks that may take longer than the timeout. A view is among them if it belongs to a transfer, or if its
+ * program writes the state to disk in it. A checkpoint of calls is slow too, and must end before slow_call returns. */
+enum slow_call { SLOW_NONE, SLOW_SAVE, SLOW_RESTORE, SLOW_VIEW, SLOW_CHECKPOINT };
+
 /* What a station needs of its host. All but `send` may be NULL. */
 struct station_door {
     void *context;
@@ -57,6 +61,13 @@ struct station_door {
     /* After each message that the program was given. One input may bring thousands, and no timer fires among them. */
     void (*delivered)(void *context);
     const struct journal_door *journals; /* for calls that have a directory */
+    /* Within station_turn: a slow callback is due. The host calls station_slow_call_run and then _end, now or later.
+     * Until the second it goes on giving the station datagrams and turns, from another thread if need be, and those
+     * call nothing of the program. NULL: the callback is called like any other. */
+    void (*slow_call)(void *context, enum slow_call which);
+    /* Around what lockstep_state_write does to the station: keeps that other thread out. */
+    void (*hold)(void *context);
+    void (*release)(void *context);
 };
 
 /* OK and a station that lives on the heap, and ends with it. ERROR_INVALID or ERROR_NO_MEMORY, and a sentence in `why`
@@ -80,6 +91,18 @@ uint32_t station_receive(struct lockstep_station *station, struct span datagram,
 /* That node's process is certainly gone, as when its port refuses connections: no timeout is waited for. */
 void station_peer_lost(struct lockstep_station *station, uint32_t node, int64_t now_ns);
 
+/* No process of that node runs, since it has said goodbye or its port is closed. So its states are gone, and no group
+ * waits for them. A connection that has ended does not prove that. */
+void station_peer_ended(struct lockstep_station *station, uint32_t node);
+
+/* The absent stations, one bit for each place, for which a group of this station waits since they may have its state.
+ */
+uint32_t station_awaited(const struct lockstep_station *station);
+
+/* For station_door.slow_call. The first needs no lock. After the second a turn is due. */
+void station_slow_call_run(struct lockstep_station *station);
+void station_slow_call_end(struct lockstep_station *station);
+
 /* The incarnation was not above all former ones after all, so nobody listens. The station goes on under this one, as
  * one that was left out. Not within a callback. */
 void station_renew(struct lockstep_station *station, uint64_t incarnation, int64_t now_ns);
@@ -92,6 +115,9 @@ void station_repeat_beat(struct lockstep_station *station);
 
 /* How often the program was called back so far. */
 uint64_t station_callbacks(const struct lockstep_station *station);
+
+/* Stops the station for good. The reason is borrowed. */
+void station_fail(struct lockstep_station *station, const char *why);
 
 /* NULL; or why the station has stopped for good, after which it does nothing. */
 const char *station_failure(const struct lockstep_station *station);

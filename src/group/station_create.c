@@ -12,6 +12,8 @@ enum {
     QUEUE_BYTES_DEFAULT = 1 << 20,
     HEARTBEATS_A_TIMEOUT = 10,
     TIMEOUT_MS_DEFAULT = 1000,
+    BACKLOG_QUEUES = 256,        /* times queue_bytes_max may wait for a program that saves or restores, */
+    BACKLOG_PARTS_OF_MEMORY = 8, /* but at most one such part of the station's memory */
 };
 
 _Static_assert(LOCKSTEP_STATIONS_MAX == SYNCHRONY_MEMBERS_MAX, "a station for each member");
@@ -120,6 +122,10 @@ int station_create(struct heap *heap, const struct station_options *given, const
         .datagram_bytes_max = options.datagram_bytes_max,
     };
     specify(station, &options);
+    size_t share = heap_size(heap) / BACKLOG_PARTS_OF_MEMORY;
+    station->backlog.bytes_max = options.queue_bytes_max < share / BACKLOG_QUEUES
+                                     ? BACKLOG_QUEUES * options.queue_bytes_max
+                                     : share;
     if (!make_room_for_member(station))
         return ERROR_NO_MEMORY;
     buffer_init(&station->echoes, heap);

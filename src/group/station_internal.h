@@ -2,9 +2,11 @@
  *
  *   station.c     hosts the member of the heavy group: datagrams, timers, turns; station_create.c makes it
  *   roll.c        who is in which light group, and who has its state: the same at all stations
+ *   keepers.c     who may still have a group's state when none of its members has it
  *   membership.c  the program's part in a group: join, leave, and the views that it is told
  *   multicast.c   its messages, out and in
  *   transfer.c    its state, out and in
+ *   backlog.c     callbacks that wait behind a slow one
  *   calls*.c      calls to procedures, which go past all that (calls_internal.h)
  *
  * Light groups over one heavy group follow Glade, Birman, Cooper and van Renesse, "Light-weight process groups in the
@@ -20,6 +22,7 @@
 
 #include "contract/header.h"
 #include "contract/protocol.h"
+#include "group/backlog.h"
 #include "group/outbox.h"
 #include "group/station.h"
 #include "group/table.h"
@@ -33,8 +36,11 @@ enum station_ablation {
     STATION_DOUBTFUL_SENT = 1 << 4,      /* what a member had queued before its part gave way is sent */
     STATION_PIECES_UNORDERED = 1 << 5,   /* the pieces of a message travel in its own manner */
     STATION_LEAVES_AT_ONCE = 1 << 6,     /* a member's messages count no more once its LEAVE has come, in any order */
-    STATION_MINORITY_TRUSTED = 1 << 7, /* a durable state in memory counts as the latest after a majority has restarted
-                                        */
+    STATION_MINORITY_TRUSTED = 1 << 7,  /* a durable state in memory counts as the latest after a majority has restarted
+                                         */
+    STATION_KEEPERS_FORGOTTEN = 1 << 8, /* a group goes on from an old state while the latest is only out of reach */
+    STATION_SAVE_BLOCKS = 1 << 9,       /* the simulated host lets a station stand still during `save` */
+    STATION_RESTORE_BLOCKS = 1 << 10,   /* the same during `restore` */
 };
 
 /* What a view changed. */
@@ -43,11 +49,22 @@ struct change {
     uint32_t left; /* of those that are gone; the rest has failed */
 };
 
+/* What `save` wrote. It lies in chunks, so that it is never moved, and is freed as it is sent. */
 struct lockstep_state {
     struct lockstep_station *station;
-    struct buffer bytes;
+    struct state_chunk *first, *last;
+    size_t size; /* of all that was written */
+    size_t read; /* of the first chunk */
+    bool lost;   /* there was no memory for it */
 };
 
+/* As struct lockstep_mark. */
+struct mark {
+    uint64_t view, position;
+    uint32_t members;
+};
+
+/* All of this is as of the station's place in the stream, unless it says that it follows the program's callbacks. */
 struct lockstep_group {
     struct lockstep_station *station;
     struct group *group;
@@ -58,18 +75,19 @@ struct lockstep_group {
     bool current;  /* it is in the view that it had last, and gets its messages */
     bool in_doubt; /* its next view says so */
     uint32_t told; /* the members of that view */
-    struct {
-        uint64_t view, position;
-        uint32_t members;
-    } mark;
-    struct buffer early; /* multicasts from before the first view */
+    struct mark mark;
+    struct mark called_mark; /* follows the callbacks */
+    uint32_t doubts_waiting; /* views with `in_doubt` that the program has yet to get */
+    struct buffer early;     /* multicasts from before the first view */
 
     /* Of the transfer that is under way. */
-    struct lockstep_state state; /* a donor's, or as much as has come */
+    uint64_t transfers_ended;    /* tells the tasks of earlier ones from its own */
+    struct lockstep_state saved; /* a donor's */
     bool donating;               /* not all of it is queued */
     size_t donated;              /* bytes of it that are queued */
     struct change change;        /* a donor's */
-    struct buffer held;          /* messages that came before the state */
+    struct buffer received;      /* as much of the state as has come */
+    struct tasks held;           /* messages that came before the state */
     size_t sent_meanwhile;       /* own bytes, which the needy must hold */
 };
 
@@ -80,13 +98,30 @@ struct station_watch {
     void (*sent)(void *context, struct lockstep_group *own, uint64_t number, unsigned manner,
                  const struct lockstep_part *parts, size_t count);
     void (*delivered)(void *context, const struct lockstep_message *message, uint64_t number);
-    void (*viewed)(void *context, const struct lockstep_view *view);
+    /* What it returns is given to `shown`, right before the program gets that view, unless it is 0. */
+    uint32_t (*viewed)(void *context, const struct lockstep_view *view);
+    void (*shown)(void *context, struct lockstep_group *own, uint32_t token);
     void (*heavy)(void *context, struct lockstep_station *station, const struct effect_view *view);
 };
 
 struct peer {
     struct word_told told;
+    bool knows_keepers;   /* its TOLD had data, */
+    uint64_t known;       /* which is this */
     struct buffer pieces; /* of its large message, so far */
+};
+
+/* What keepers.c has beside the table. Of the sets, only `ended` and `said` differ between stations. */
+struct keepers {
+    bool used;            /* in the last merge all stations knew of keepers */
+    uint64_t known;       /* the last heavy view in which the own table was complete */
+    uint64_t best_known;  /* the highest of all stations in the last merge */
+    uint32_t absent;      /* keepers of any group that are not present; it may name more */
+    uint32_t awaited;     /* those for which a group of the own program waits */
+    uint32_t ended;       /* stations that the host has seen end, and that were not heard since */
+    uint32_t said;        /* those of which this station has said ENDED in this view */
+    uint32_t ended_heard; /* those of which anybody has */
+    int64_t probe_ns;
 };
 
 struct lockstep_station {
@@ -138,6 +173,9 @@ struct lockstep_station {
     uint64_t last_donated; /* number of the last piece of a state that was queued */
     bool some_gave_way;    /* in this view */
 
+    struct keepers keepers;
+    struct backlog backlog;
+
     struct lockstep_calls *calls; /* a list */
 };
 
@@ -172,6 +210,11 @@ void station_out_of_memory(struct lockstep_station *station);
 void station_wake(struct lockstep_station *station);
 /* Queues a word without data, behind all earlier ones. */
 void station_say(struct lockstep_station *station, enum word_kind kind, struct span name, const void *fields);
+/* The same with data. */
+void station_say_with(struct lockstep_station *station, enum word_kind kind, struct span name, const void *fields,
+                      struct span data);
+/* Sends that node a datagram that it will ignore. */
+void station_probe(struct lockstep_station *station, uint32_t node);
 /* Writes the ids of a set, ascending, and returns how many. */
 uint32_t station_ids(const struct lockstep_station *station, uint32_t set, uint32_t *out);
 
@@ -186,6 +229,20 @@ void roll_view(struct lockstep_station *station, const struct effect_view *view)
 /* JOIN, LEAVE or TOLD. Each function that hears a word returns false if that makes no sense. */
 bool roll_hear(struct lockstep_station *station, uint32_t place, const struct word *word);
 
+/* ---- keepers.c ---- */
+
+/* A heavy view has come, and no group is settled yet. `merged`: it ends an epoch. */
+void keepers_view(struct lockstep_station *station, bool merged);
+/* Before a group's members and holders are settled, and after. */
+void keepers_note(const struct lockstep_station *station, struct group *group);
+void keepers_settle(struct lockstep_station *station, struct group *group, bool merged);
+/* Says KEPT for the groups of which the others must know. */
+void keepers_announce(struct lockstep_station *station);
+/* KEPT or ENDED. */
+bool keepers_hear(struct lockstep_station *station, const struct word *word);
+void keepers_hear_safe(struct lockstep_station *station, struct span name);
+void keepers_turn(struct lockstep_station *station);
+
 /* ---- membership.c ---- */
 
 /* Says JOIN, unless it has said LEAVE. */
@@ -195,8 +252,8 @@ void membership_left_out(struct lockstep_group *own);
 /* The group has a new view, in which it waits for `awaited`. */
 void membership_view(struct lockstep_group *own, uint32_t awaited);
 /* Tells the program the group's view; from then on it gets the messages. */
-void membership_enter(struct lockstep_group *own, struct change change);
-/* Tells it the last one, and frees `own`. */
+void membership_enter(struct lockstep_group *own, struct change change, bool with_transfer);
+/* Tells it the last one, and then frees `own`. */
 void membership_end(struct lockstep_group *own);
 
 /* ---- multicast.c ---- */
@@ -222,8 +279,11 @@ void calls_renew(struct lockstep_station *station);
 
 /* ---- transfer.c ---- */
 
-/* Saves the state, to be sent from the next turn on. */
+/* Has the program save the state and get the group's view. The state is sent after that. */
 void transfer_begin(struct lockstep_group *own, struct change change);
+/* Takes the next `size` bytes out of a saved state, which has that many. */
+void state_read(struct lockstep_state *state, uint8_t *out, size_t size);
+void state_free(struct lockstep_state *state);
 /* Forgets the transfer, whatever its part in it was. */
 void transfer_end(struct lockstep_group *own);
 /* Queues the next pieces of states, if they are due. */

@@ -229,20 +229,85 @@ static void a_large_state_comes_while_others_send(void **unused)
     for (int round = 0; members[3].restored_size == 0; round++) {
         assert_in_range(round, 0, 5000);
         if (round == 100) { /* the donor fails */
-            assert_true(members[3].group->state.bytes.size > 0);
+            assert_true(members[3].group->received.size > 0);
             trio.seats[0].station = NULL;
         }
         for (uint32_t id = round < 100 ? 1 : 2; id <= 2; id++)
             cast_until_busy(id);
         trio_run(&trio, round < 100 ? 0 : 1);
         trio_round(&trio);
-        held = members[3].group->held.size > held ? members[3].group->held.size : held;
+        held = members[3].group->held.bytes > held ? members[3].group->held.bytes : held;
     }
     trio_run(&trio, 10);
     expect_told(3, "=2=3!1; ");
     assert_int_equal(members[3].restored_size, 20 * MIB + 4);
     assert_int_equal(members[3].crc, members[2].crc);
-    assert_in_range(held, 32 << 10, 2 * 2 * (66 << 10));
+    assert_in_range(held, MIB, station_of(3)->backlog.bytes_max + 20 * MIB);
+}
+
+static void stay_away(void *context, enum slow_call which)
+{
+    (void)context, (void)which;
+}
+
+static void a_restore_that_lasts_slows_the_senders_only_when_the_backlog_is_full(void **unused)
+{
+    (void)unused;
+    begin((struct station_options){.queue_bytes_max = 16 << 10}, 2);
+    struct lockstep_station *slow = station_of(3);
+    slow->door.slow_call = stay_away;
+    join(3, NULL);
+    trio_run(&trio, 10);
+    for (int round = 0; round < 3000; round++) {
+        cast_until_busy(2);
+        trio_run(&trio, 1);
+    }
+    assert_true(backlog_is_full(&slow->backlog));
+    assert_in_range(members[1].messages * 1024, slow->backlog.bytes_max / 2, 2 * slow->backlog.bytes_max);
+    assert_int_equal(members[3].messages, 0);
+    expect_told(1, "=1=2+3; ");
+    slow->door.slow_call = NULL;
+    station_slow_call_run(slow);
+    station_slow_call_end(slow);
+    trio_run(&trio, 500);
+    expect_told(3, "=1=2+3; ");
+    assert_int_equal(members[3].messages, members[1].messages);
+    assert_int_equal(members[3].crc, members[1].crc);
+}
+
+/* Station 1 is the only member. It delivers a message of that level and falls silent, and then station 2 joins. */
+static struct lockstep_station *lose_only_member(enum lockstep_level level)
+{
+    begin((struct station_options){0}, 1);
+    struct lockstep_station *silent = station_of(1);
+    assert_int_equal(lockstep_group_multicast(members[1].group, LOCKSTEP_AGREED, level, bytes, 100), LOCKSTEP_OK);
+    trio_run(&trio, 10);
+    crash(1);
+    join(2, NULL);
+    trio_run(&trio, 2000);
+    return silent;
+}
+
+static void a_group_with_safe_messages_waits_for_a_silent_member_that_has_its_state(void **unused)
+{
+    (void)unused;
+    lose_only_member(LOCKSTEP_RELIABLE);
+    expect_told(2, "+2; ");
+
+    trio.seats[0].station = lose_only_member(LOCKSTEP_SAFE);
+    expect_told(2, "?1; ");
+    trio_run(&trio, 2000);
+    assert_true(members[2].crc != 0 && members[2].crc == members[1].crc);
+
+    lose_only_member(LOCKSTEP_SAFE);
+    station_peer_ended(station_of(3), 1);
+    trio_run(&trio, 200);
+    expect_told(2, "?1; +2; ");
+
+    lose_only_member(LOCKSTEP_SAFE);
+    trio_start(&trio, 1);
+    trio_run(&trio, 500);
+    expect_told(2, "?1; +2; ");
 }
 
 /* Skeen 1985: the last process to fail has the most recent state, and the others cannot tell without it. */
@@ -415,6 +480,8 @@ int main(void)
         cmocka_unit_test(the_largest_message_passes_the_smallest_datagrams),
         cmocka_unit_test(a_full_queue_is_busy_until_there_is_room),
         cmocka_unit_test(a_large_state_comes_while_others_send),
+        cmocka_unit_test(a_restore_that_lasts_slows_the_senders_only_when_the_backlog_is_full),
+        cmocka_unit_test(a_group_with_safe_messages_waits_for_a_silent_member_that_has_its_state),
         cmocka_unit_test(after_all_were_down_the_last_to_fail_is_awaited),
         cmocka_unit_test(ten_thousand_groups_cost_no_more_than_one),
         cmocka_unit_test(groups_that_all_have_left_are_forgotten),

@@ -70,7 +70,12 @@ static inline struct lockstep_station *trio_start(struct trio *trio, uint32_t id
     options.node_count = TRIO;
     options.incarnation = (uint64_t)trio->now_ns + 1;
     options.tag = 100 * id;
-    struct station_door door = {seat, trio_send, trio_wake, trio_lock, trio_unlock, NULL, trio->journals};
+    struct station_door door = {.context = seat,
+                                .send = trio_send,
+                                .wake = trio_wake,
+                                .lock = trio_lock,
+                                .unlock = trio_unlock,
+                                .journals = trio->journals};
     const char *why;
     struct heap *heap = seat->heap != NULL ? seat->heap : trio->heap;
     invariant(station_create(heap, &options, &door, trio->now_ns, &seat->station, &why) == OK, "a station starts");

@@ -59,7 +59,8 @@ static bool in_use(const struct group *group)
     for (int chore = 0; chore < CHORES; chore++)
         if (group->listed[chore])
             return true;
-    return (group->wanted | group->members) != 0 || group->own != NULL;
+    uint32_t named = group->wanted | group->members | group->keepers | group->heard.keepers | group->heard.holders;
+    return named != 0 || group->heard.guarded != 0 || group->own != NULL || group->ending;
 }
 
 void table_sweep(struct table *table)

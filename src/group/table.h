@@ -30,6 +30,12 @@ struct group {
         uint64_t bytes; /* that have come */
     } transfer;
 
+    /* For keepers.c. */
+    bool guarded;           /* it has had a safe message */
+    uint32_t keepers;       /* while it has no holders: those that had its state last */
+    struct word_kept heard; /* what the stations have said of that in this epoch */
+
+    bool ending;                /* the program has left it, and the last view waits in the backlog */
     struct lockstep_group *own; /* NULL: the program has not asked to be in it */
     struct group *next[CHORES];
     bool listed[CHORES];

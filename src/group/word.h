@@ -14,8 +14,14 @@ enum word_kind {
     WORD_JOIN,    /* the sender wants to be in the group, with this claim to its state */
     WORD_LEAVE,
     WORD_TOLD, /* since the view `epoch` the sender has said JOIN for all its groups */
+    /* These two came later. They travel as WORD_NOTHING with their kind in the flags, which older releases skip. */
+    WORD_KEPT,  /* who has a group's state, or had it last, as far as the sender knows (keepers.c) */
+    WORD_ENDED, /* these stations have ended */
     WORD_KINDS,
 };
+
+/* The flags of a word's command. */
+enum { WORD_IS_SAFE = 1, WORD_KIND_SHIFT = 8 };
 
 enum standing {
     STANDING_LISTENS, /* it has no state and wants none */
@@ -39,18 +45,32 @@ MESSAGE_STRUCT(word_state, WORD_STATE_FIELDS)
     FIELD(S, U8, durable)
 MESSAGE_STRUCT(word_join, WORD_JOIN_FIELDS)
 
-/* `circle` and `leads`: the sender's (station_internal.h). */
+/* `circle` and `leads`: the sender's (station_internal.h). The word's data is a u64, as `known` in KEPT; older releases
+ * send none. */
 #define WORD_TOLD_FIELDS(FIELD, S) FIELD(S, U64, epoch) FIELD(S, U32, circle) FIELD(S, U32, tag) FIELD(S, U8, leads)
 MESSAGE_STRUCT(word_told, WORD_TOLD_FIELDS)
 
+/* `known`: the last heavy view in which the sender's table was complete. `holders`: members that have the state or are
+ * getting it. */
+#define WORD_KEPT_FIELDS(FIELD, S)                                                                                     \
+    FIELD(S, U64, epoch) FIELD(S, U64, known) FIELD(S, U32, keepers) FIELD(S, U32, holders) FIELD(S, U8, guarded)
+MESSAGE_STRUCT(word_kept, WORD_KEPT_FIELDS)
+
+/* It counts only in that heavy view, since the stations may have started again by a later one. */
+#define WORD_ENDED_FIELDS(FIELD, S) FIELD(S, U64, view) FIELD(S, U32, stations)
+MESSAGE_STRUCT(word_ended, WORD_ENDED_FIELDS)
+
 struct word {
     enum word_kind kind;
+    bool safe; /* a MESSAGE or PIECE that is delivered safely */
     struct span name, data;
     union word_fields {
         struct word_piece piece;
         struct word_state state;
         struct word_join join;
         struct word_told told;
+        struct word_kept kept;
+        struct word_ended ended;
     } fields;
 };
 

@@ -122,6 +122,13 @@ static void delivered(void *context, const struct lockstep_message *message, uin
     if (manner_has(sent_one->manner, MANNER_FIFO))
         seat->last_fifo[sender] = id;
     sent_one->delivered |= set_of(place);
+    trail->may_forget |= !manner_has(sent_one->manner, MANNER_TOTAL);
+    if (manner_has(sent_one->manner, MANNER_SAFE)) {
+        struct safe_link *link = heap_alloc(judge->heap, sizeof *link);
+        need(link != NULL);
+        *link = (struct safe_link){seat->history, id};
+        seat->history = link;
+    }
     seat->unanswered -= message->own != 0;
     note(judge, trail, OBSERVED_DELIVER, place, id);
 }
@@ -154,10 +161,15 @@ static void compare_state(struct judge *judge, const struct trail *trail, struct
     if (judge->states_differ || own->options.save == NULL)
         return;
     struct lockstep_state state = {.station = own->station};
-    buffer_init(&state.bytes, judge->heap);
     own->options.save(own->options.context, &state);
-    uint64_t digest = digest_of(buffer_span(&state.bytes));
-    buffer_free(&state.bytes);
+    uint64_t digest = state.size;
+    uint8_t part[4096];
+    for (size_t rest = state.lost ? 0 : state.size, size; rest > 0; rest -= size) {
+        size = rest < sizeof part ? rest : sizeof part;
+        state_read(&state, part, size);
+        digest = hash_mix(digest, digest_of(span_of(part, size)));
+    }
+    state_free(&state);
     if (view->saver == 0) {
         view->saver = place_of(own) + 1;
         view->state = digest;
@@ -203,7 +215,7 @@ static uint32_t view_of(struct judge *judge, const struct lockstep_group *own, u
 
 static void end_tenure(struct judge *judge, struct trail *trail, uint32_t place)
 {
-    trail->seats[place] = (struct seat){.tenure = ++judge->tenures};
+    trail->seats[place] = (struct seat){.tenure = ++judge->tenures, .history = trail->seats[place].history};
     note(judge, trail, OBSERVED_CRASH, place, 0);
 }
 
@@ -214,7 +226,7 @@ static void expect_answered(struct judge *judge, const struct trail *trail, uint
                    place + 1, trail->seats[place].unanswered);
 }
 
-static void viewed(void *context, const struct lockstep_view *view)
+static uint32_t viewed(void *context, const struct lockstep_view *view)
 {
     struct judge *judge = context;
     struct trail *trail = trail_of(judge, view->group);
@@ -227,8 +239,9 @@ static void viewed(void *context, const struct lockstep_view *view)
         expect_answered(judge, trail, place);
     if (view->last || view->in_doubt)
         end_tenure(judge, trail, place);
+    trail->may_forget |= view->last || view->group->options.save == NULL;
     if (view->last)
-        return;
+        return 0;
     uint32_t id = view_of(judge, view->group, members);
     struct judged_view *judged = &judge->views[id - 1];
     if (judged->number != view->number || judged->members != members || view->number <= before)
@@ -240,7 +253,19 @@ static void viewed(void *context, const struct lockstep_view *view)
     seat->own = view->group;
     seat->view = id;
     note(judge, trail, OBSERVED_VIEW, place, id);
-    compare_state(judge, trail, view->group, judged, "at the beginning of");
+    /* The first to install a view has its own state, and all that need one get the same. */
+    if (!judged->has_history)
+        judged->history = seat->history;
+    else
+        seat->history = judged->history;
+    judged->has_history = true;
+    return id;
+}
+
+static void shown(void *context, struct lockstep_group *own, uint32_t id)
+{
+    struct judge *judge = context;
+    compare_state(judge, trail_of(judge, own), own, &judge->views[id - 1], "at the beginning of");
 }
 
 /* ---- the run ---- */
@@ -253,7 +278,8 @@ void judge_init(struct judge *judge, struct heap *heap, struct story *story,
         .story = story,
         .process_count = simulation->processes,
         .states_differ = simulation->states_differ != 0,
-        .watch = {judge, sent, delivered, viewed, heavy},
+        .may_forget = simulation->partitionable != 0,
+        .watch = {judge, sent, delivered, viewed, shown, heavy},
     };
     map_init(&judge->trail_places, heap);
     map_init(&judge->message_numbers, heap);
@@ -263,8 +289,24 @@ void judge_init(struct judge *judge, struct heap *heap, struct story *story,
 
 void judge_crash(struct judge *judge, uint32_t place)
 {
+    judge->may_forget = true;
     for (uint32_t i = 0; i < judge->trail_count; i++)
         end_tenure(judge, judge->trails[i], place);
+}
+
+/* Unless a process has ended, the final state holds every safe message that anybody has delivered. */
+static void expect_remembered(struct judge *judge, const struct trail *trail, const struct seat *seat)
+{
+    if (judge->may_forget || trail->may_forget)
+        return;
+    for (const struct safe_link *link = seat->history; link != NULL; link = link->before)
+        judge->messages[link->message - 1].in_final_state = true;
+    for (const struct observation *one = trail->seen.list; one < trail->seen.list + trail->seen.count; one++) {
+        const struct judged_message *message = one->kind == OBSERVED_DELIVER ? &judge->messages[one->first - 1] : NULL;
+        if (message != NULL && manner_has(message->manner, MANNER_SAFE) && !message->in_final_state)
+            story_fail(judge->story, "forgotten", "%s: process %u delivered the safe message %u, and it was forgotten",
+                       trail->name, one->process, (uint32_t)one->first);
+    }
 }
 
 static void judge_seats(struct judge *judge, const struct trail *trail)
@@ -282,6 +324,7 @@ static void judge_seats(struct judge *judge, const struct trail *trail)
         end.number = view->number;
         view->next[place] = VIEW_AT_REST;
         expect_answered(judge, trail, place);
+        expect_remembered(judge, trail, seat);
         compare_state(judge, trail, seat->own, &end, "in the end, in");
     }
 }

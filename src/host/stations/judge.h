@@ -15,6 +15,13 @@ struct judged_message {
     unsigned manner;
     uint32_t view;      /* in which it was first delivered; 0: nowhere */
     uint32_t delivered; /* by whom */
+    bool in_final_state;
+};
+
+/* The safe messages in a state, as a chain from the last one back. States that share a past share its links. */
+struct safe_link {
+    const struct safe_link *before;
+    uint32_t message;
 };
 
 struct judged_view {
@@ -23,6 +30,8 @@ struct judged_view {
     uint32_t saver; /* the first that had a state at its beginning; 0: none */
     uint64_t state; /* digest of that */
     uint32_t installed;
+    bool has_history;                /* a member with a state has installed it, */
+    const struct safe_link *history; /* and this is what that state held */
     uint32_t excused; /* from safe messages: they went on in a part of their own, or after a majority had restarted */
     uint32_t next[LOCKSTEP_STATIONS_MAX]; /* by place: the view that followed without doubt, or VIEW_AT_REST, or 0 */
 };
@@ -32,6 +41,7 @@ struct judged_view {
 struct seat {
     struct lockstep_group *own; /* NULL: it has no view */
     uint32_t view, tenure;
+    const struct safe_link *history;           /* of its state; it outlasts a tenure */
     uint32_t unanswered;                       /* own messages of this tenure that it has not delivered */
     uint32_t last_fifo[LOCKSTEP_STATIONS_MAX]; /* by sender: the last message in FIFO order that it delivered */
 };
@@ -39,6 +49,7 @@ struct seat {
 struct trail {
     char name[LOCKSTEP_GROUP_NAME_BYTES_MAX + 1];
     struct observations seen; /* SEND, DELIVER, VIEW, and CRASH at the end of a tenure; processes are ids */
+    bool may_forget;          /* a member has left, or keeps no state, or messages had no total order */
     struct seat seats[];      /* by place */
 };
 
@@ -47,6 +58,7 @@ struct judge {
     struct story *story;
     uint32_t process_count;
     bool states_differ;
+    bool may_forget; /* a process has crashed, or stations are partitionable */
     struct station_watch watch;
     struct trail **trails;
     struct judged_message *messages; /* by number - 1, as the views */

@@ -40,6 +40,43 @@ static void draw_fault(struct random *random, uint32_t all, struct stations_item
     }
 }
 
+static void add_pause(struct stations_plan *plan, const struct lockstep_simulation *simulation,
+                      struct stations_item item)
+{
+    item.fault = LOCKSTEP_PAUSE;
+    item.omitted = (simulation->spared & LOCKSTEP_PAUSE) != 0;
+    plan->items[plan->count++] = item;
+}
+
+/* Each is paused long enough to be left out, and the next pause begins about when that one ends. So the majority moves
+ * from some stations to others, and nobody restarts. */
+static void draw_pauses_in_turn(struct random *random, struct stations_plan *plan,
+                                const struct lockstep_simulation *simulation, int64_t duration_ns)
+{
+    int64_t from_ns = random_between(random, 0, duration_ns / 2);
+    uint32_t place = (uint32_t)random_below(random, simulation->processes);
+    for (int64_t count = random_between(random, 2, STATIONS_PAUSES_MAX - 1); count > 0; count--) {
+        int64_t until_ns = from_ns + random_between(random, 3 * STATIONS_TIMEOUT_NS / 2, 4 * STATIONS_TIMEOUT_NS);
+        add_pause(plan, simulation,
+                  (struct stations_item){.from_ns = from_ns, .until_ns = until_ns, .who = 1u << place});
+        from_ns = until_ns + random_between(random, -VIEW_CHANGE_NS, VIEW_CHANGE_NS);
+        place = (place + (uint32_t)random_between(random, 1, 2)) % simulation->processes;
+    }
+}
+
+/* They begin with the run in half of the cases, since the first view has a transfer and is seldom disturbed. */
+static void draw_slow_calls(struct random *random, struct stations_plan *plan,
+                            const struct lockstep_simulation *simulation, int64_t duration_ns)
+{
+    struct stations_item item = {.who = UINT32_MAX >> (LOCKSTEP_STATIONS_MAX - simulation->processes),
+                                 .slow_calls = true};
+    item.from_ns = random_chance(random, 1, 2) ? 0 : random_between(random, 0, duration_ns);
+    item.until_ns = item.from_ns + random_between(random, STATIONS_TIMEOUT_NS, duration_ns);
+    item.amount = (uint32_t)random_between(random, 5, 4 * STATIONS_TIMEOUT_NS / NS_PER_MS);
+    item.random = random_u64(random);
+    add_pause(plan, simulation, item);
+}
+
 void stations_plan_draw(struct stations_plan *plan, const struct lockstep_simulation *simulation, uint64_t seed)
 {
     struct random random;
@@ -65,6 +102,10 @@ void stations_plan_draw(struct stations_plan *plan, const struct lockstep_simula
         if (item->for_good)
             break;
     }
+    if (random_chance(&random, 1, 3))
+        draw_pauses_in_turn(&random, plan, simulation, duration_ns);
+    if (random_chance(&random, 1, 3))
+        draw_slow_calls(&random, plan, simulation, duration_ns);
 }
 
 static bool read_number(const char **text, uint64_t *out)

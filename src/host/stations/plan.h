@@ -11,7 +11,7 @@
 #define STATIONS_HEARTBEAT_NS (25 * NS_PER_MS)
 #define STATIONS_TIMEOUT_NS (150 * NS_PER_MS)
 
-enum { STATIONS_ACTS_MAX = 10000, STATIONS_FAULTS_MAX = 16 };
+enum { STATIONS_ACTS_MAX = 10000, STATIONS_FAULTS_MAX = 16, STATIONS_PAUSES_MAX = 7 };
 
 struct stations_item {
     unsigned fault; /* enum lockstep_fault; 0: an act */
@@ -21,13 +21,14 @@ struct stations_item {
                         a crash, 1: the others hear of it at once */
     uint64_t random; /* of an act */
     bool for_good;   /* a crash without a restart */
+    bool slow_calls; /* a pause of the programs only: `save`, `restore` and their views take up to `amount` ms */
     bool omitted;
 };
 
 struct stations_plan {
     uint64_t seed;
-    uint32_t count, fault_count; /* faults come first */
-    struct stations_item items[STATIONS_FAULTS_MAX + STATIONS_ACTS_MAX];
+    uint32_t count, fault_count; /* faults come first, then the acts, then pauses in turn and slow callbacks */
+    struct stations_item items[STATIONS_FAULTS_MAX + STATIONS_ACTS_MAX + STATIONS_PAUSES_MAX];
 };
 
 /* The simulation has its defaults filled in. */

@@ -12,9 +12,10 @@
 static const int64_t LATENCY_NS_MIN = 200 * NS_PER_US, LATENCY_NS_MAX = 4 * NS_PER_MS;
 static const int64_t TURN_NS = 10 * NS_PER_US; /* between a turn and the next one that it asks for */
 static const int64_t QUIET_NS = 2 * STATIONS_TIMEOUT_NS;
+static const int64_t AFTERMATH_NS = 8 * STATIONS_TIMEOUT_NS; /* for which a fault may still change views */
 static const int64_t HEALING_NS_MAX = 30 * NS_PER_S;
 
-enum due { DUE_BEGIN, DUE_END, DUE_DATAGRAM, DUE_TURN, DUE_LOST, DUE_REST };
+enum due { DUE_BEGIN, DUE_END, DUE_DATAGRAM, DUE_TURN, DUE_LOST, DUE_REFUSED, DUE_RETURN, DUE_REST };
 
 struct datagram {
     uint32_t from;
@@ -29,7 +30,10 @@ struct process {
     struct lockstep_process seen; /* by the program; without a station it is down */
     uint64_t life;
     uint32_t crashes; /* that last */
+    bool refuses;     /* while it is down, its machine says so to whoever sends to it */
     int64_t paused_until_ns, turn_ns;
+    int64_t return_ns; /* when its slow callback ends, or the last one did; 0: it has had none */
+    uint32_t present;  /* in its last heavy view */
     int64_t sent_ns;
     uint64_t sent_then; /* datagrams at that moment */
 };
@@ -44,7 +48,9 @@ struct run {
     struct judge judge;
     int64_t now_ns, healed_ns;
     uint64_t moves_seen;
-    uint32_t lasting; /* bits by item: the faults that have begun and not ended */
+    uint32_t lasting;                       /* bits by item: the faults that have begun and not ended */
+    int64_t calm_from_ns;                   /* from then on no fault so far can get a station excluded */
+    const struct stations_item *slow_calls; /* NULL: callbacks take no time now */
     struct process processes[LOCKSTEP_STATIONS_MAX];
 };
 
@@ -131,16 +137,67 @@ static void turn_at(struct process *process, int64_t at_ns)
     schedule_push(&process->run->schedule, at_ns, DUE_TURN, place_of(process), NULL);
 }
 
+static bool is_away(const struct process *process)
+{
+    return process->seen.station->backlog.slow != NULL;
+}
+
+static void end_slow_call(struct process *process)
+{
+    station_slow_call_run(process->seen.station);
+    station_slow_call_end(process->seen.station);
+}
+
+/* The callback does all that it does at the end of its time. */
+static void slow_call(void *context, enum slow_call which)
+{
+    static const char *const names[] = {[SLOW_SAVE] = "save", [SLOW_RESTORE] = "restore", [SLOW_VIEW] = "view"};
+    struct process *process = context;
+    struct run *run = process->run;
+    const struct stations_item *item = run->slow_calls;
+    uint64_t draw = item != NULL ? hash_mix(hash_mix(item->random, (uint64_t)run->now_ns), 4 * process->seen.id + which)
+                                 : 0;
+    if (which == SLOW_CHECKPOINT || draw % 4 < (which == SLOW_VIEW ? 3 : 1)) {
+        end_slow_call(process);
+        return;
+    }
+    uint32_t ms = 1 + (uint32_t)((draw >> 8) % item->amount);
+    story_add(run->story, set_of(place_of(process)), "its callback `%s` takes %u ms", names[which], ms);
+    process->return_ns = run->now_ns + ms * NS_PER_MS;
+    schedule_push(&run->schedule, process->return_ns, DUE_RETURN, place_of(process), NULL);
+    if (which != SLOW_VIEW &&
+        station_breaks(process->seen.station, which == SLOW_SAVE ? STATION_SAVE_BLOCKS : STATION_RESTORE_BLOCKS))
+        process->paused_until_ns = process->return_ns;
+}
+
+/* A slow callback is no failure: without another fault, its station stays in the view. */
+static void check_excluded(struct process *process)
+{
+    struct run *run = process->run;
+    uint32_t gone = process->present & ~process->seen.station->present;
+    process->present = process->seen.station->present;
+    for (; gone != 0 && run->now_ns >= run->calm_from_ns; gone &= gone - 1) {
+        const struct process *other = &run->processes[set_first(gone)];
+        if (other->seen.station != NULL && other->return_ns != 0 &&
+            other->return_ns + STATIONS_TIMEOUT_NS > run->now_ns)
+            story_fail(run->story, "excluded", "process %u was excluded only because a callback took long",
+                       other->seen.id);
+    }
+}
+
+/* The program is asked only when it has had all callbacks that are due. */
 static void check(struct process *process, bool at_rest)
 {
     struct run *run = process->run;
     struct lockstep_station *station = process->seen.station;
+    check_excluded(process);
     const char *wrong = station_failure(station);
     if (wrong != NULL || (wrong = station->protocol.check(station->member)) != NULL)
         story_fail(run->story, "station", "the station of process %u: %s", process->seen.id, wrong);
     else if (station->counts.refused_damaged > 0)
         story_fail(run->story, "damage", "process %u could not read what another had said", process->seen.id);
-    else if (run->simulation->check != NULL && (wrong = run->simulation->check(&process->seen, at_rest)) != NULL)
+    else if (run->simulation->check != NULL && backlog_is_empty(&station->backlog) &&
+             (wrong = run->simulation->check(&process->seen, at_rest)) != NULL)
         story_fail(run->story, "check", "process %u: %s", process->seen.id, wrong);
 }
 
@@ -177,13 +234,14 @@ static void start(struct process *process)
     struct heap *heap = heap_init(run->setting->regions + process->seen.id * STATIONS_REGION_SIZE,
                                   STATIONS_REGION_SIZE);
     const char *why;
-    const struct station_door door = {.context = process, .send = send, .journals = &disks_door};
+    const struct station_door door = {
+        .context = process, .send = send, .journals = &disks_door, .slow_call = slow_call};
     if (station_create(heap, &options, &door, run->now_ns, &process->seen.station, &why) != OK) {
         story_fail(run->story, STATIONS_REFUSED, "%s", why);
         return;
     }
     process->seen.station->watch = &run->judge.watch;
-    process->paused_until_ns = 0;
+    process->paused_until_ns = process->return_ns = process->present = 0;
     process->turn_ns = INT64_MAX;
     memset(process->seen.memory, 0, simulation->memory_size);
     simulation->start(&process->seen);
@@ -206,6 +264,7 @@ static void crash(struct process *process, bool heard)
         return;
     story_add(run->story, set_of(place_of(process)), "crashes");
     stop(process);
+    process->refuses = heard;
     judge_crash(&run->judge, place_of(process));
     for (uint32_t to = 0; heard && to < run->simulation->processes; to++)
         schedule_push(&run->schedule, run->now_ns + latency_ns(run, place_of(process), to), DUE_LOST, to, process);
@@ -235,6 +294,8 @@ static void tell_of(struct run *run, const struct stations_item *item)
     else if (item->fault == LOCKSTEP_PARTITION)
         story_add(run->story, 0, "for %lld ms {%s} %s the rest", ms, story_set(item->who, side),
                   item->amount == 0 ? "is cut off from" : "is not heard by");
+    else if (item->slow_calls)
+        story_add(run->story, 0, "for %lld ms saving and restoring take up to %u ms", ms, item->amount);
     else if (item->fault == LOCKSTEP_PAUSE)
         story_add(run->story, item->who, "pauses for %lld ms", ms);
 }
@@ -244,15 +305,22 @@ static void begin_item(struct run *run, uint32_t number)
     const struct stations_item *item = &run->plan->items[number];
     struct process *process = &run->processes[set_first(item->who)];
     if (item->fault == 0) {
-        if (process->seen.station == NULL || run->now_ns < process->paused_until_ns || run->simulation->act == NULL)
+        if (process->seen.station == NULL || run->now_ns < process->paused_until_ns || is_away(process) ||
+            run->simulation->act == NULL)
             return;
         run->simulation->act(&process->seen, item->random);
         turn_at(process, run->now_ns);
         return;
     }
     tell_of(run, item);
-    run->lasting |= set_of(number);
     schedule_push(&run->schedule, item->until_ns, DUE_END, number, NULL);
+    if (item->slow_calls) {
+        run->slow_calls = item;
+        return;
+    }
+    run->lasting |= number < run->plan->fault_count ? set_of(number) : 0;
+    if (item->until_ns + AFTERMATH_NS > run->calm_from_ns)
+        run->calm_from_ns = item->until_ns + AFTERMATH_NS;
     if (item->fault == LOCKSTEP_PAUSE && item->until_ns > process->paused_until_ns)
         process->paused_until_ns = item->until_ns;
     for (uint32_t rest = item->who; item->fault == LOCKSTEP_CRASH && rest != 0; rest &= rest - 1)
@@ -262,7 +330,9 @@ static void begin_item(struct run *run, uint32_t number)
 static void end_item(struct run *run, uint32_t number)
 {
     const struct stations_item *item = &run->plan->items[number];
-    run->lasting &= ~set_of(number);
+    run->lasting &= number < run->plan->fault_count ? ~set_of(number) : UINT32_MAX;
+    if (item->slow_calls)
+        run->slow_calls = NULL;
     for (uint32_t rest = item->who; item->fault == LOCKSTEP_CRASH && !item->for_good && rest != 0; rest &= rest - 1)
         restart(&run->processes[set_first(rest)]);
 }
@@ -277,6 +347,9 @@ static void receive(struct process *process, struct datagram *datagram)
         station_receive(process->seen.station, span_of(datagram->bytes, datagram->size), run->now_ns);
         turn_at(process, run->now_ns);
     }
+    if (process->seen.station == NULL && process->refuses && !orphan && sender->seen.station->keepers.absent != 0)
+        schedule_push(&run->schedule, run->now_ns + latency_ns(run, place_of(process), datagram->from), DUE_REFUSED,
+                      datagram->from, process);
     heap_free(run->heap, datagram);
 }
 
@@ -290,6 +363,14 @@ static void reach(struct run *run, const struct schedule_entry *entry)
     } else if (entry->kind == DUE_TURN) {
         if (process->seen.station != NULL && process->turn_ns <= run->now_ns)
             turn(process);
+    } else if (entry->kind == DUE_RETURN) {
+        if (process->seen.station != NULL && is_away(process) && process->return_ns <= run->now_ns) {
+            end_slow_call(process);
+            turn_at(process, run->now_ns);
+        }
+    } else if (entry->kind == DUE_REFUSED) {
+        if (process->seen.station != NULL)
+            station_peer_ended(process->seen.station, ((struct process *)entry->object)->seen.id);
     } else if (process->seen.station != NULL) {
         station_peer_lost(process->seen.station, ((struct process *)entry->object)->seen.id, run->now_ns);
         turn_at(process, run->now_ns);
@@ -305,6 +386,8 @@ static const char *unrest(const struct lockstep_station *station, uint32_t up)
         return "is not in one view with all others";
     if (outbox_bytes(&station->outbox) > 0)
         return "still has something to send";
+    if (!backlog_is_empty(&station->backlog))
+        return "still has callbacks to make";
     for (uint32_t i = 0; i < station->table.count; i++) {
         const struct group *group = station->table.groups[i];
         const struct lockstep_group *own = group->own;

@@ -1,7 +1,8 @@
 /* One run of simulated stations in virtual time: the plan is done, the faults end, and all must come to rest.
  *
- * A step takes no time. Each pair of processes has a latency of its own, from the seed. What a fault does to a datagram
- * is drawn from its ends and its moment, so that leaving an item out of the plan moves little else. */
+ * A step takes no time, except for the slow callbacks that the plan names. Each pair of processes has a latency of its
+ * own, from the seed. What a fault does to a datagram is drawn from its ends and its moment, so that leaving an item
+ * out of the plan moves little else. */
 #ifndef LOCKSTEP_HOST_STATIONS_RUN_H
 #define LOCKSTEP_HOST_STATIONS_RUN_H
 

@@ -251,6 +251,8 @@ static void every_broken_rule_is_found(void **unused)
         {STATION_PIECES_UNORDERED, false, "fails"},
         {STATION_LEAVES_AT_ONCE, false, "fails"},
         {STATION_MINORITY_TRUSTED, false, "goes on from an old state"},
+        {STATION_SAVE_BLOCKS, false, "only because a callback took long"},
+        {STATION_RESTORE_BLOCKS, false, "only because a callback took long"},
     };
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         struct program program = {.partitionable = rules[i].partitionable};
@@ -284,6 +286,45 @@ static void the_judge_needs_no_state_to_see_a_broken_promise(void **unused)
             lockstep_group_simulate(&simulation);
         }
     }
+}
+
+/* Only the first two processes join at once, and the others late or never. Nobody leaves. */
+static void start_few(struct lockstep_process *process)
+{
+    if (process->id <= 2)
+        join(process, LOG);
+}
+
+static void act_safely(struct lockstep_process *process, uint64_t seed)
+{
+    struct member *member = (struct member *)process->memory + LOG;
+    if (member->group == NULL && seed % 32 == 0)
+        join(process, LOG);
+    if (member->group != NULL)
+        lockstep_group_multicast(member->group, LOCKSTEP_AGREED, seed % 8 != 1, &seed, sizeof seed);
+}
+
+static struct lockstep_simulation without_crashes(struct program *program, uint32_t processes, uint32_t seeds)
+{
+    struct lockstep_simulation simulation = simulation_of(program, processes, seeds);
+    simulation.start = start_few;
+    simulation.act = act_safely;
+    simulation.check = NULL;
+    simulation.spared = LOCKSTEP_CRASH;
+    return simulation;
+}
+
+static void safe_messages_outlast_pauses_in_turn(void **unused)
+{
+    (void)unused;
+    const char *seeds = getenv("STATIONS_SEEDS");
+    struct program program = {0};
+    for (uint32_t processes = 3; processes <= 5; processes++)
+        expect(without_crashes(&program, processes, seeds != NULL ? (uint32_t)atoi(seeds) : 60), 0, LOCKSTEP_OK,
+               "pass");
+    struct lockstep_simulation simulation = without_crashes(&program, 3, 200);
+    simulation.spared = LOCKSTEP_ALL_FAULTS & ~LOCKSTEP_PAUSE;
+    expect(simulation, STATION_KEEPERS_FORGOTTEN, LOCKSTEP_FOUND, "it was forgotten");
 }
 
 static void every_detector_serves(void **unused)
@@ -352,6 +393,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(promises_hold_under_all_faults),
         cmocka_unit_test(every_broken_rule_is_found),
+        cmocka_unit_test(safe_messages_outlast_pauses_in_turn),
         cmocka_unit_test(a_report_is_short_and_replays),
         cmocka_unit_test(spared_faults_do_not_happen),
         cmocka_unit_test(bad_options_are_named),

@@ -125,6 +125,11 @@ bool synchrony_has_room(const void *state, size_t size)
            size <= synchrony_request_bytes_max(self->spec);
 }
 
+bool synchrony_can_do_without(const void *state, uint8_t slot, uint16_t type)
+{
+    return slot == 0 && type == SYNCHRONY_DATA && !is_flushing(state);
+}
+
 static void multicast(struct synchrony *self, const struct event_request *request, struct effects *out)
 {
     uint8_t manner = request->manner != MANNER_USUAL ? request->manner & MANNER_ALL : self->version.manner;

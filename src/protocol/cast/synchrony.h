@@ -39,4 +39,8 @@ enum { SYNCHRONY_HEAD_BYTES_MAX = 512 };
 /* Would a request of that size be taken now? */
 bool synchrony_has_room(const void *self, size_t size);
 
+/* For a host that cannot take more deliveries now: may it drop a message of that slot and type, to slow its sender
+ * down? The member asks for it again later, and views still change meanwhile. */
+bool synchrony_can_do_without(const void *self, uint8_t slot, uint16_t type);
+
 #endif

@@ -1,7 +1,11 @@
 /* The calls of libcpg on process groups (include/lockstep-cpg/corosync/cpg.h).
  *
  * One station stands in for the daemon, from the first handle to the last. One lock guards it and the members; the
- * inboxes' lock may be taken under it, never the other way round. */
+ * inboxes' lock may be taken under it, never the other way round.
+ *
+ * A program may fork to become a daemon, and the station's thread stays behind in the parent. The child closes its copy
+ * of the station at once, so that a child which never uses a handle holds no socket. At its first call it opens a new
+ * station and joins its groups again. */
 #include <poll.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -10,13 +14,15 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
+#include "base/panic.h"
 #include "host/real/clock.h"
 #include "host/real/cpg/cpg_environment.h"
 #include "host/real/cpg/cpg_inbox.h"
+#include "host/real/group/station_host.h"
 #include "host/real/report.h"
 #include "host/real/thread.h"
 
-enum { PARTS_MAX = 1024, LINGER_S = 2 };
+enum { PARTS_MAX = 1024, LINGER_S = 2, PARENT_ENDS_WITHIN_MS = 3000 };
 
 /* What a handle is in its group. It lives until the handle is finalized and the group is left. */
 struct member {
@@ -27,19 +33,23 @@ struct member {
     struct cpg_name name;
     struct lockstep_group *group; /* NULL: in none */
     bool leaving, refused, broken, has_news;
+    bool inherited;                                 /* it was in its group when the parent forked */
+    struct cpg_address view[LOCKSTEP_STATIONS_MAX]; /* as it was last told */
+    uint32_t view_count;
     struct cpg_events news; /* of this turn: the program is woken once for all of them */
 };
 
 static struct {
     pthread_mutex_t life; /* around opening and closing; taken before the other */
     pthread_mutex_t lock;
-    struct lockstep_station *station;
+    struct lockstep_station *station;    /* NULL: there is none, and no thread */
     struct lockstep_station_status ring; /* as it was last told */
     LIST_HEAD(, member) members;
     struct member *news;
     cpg_handle_t crowded; /* one in which much waits, or 0 */
     size_t handles;
     bool failed;
+    bool forked; /* the handles are a parent's, and the child has not used them yet */
     pthread_t thread;
     int stop; /* readable: the thread is to end */
 } shared = {.life = PTHREAD_MUTEX_INITIALIZER, .lock = PTHREAD_MUTEX_INITIALIZER};
@@ -176,7 +186,8 @@ static void on_view(void *context, const struct lockstep_view *view)
         list[stayed + i] = address_of(view->gone[i]);
     tell_view(member, list, stayed, (uint32_t)view->gone_count, 0);
     for (size_t i = 0; i < view->member_count; i++)
-        list[i] = address_of(view->members[i]);
+        list[i] = member->view[i] = address_of(view->members[i]);
+    member->view_count = view->last ? 0 : (uint32_t)view->member_count;
     uint32_t joined = list_members(view, LOCKSTEP_JOINED, list + view->member_count);
     tell_view(member, list, (uint32_t)view->member_count, 0, joined);
 }
@@ -236,11 +247,11 @@ static void *run(void *unused)
 
 /* ---- the first handle and the last ---- */
 
-static bool open_station(void)
+static bool open_station(int patience_ms)
 {
     shared.failed = false;
     shared.ring = (struct lockstep_station_status){0};
-    if ((shared.station = cpg_environment_open()) == NULL)
+    if ((shared.station = cpg_environment_open(patience_ms)) == NULL)
         return false;
     if ((shared.stop = eventfd(0, EFD_CLOEXEC)) >= 0 && thread_start_deaf(&shared.thread, run, NULL))
         return true;
@@ -248,6 +259,7 @@ static bool open_station(void)
     if (shared.stop >= 0)
         close(shared.stop);
     lockstep_station_close(shared.station);
+    shared.station = NULL;
     return false;
 }
 
@@ -255,6 +267,9 @@ static bool open_station(void)
  */
 static void close_station(void)
 {
+    shared.forked = false;
+    if (shared.station == NULL)
+        return;
     eventfd_write(shared.stop, 1);
     pthread_join(shared.thread, NULL);
     close(shared.stop);
@@ -263,10 +278,99 @@ static void close_station(void)
            lockstep_station_dispatch(shared.station, 100) >= 0)
         publish();
     lockstep_station_close(shared.station);
+    shared.station = NULL;
     shared.news = NULL;
     while (!LIST_EMPTY(&shared.members))
         end_member(LIST_FIRST(&shared.members));
 }
+
+/* ---- fork ---- */
+
+static cs_error_t join(struct member *member, const struct cpg_name *group);
+
+/* The child has missed messages, so it is told what a member is told that was left out: all of its view have failed. */
+static void join_again(struct member *member)
+{
+    for (uint32_t i = 0; i < member->view_count; i++)
+        member->view[i].reason = member->leaving ? CPG_REASON_LEAVE : CPG_REASON_NODEDOWN;
+    tell_view(member, member->view, 0, member->view_count, 0);
+    member->view_count = 0;
+    struct cpg_name name = member->name;
+    if (!member->leaving && !member->broken && join(member, &name) != CS_OK)
+        give_up(member, "it could not join its group again after fork");
+    member->inherited = member->leaving = member->refused = false;
+}
+
+/* `life` is held. */
+static void resume_locked(void)
+{
+    pthread_mutex_lock(&shared.lock);
+    if (shared.forked && !open_station(PARENT_ENDS_WITHIN_MS)) {
+        report(&(struct report){0}, REPORT_ERROR,
+               "the cpg handles that this process got by fork are of no use, since it cannot open their station. Only "
+               "one of parent and child can go on with them, so the other must end or call cpg_finalize");
+        shared.failed = true;
+    }
+    struct member *member;
+    LIST_FOREACH (member, &shared.members, all)
+        if (shared.forked && shared.failed)
+            cpg_inbox_break(member->handle);
+        else if (member->inherited)
+            join_again(member);
+    shared.forked = false;
+    publish();
+    cpg_inbox_resumed();
+    pthread_mutex_unlock(&shared.lock);
+}
+
+static void resume(void)
+{
+    pthread_mutex_lock(&shared.life);
+    resume_locked();
+    pthread_mutex_unlock(&shared.life);
+}
+
+static void before_fork(void)
+{
+    pthread_mutex_lock(&shared.life);
+    pthread_mutex_lock(&shared.lock);
+    cpg_inbox_before_fork();
+}
+
+static void in_parent(void)
+{
+    cpg_inbox_in_parent();
+    pthread_mutex_unlock(&shared.lock);
+    pthread_mutex_unlock(&shared.life);
+}
+
+static void in_child(void)
+{
+    if (shared.station != NULL) {
+        station_abandon(shared.station);
+        close(shared.stop);
+        shared.station = NULL;
+        shared.forked = true;
+    }
+    for (struct member *member = LIST_FIRST(&shared.members), *next; member != NULL; member = next) {
+        next = LIST_NEXT(member, all);
+        member->inherited |= member->group != NULL;
+        member->group = NULL;
+        if (member->handle == 0)
+            end_member(member);
+    }
+    cpg_inbox_in_child(resume);
+    pthread_mutex_unlock(&shared.lock);
+    pthread_mutex_unlock(&shared.life);
+}
+
+static void watch_forks(void)
+{
+    int status = pthread_atfork(before_fork, in_parent, in_child);
+    invariant(status == 0, "there is memory for a handler of forks");
+}
+
+/* ---- handles ---- */
 
 cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t model, cpg_model_data_t *data, void *context)
 {
@@ -278,10 +382,14 @@ cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t model, cpg_mod
     if (data != NULL)
         member->callbacks = *(const cpg_model_v1_data_t *)(const void *)data;
     cs_error_t result = CS_ERR_NO_MEMORY;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
     pthread_mutex_lock(&shared.life);
+    if (shared.forked)
+        resume_locked();
     *handle = member->handle = cpg_inbox_open(&member->callbacks, context, member);
     if (*handle != 0)
-        result = shared.handles > 0 || open_station() ? CS_OK : CS_ERR_LIBRARY;
+        result = (shared.handles > 0 ? shared.station != NULL : open_station(0)) ? CS_OK : CS_ERR_LIBRARY;
     if (result == CS_OK) {
         shared.handles++;
         pthread_mutex_lock(&shared.lock);
@@ -309,6 +417,11 @@ cs_error_t cpg_initialize(cpg_handle_t *handle, cpg_callbacks_t *callbacks)
 static cs_error_t enter(cpg_handle_t handle, struct member **member)
 {
     pthread_mutex_lock(&shared.lock);
+    if (shared.forked) {
+        pthread_mutex_unlock(&shared.lock);
+        resume();
+        pthread_mutex_lock(&shared.lock);
+    }
     *member = cpg_inbox_owner(handle);
     return *member == NULL ? CS_ERR_BAD_HANDLE : (*member)->broken || shared.failed ? CS_ERR_LIBRARY : CS_OK;
 }
@@ -321,9 +434,10 @@ static cs_error_t done(cs_error_t result)
 
 cs_error_t cpg_finalize(cpg_handle_t handle)
 {
-    struct member *member;
     pthread_mutex_lock(&shared.life);
-    bool known = enter(handle, &member) != CS_ERR_BAD_HANDLE;
+    pthread_mutex_lock(&shared.lock);
+    struct member *member = cpg_inbox_owner(handle); /* a child that only tidies up needs no station */
+    bool known = member != NULL;
     if (known) {
         cpg_inbox_close(handle);
         member->handle = 0;
@@ -358,15 +472,14 @@ static cs_error_t spell(const struct cpg_name *name, char out[2 * CPG_MAX_NAME_L
     return size <= LOCKSTEP_GROUP_NAME_BYTES_MAX ? CS_OK : CS_ERR_NAME_TOO_LONG;
 }
 
-cs_error_t cpg_join(cpg_handle_t handle, const struct cpg_name *group)
+static cs_error_t join(struct member *member, const struct cpg_name *group)
 {
-    struct member *member;
     char name[2 * CPG_MAX_NAME_LENGTH + 1];
-    cs_error_t result = enter(handle, &member);
-    if (result != CS_OK || (result = spell(group, name)) != CS_OK)
-        return done(result);
+    cs_error_t result = spell(group, name);
+    if (result != CS_OK)
+        return result;
     if (member->group != NULL)
-        return done(member->leaving ? CS_ERR_TRY_AGAIN : CS_ERR_EXIST);
+        return member->leaving ? CS_ERR_TRY_AGAIN : CS_ERR_EXIST;
     const struct lockstep_group_options options = {.size = sizeof options,
                                                    .context = member,
                                                    .deliver = member->callbacks.cpg_deliver_fn != NULL ? on_deliver
@@ -376,16 +489,24 @@ cs_error_t cpg_join(cpg_handle_t handle, const struct cpg_name *group)
     int status = lockstep_group_join(shared.station, name, &options, &member->group);
     if (status != LOCKSTEP_OK) {
         member->group = NULL;
-        return done(status == LOCKSTEP_ERROR_INVALID     ? CS_ERR_EXIST
-                    : status == LOCKSTEP_ERROR_TOO_LARGE ? CS_ERR_TOO_MANY_GROUPS
-                                                         : error_of(status));
+        return status == LOCKSTEP_ERROR_INVALID     ? CS_ERR_EXIST
+               : status == LOCKSTEP_ERROR_TOO_LARGE ? CS_ERR_TOO_MANY_GROUPS
+                                                    : error_of(status);
     }
     member->name = (struct cpg_name){.length = group->length};
     memcpy(member->name.value, group->value, group->length);
     if ((member->callbacks.flags & CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF) != 0)
         tell_ring(member);
-    publish();
-    return done(CS_OK);
+    return CS_OK;
+}
+
+cs_error_t cpg_join(cpg_handle_t handle, const struct cpg_name *group)
+{
+    struct member *member;
+    cs_error_t result = enter(handle, &member);
+    if (result == CS_OK && (result = join(member, group)) == CS_OK)
+        publish();
+    return done(result);
 }
 
 cs_error_t cpg_leave(cpg_handle_t handle, const struct cpg_name *group)

@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,7 @@
 
 #define PREFIX "LOCKSTEP_CPG_"
 
-enum { KEY_SIZE_MAX = 4096 };
+enum { KEY_SIZE_MAX = 4096, RETRY_MS = 20 };
 
 /* NULL where it is empty too. */
 static const char *text_of(const char *name)
@@ -87,7 +88,7 @@ static void say(void *context, enum lockstep_log_level level, const char *senten
     report(&(struct report){.word = name_variables}, (enum report_level)level, "%s", sentence);
 }
 
-struct lockstep_station *cpg_environment_open(void)
+struct lockstep_station *cpg_environment_open(int patience_ms)
 {
     struct lockstep_station_options options;
     lockstep_station_options_init(&options);
@@ -109,7 +110,9 @@ struct lockstep_station *cpg_environment_open(void)
         read_choice(PREFIX "OPEN_TO_NETWORK", "no", "yes", &options.open_to_network, why) &&
         read_key(&options, key, why)) {
         options.transport = udp ? LOCKSTEP_UDP : LOCKSTEP_TCP;
-        lockstep_station_open(&options, &station, why, sizeof why);
+        for (; lockstep_station_open(&options, &station, why, sizeof why) == LOCKSTEP_ERROR_BUSY && patience_ms > 0;
+             patience_ms -= RETRY_MS)
+            poll(NULL, 0, RETRY_MS);
     }
     sodium_memzero(key, sizeof key);
     if (station == NULL)

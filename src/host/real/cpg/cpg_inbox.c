@@ -2,6 +2,7 @@
 #define _GNU_SOURCE /* pthread_cond_clockwait */
 #include "host/real/cpg/cpg_inbox.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -31,6 +32,7 @@ static struct {
     uint32_t free; /* a place plus one, or 0 */
     /* Were they freed, malloc would give its pages back and fetch them again all the time: a quarter of all work. */
     struct cpg_events spent;
+    void (*resume)(void); /* not NULL: this is the child of a fork, and has no station yet */
 } inboxes = {
     .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER, .emptied = PTHREAD_COND_INITIALIZER};
 
@@ -212,6 +214,44 @@ void cpg_inbox_close(cpg_handle_t handle)
     pthread_cond_broadcast(&inboxes.changed);
 }
 
+/* ---- fork ---- */
+
+void cpg_inbox_before_fork(void)
+{
+    pthread_mutex_lock(&inboxes.lock);
+}
+
+void cpg_inbox_in_parent(void)
+{
+    pthread_mutex_unlock(&inboxes.lock);
+}
+
+void cpg_inbox_in_child(void (*resume)(void))
+{
+    pthread_cond_init(&inboxes.changed, NULL); /* they may name waiters of the parent */
+    pthread_cond_init(&inboxes.emptied, NULL);
+    inboxes.resume = resume;
+    for (struct inbox *inbox = inboxes.list; inbox < inboxes.list + inboxes.count; inbox++) {
+        if (inbox->owner == NULL || inbox->fd < 0)
+            continue;
+        int fd = eventfd(1, EFD_NONBLOCK | EFD_CLOEXEC);
+        inbox->broken |= fd < 0 || dup3(fd, inbox->fd, O_CLOEXEC) < 0;
+        if (fd >= 0)
+            close(fd);
+    }
+    pthread_mutex_unlock(&inboxes.lock);
+}
+
+void cpg_inbox_resumed(void)
+{
+    pthread_mutex_lock(&inboxes.lock);
+    inboxes.resume = NULL;
+    for (const struct inbox *inbox = inboxes.list; inbox < inboxes.list + inboxes.count; inbox++)
+        if (inbox->owner != NULL)
+            show(inbox);
+    pthread_mutex_unlock(&inboxes.lock);
+}
+
 /* ---- the program's calls ---- */
 
 static void call(cpg_handle_t handle, const cpg_model_v1_data_t *callbacks, struct cpg_event *event)
@@ -237,6 +277,12 @@ static void call(cpg_handle_t handle, const cpg_model_v1_data_t *callbacks, stru
 static cs_error_t dispatch_one(cpg_handle_t handle, bool waits)
 {
     struct inbox *inbox = enter(handle);
+    void (*resume)(void) = inboxes.resume;
+    if (inbox != NULL && resume != NULL) {
+        leave(inbox);
+        resume();
+        inbox = enter(handle);
+    }
     for (; waits && inbox != NULL && !is_ready(inbox); inbox = find(handle))
         pthread_cond_wait(&inboxes.changed, &inboxes.lock);
     if (inbox == NULL || inbox->events.first == NULL) {
@@ -283,7 +329,7 @@ cs_error_t cpg_fd_get(cpg_handle_t handle, int *fd)
         return CS_ERR_INVALID_PARAM;
     struct inbox *inbox = enter(handle);
     if (inbox != NULL && inbox->fd < 0)
-        inbox->fd = eventfd(is_ready(inbox), EFD_NONBLOCK | EFD_CLOEXEC);
+        inbox->fd = eventfd(is_ready(inbox) || inboxes.resume != NULL, EFD_NONBLOCK | EFD_CLOEXEC);
     *fd = inbox != NULL ? inbox->fd : -1;
     cs_error_t result = leave(inbox);
     return result == CS_OK && *fd < 0 ? CS_ERR_NO_RESOURCES : result;

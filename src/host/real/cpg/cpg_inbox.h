@@ -49,4 +49,13 @@ void cpg_inbox_await(cpg_handle_t handle);
 void cpg_inbox_break(cpg_handle_t handle);
 void cpg_inbox_close(cpg_handle_t handle);
 
+/* Handlers for fork, which takes the lock before and releases it after. In the child each handle gets a descriptor of
+ * its own under the old number. That is readable, so that a program which only waits for it calls cpg_dispatch, and the
+ * first cpg_dispatch calls `resume`. */
+void cpg_inbox_before_fork(void);
+void cpg_inbox_in_parent(void);
+void cpg_inbox_in_child(void (*resume)(void));
+/* The child has a station again, or has broken its handles. */
+void cpg_inbox_resumed(void);
+
 #endif

@@ -2,8 +2,10 @@
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lockstep-cpg/corosync/cpg.h"
@@ -11,6 +13,7 @@
 #include <cmocka.h>
 
 #include "host/real/cpg/cpg_inbox.h"
+#include "host/real/port_testing.h"
 #include "host/real/thread.h"
 
 static struct cpg_name name = {6, "GROUP"}, shorter = {5, "GROUP"};
@@ -153,6 +156,68 @@ static void a_handle_that_is_never_dispatched_is_given_up(void **state)
     free(message.iov_base);
 }
 
+/* The station listens on a port, which parent and child cannot both have. The other station never runs. */
+static cpg_handle_t joined_with_port(void)
+{
+    char peers[64];
+    snprintf(peers, sizeof peers, "7=127.0.0.1:%d,8=127.0.0.1:%d", free_port(), free_port());
+    setenv("LOCKSTEP_CPG_PEERS", peers, 1);
+    return joined(&name);
+}
+
+static void expect_success_of(pid_t child)
+{
+    int status = -1;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    unsetenv("LOCKSTEP_CPG_PEERS");
+}
+
+/* As a daemon's loop does, it calls nothing before its descriptor is readable. */
+static bool dispatch_until(cpg_handle_t handle, int fd, const size_t *count, size_t wanted)
+{
+    while (*count < wanted)
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 60000) != 1 ||
+            cpg_dispatch(handle, CS_DISPATCH_ALL) != CS_OK)
+            return false;
+    return true;
+}
+
+static void a_child_goes_on_with_the_handle_when_its_parent_lets_go(void **state)
+{
+    (void)state;
+    int fd;
+    cpg_handle_t handle = joined_with_port();
+    assert_int_equal(cpg_fd_get(handle, &fd), CS_OK);
+    pid_t child = fork();
+    if (child == 0) {
+        bool good = dispatch_until(handle, fd, &seen.joined, 2) && seen.left == 1 &&
+                    cpg_mcast_joined(handle, CPG_TYPE_AGREED, &(struct iovec){&fd, sizeof fd}, 1) == CS_OK &&
+                    dispatch_until(handle, fd, &seen.messages, 1) && seen.who.pid == (uint32_t)getpid();
+        _exit(!good || cpg_finalize(handle) != CS_OK);
+    }
+    assert_int_equal(cpg_finalize(handle), CS_OK);
+    expect_success_of(child);
+}
+
+static void a_child_is_refused_while_its_parent_goes_on(void **state)
+{
+    (void)state;
+    int fd;
+    cpg_handle_t handle = joined_with_port();
+    struct iovec message = {&fd, sizeof fd};
+    assert_int_equal(cpg_fd_get(handle, &fd), CS_OK);
+    pid_t child = fork();
+    if (child == 0)
+        _exit(cpg_mcast_joined(handle, CPG_TYPE_AGREED, &message, 1) != CS_ERR_LIBRARY ||
+              cpg_dispatch(handle, CS_DISPATCH_BLOCKING) != CS_ERR_LIBRARY || cpg_finalize(handle) != CS_OK);
+    expect_success_of(child);
+    assert_int_equal(cpg_mcast_joined(handle, CPG_TYPE_AGREED, &message, 1), CS_OK);
+    assert_true(dispatch_until(handle, fd, &seen.messages, 1));
+    assert_int_equal(seen.left, 0);
+    assert_int_equal(cpg_finalize(handle), CS_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +225,8 @@ int main(void)
         cmocka_unit_test(mistakes_get_their_errors),
         cmocka_unit_test(finalizing_in_a_callback_ends_a_blocking_dispatch),
         cmocka_unit_test(a_handle_that_is_never_dispatched_is_given_up),
+        cmocka_unit_test(a_child_goes_on_with_the_handle_when_its_parent_lets_go),
+        cmocka_unit_test(a_child_is_refused_while_its_parent_goes_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

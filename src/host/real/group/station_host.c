@@ -3,12 +3,17 @@
  * All work is one function, work(): take what the wire has, give the station a turn, write, and set the descriptor's
  * timer. Who calls it, the program or our thread, sleeps on that descriptor without the lock.
  *
+ * While that thread is in a slow callback, a stand-in does the same work (stand_in.h).
+ *
  * An incarnation is the time of day at which the station was opened. If that clock went back, the others know a higher
  * one and say so, and the station takes the next above. */
+#include "host/real/group/station_host.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/error.h"
 #include "base/heap_system.h"
@@ -17,11 +22,13 @@
 #include "host/real/clock.h"
 #include "host/real/descriptor.h"
 #include "host/real/group/journal_file.h"
+#include "host/real/group/stand_in.h"
 #include "host/real/group/station_setup.h"
 #include "host/real/report.h"
 #include "host/real/thread.h"
 
-enum { COMPLAINT_EVERY_S = 10, STUCK_TIMEOUTS = 3 };
+enum { COMPLAINT_EVERY_S = 10, STUCK_TIMEOUTS = 3, HUNG_TIMEOUTS = 600, LATE_LINES_MAX = 4, LINE_SIZE = 512 };
+enum { IDS_SIZE = LOCKSTEP_STATIONS_MAX * sizeof " 4294967295" };
 static const uint64_t MEMORY_BYTES = UINT64_C(16) << 30;
 
 struct peer {
@@ -44,7 +51,19 @@ struct station_host {
     pthread_mutex_t lock;
     pthread_t thread;
     bool threaded, working, closing, failed;
+    unsigned forks; /* that had led to this process when the thread was started */
+    struct stand_in stand_in;
     struct report report;
+    struct late_line {
+        enum report_level level;
+        char text[LINE_SIZE];
+    } late_lines[LATE_LINES_MAX]; /* of the stand-in, which must not call the program's log */
+    uint32_t late_line_count;
+    struct awaited {
+        uint32_t places;
+        int64_t since_ns;
+        bool told;
+    } awaited;
     int64_t complain_from_ns;
     int64_t awake_ns; /* when it last began to work, or gave a sign of life in between */
     struct {
@@ -106,6 +125,12 @@ static void on_lost(void *context, struct origin whom)
         return;
     peer->heard = false;
     station_peer_lost(host->station, host->setup.nodes[whom.place], clock_monotone_ns());
+}
+
+static void on_refused(void *context, uint32_t place)
+{
+    struct station_host *host = context;
+    station_peer_ended(host->station, host->setup.nodes[place]);
 }
 
 static void on_outdated(struct station_host *host, struct span body)
@@ -183,6 +208,7 @@ static struct origin on_receive(void *context, uint8_t *bytes, size_t size, cons
         return origin;
     case ENVELOPE_GOODBYE:
         on_lost(host, origin);
+        on_refused(host, origin.place);
         if (origin.incarnation == peer->incarnation) /* what it has overtaken must not bring that life back */
             *peer = (struct peer){.incarnation = origin.incarnation + 1};
         break;
@@ -198,18 +224,69 @@ static struct origin on_receive(void *context, uint8_t *bytes, size_t size, cons
 static void on_wake(void *context)
 {
     struct station_host *host = context;
-    if (!host->working)
+    if (!host->working || host->stand_in.lent)
         descriptor_ring(&host->descriptor);
+}
+
+static void on_hold(void *context)
+{
+    stand_in_hold(&((struct station_host *)context)->stand_in);
+}
+
+static void on_release(void *context)
+{
+    stand_in_release(&((struct station_host *)context)->stand_in);
+}
+
+static unsigned forks; /* that have led to this process, since any station's thread was first started */
+
+static void count_fork(void)
+{
+    forks++;
+}
+
+static void watch_forks(void)
+{
+    int status = pthread_atfork(NULL, NULL, count_fork);
+    invariant(status == 0, "there is memory for a handler of forks");
+}
+
+/* The station's thread has stayed behind in the parent, and may have held the lock. */
+static bool is_orphaned(const struct station_host *host)
+{
+    return host->threaded && host->forks != forks;
+}
+
+static void fail_orphan(struct station_host *host)
+{
+    if (host->failed)
+        return;
+    host->failed = true;
+    host->stand_in.lent = false;
+    station_fail(host->station, "its thread does not survive fork; call lockstep_station_start after the fork");
+    report(&host->report, REPORT_ERROR, "station %u stops: %s", host->self.node, station_failure(host->station));
 }
 
 static void on_lock(void *context)
 {
-    pthread_mutex_lock(&((struct station_host *)context)->lock);
+    struct station_host *host = context;
+    if (is_orphaned(host)) {
+        fail_orphan(host);
+        return;
+    }
+    pthread_mutex_lock(&host->lock);
+    if (host->stand_in.lent)
+        on_hold(host);
 }
 
 static void on_unlock(void *context)
 {
-    pthread_mutex_unlock(&((struct station_host *)context)->lock);
+    struct station_host *host = context;
+    if (is_orphaned(host))
+        return;
+    if (host->stand_in.lent)
+        on_release(host);
+    pthread_mutex_unlock(&host->lock);
 }
 
 static void note_awake(struct station_host *host, int64_t now_ns)
@@ -221,6 +298,33 @@ static void note_awake(struct station_host *host, int64_t now_ns)
                "took that long, it was not dispatched, or the process stood still",
                host->self.node, (long long)(silent_ns / NS_PER_MS));
     host->awake_ns = now_ns;
+}
+
+/* Writes " 1 3" for a set of places. */
+static void print_ids(const struct station_host *host, uint32_t places, char out[IDS_SIZE])
+{
+    out[0] = '\0';
+    for (uint32_t place = 0; place < host->setup.wire.count; place++)
+        if ((places >> place & 1) != 0)
+            snprintf(out + strlen(out), IDS_SIZE - strlen(out), " %u", host->setup.nodes[place]);
+}
+
+/* Not every program has a `wait` callback. A station that has ended is awaited only for a moment, and is not told of.
+ */
+static void note_awaited(struct station_host *host)
+{
+    uint32_t awaited = station_awaited(host->station);
+    if (awaited != host->awaited.places)
+        host->awaited = (struct awaited){.places = awaited, .since_ns = host->awake_ns};
+    if (awaited == 0 || host->awaited.told || host->awake_ns - host->awaited.since_ns < host->setup.wire.timeout_ns)
+        return;
+    host->awaited.told = true;
+    char ids[IDS_SIZE];
+    print_ids(host, awaited, ids);
+    report(&host->report, REPORT_WARNING,
+           "a group of station %u waits for these silent stations, which had its latest state with safe messages:%s. "
+           "It goes on when they are back or have ended. If a machine is lost, start its station on another one",
+           host->self.node, ids);
 }
 
 /* No callback says that a station waits for others, so the log does, once for each wait. */
@@ -237,10 +341,8 @@ static void note_progress(struct station_host *host)
     if (status.sending || host->stuck.told || waited_ns < STUCK_TIMEOUTS * host->setup.wire.timeout_ns)
         return;
     host->stuck.told = true;
-    char ids[LOCKSTEP_STATIONS_MAX * sizeof " 4294967295"] = "";
-    for (uint32_t place = 0; place < host->setup.wire.count; place++)
-        if ((host->stuck.heard >> place & 1) == 0)
-            snprintf(ids + strlen(ids), sizeof ids - strlen(ids), " %u", host->setup.nodes[place]);
+    char ids[IDS_SIZE];
+    print_ids(host, ~host->stuck.heard, ids);
     report(&host->report, REPORT_WARNING,
            "station %u has waited for the others for %lld ms, and has %s%s. Do enough of them run, each with an id of "
            "its own and the same options.peers? Is one slow?",
@@ -264,19 +366,60 @@ static void on_timer(uv_timer_t *timer)
     (void)timer; /* the turn that follows does what is due */
 }
 
+/* Takes what the wire has, and gives the station a turn. Returns when the next one is due. */
+static int64_t turn(struct station_host *host)
+{
+    note_awake(host, clock_monotone_ns());
+    uv_run(&host->loop, UV_RUN_NOWAIT);
+    int64_t due_ns = station_turn(host->station, clock_monotone_ns());
+    if (host->wire != NULL)
+        host->wire->flush(host->wire);
+    return due_ns;
+}
+
+static void wait_until(struct station_host *host, int64_t due_ns)
+{
+    /* Rounded up: waking early would only mean to wake twice. */
+    int64_t wait_ns = due_ns - clock_monotone_ns();
+    uv_update_time(&host->loop);
+    uv_timer_start(&host->timer, on_timer, wait_ns > 0 ? (uint64_t)(wait_ns - 1) / NS_PER_MS + 1 : 0, 0);
+    descriptor_wait(&host->descriptor, &host->loop);
+}
+
+static bool work_as_stand_in(void *context)
+{
+    struct station_host *host = context;
+    wait_until(host, turn(host));
+    return station_failure(host->station) == NULL;
+}
+
+/* A station that is alone has nobody to answer, and needs no stand-in. */
+static void on_slow_call(void *context, enum slow_call which)
+{
+    struct station_host *host = context;
+    (void)which;
+    if (host->wire != NULL) {
+        descriptor_ring(&host->descriptor);
+        stand_in_lend(&host->stand_in);
+    }
+    station_slow_call_run(host->station);
+    stand_in_take_back(&host->stand_in);
+    station_slow_call_end(host->station);
+    for (uint32_t i = 0; i < host->late_line_count; i++)
+        report(&host->report, host->late_lines[i].level, "%s", host->late_lines[i].text);
+    host->late_line_count = 0;
+}
+
 /* Returns how many callbacks were called, or ERROR_CLOSED. The lock is held. */
 static int work(struct station_host *host)
 {
     if (host->failed)
         return ERROR_CLOSED;
     uint64_t before = station_callbacks(host->station);
-    note_awake(host, clock_monotone_ns());
     host->working = true;
-    uv_run(&host->loop, UV_RUN_NOWAIT);
-    int64_t due_ns = station_turn(host->station, clock_monotone_ns());
+    int64_t due_ns = turn(host);
+    stand_in_dismiss(&host->stand_in);
     host->working = false;
-    if (host->wire != NULL)
-        host->wire->flush(host->wire);
     if (station_failure(host->station) != NULL) {
         report(&host->report, REPORT_ERROR, "station %u stops: %s", host->self.node, station_failure(host->station));
         host->failed = true;
@@ -284,11 +427,8 @@ static int work(struct station_host *host)
         return ERROR_CLOSED;
     }
     note_progress(host);
-    /* Rounded up: waking early would only mean to wake twice. */
-    int64_t wait_ns = due_ns - clock_monotone_ns();
-    uv_update_time(&host->loop);
-    uv_timer_start(&host->timer, on_timer, wait_ns > 0 ? (uint64_t)(wait_ns - 1) / NS_PER_MS + 1 : 0, 0);
-    descriptor_wait(&host->descriptor, &host->loop);
+    note_awaited(host);
+    wait_until(host, due_ns);
     return (int)(station_callbacks(host->station) - before);
 }
 
@@ -337,6 +477,9 @@ int lockstep_station_start(struct lockstep_station *station)
     int status = ERROR_INVALID;
     on_lock(host);
     if (!host->threaded && !host->working) {
+        static pthread_once_t once = PTHREAD_ONCE_INIT;
+        pthread_once(&once, watch_forks);
+        host->forks = forks;
         host->threaded = thread_start_deaf(&host->thread, run, host);
         status = host->threaded ? OK : ERROR_NO_MEMORY;
     }
@@ -348,8 +491,15 @@ int lockstep_station_start(struct lockstep_station *station)
 
 static void on_log(void *context, enum report_level level, const char *sentence)
 {
-    const struct lockstep_station_options *given = context;
-    given->log(given->log_context, (enum lockstep_log_level)level, sentence);
+    struct station_host *host = context;
+    const struct lockstep_station_options *given = &host->setup.given;
+    if (!host->stand_in.lent) {
+        given->log(given->log_context, (enum lockstep_log_level)level, sentence);
+    } else if (host->late_line_count < LATE_LINES_MAX) {
+        struct late_line *line = &host->late_lines[host->late_line_count++];
+        line->level = level;
+        snprintf(line->text, sizeof line->text, "%s", sentence);
+    }
 }
 
 static int open_wire(struct station_host *host, char *why, size_t why_size)
@@ -357,7 +507,7 @@ static int open_wire(struct station_host *host, char *why, size_t why_size)
     const struct wire_options *options = &host->setup.wire;
     if (options->count == 1)
         return OK;
-    host->door = (struct wire_door){host, on_receive, on_lost};
+    host->door = (struct wire_door){host, on_receive, on_lost, on_refused};
     bool tcp = host->setup.given.transport == LOCKSTEP_TCP;
     host->wire = (tcp ? wire_open_tcp : wire_open_udp)(&host->loop, options, &host->door);
     if (host->wire != NULL)
@@ -379,7 +529,7 @@ static int open_parts(struct station_host *host, const struct lockstep_station_o
     int status = station_setup_read(setup, options, why, why_size);
     if (status != OK)
         return status;
-    host->report = (struct report){.write = setup->given.log != NULL ? on_log : NULL, .context = &setup->given};
+    host->report = (struct report){.write = setup->given.log != NULL ? on_log : NULL, .context = host};
     if (!sealer_init(&host->sealer, span_of(setup->given.key, setup->given.key_size)) ||
         descriptor_open(&host->descriptor, &host->loop) != OK) {
         snprintf(why, why_size, "there is no file descriptor or no source of randomness for a station");
@@ -395,7 +545,12 @@ static int open_parts(struct station_host *host, const struct lockstep_station_o
     host->self = (struct life){setup->given.id, wall_ns > 0 ? (uint64_t)wall_ns : 1};
     setup->station.incarnation = host->self.incarnation;
     setup->station.seed = host->sealer.number;
-    const struct station_door door = {host, on_send, on_wake, on_lock, on_unlock, on_delivered, &journal_files};
+    host->stand_in.context = host;
+    host->stand_in.work = work_as_stand_in;
+    host->stand_in.due = host->descriptor.file;
+    host->stand_in.patience_ns = HUNG_TIMEOUTS * setup->wire.timeout_ns;
+    const struct station_door door = {host,         on_send,        on_wake,      on_lock, on_unlock,
+                                      on_delivered, &journal_files, on_slow_call, on_hold, on_release};
     const char *cause = "";
     if ((status = open_wire(host, why, why_size)) == OK &&
         (status = station_create(host->heap, &setup->station, &door, clock_monotone_ns(), &host->station, &cause)) !=
@@ -418,6 +573,21 @@ static void destroy(struct station_host *host)
     heap_destroy_system(host->heap);
     sealer_wipe(&host->sealer);
     pthread_mutex_destroy(&host->lock);
+    stand_in_destroy(&host->stand_in);
+    free(host);
+}
+
+/* Closing the loop would take the sockets out of the epoll instance that the parent still uses. */
+void station_abandon(struct lockstep_station *station)
+{
+    struct station_host *host = station_host(station);
+    descriptor_close(&host->descriptor);
+    if (host->wire != NULL)
+        host->wire->abandon(host->wire);
+    close(uv_backend_fd(&host->loop));
+    free(host->wire);
+    heap_destroy_system(host->heap);
+    sealer_wipe(&host->sealer);
     free(host);
 }
 
@@ -444,6 +614,7 @@ int lockstep_station_open(const struct lockstep_station_options *options, struct
     pthread_mutexattr_settype(&recursive, PTHREAD_MUTEX_RECURSIVE);
     pthread_mutex_init(&host->lock, &recursive);
     pthread_mutexattr_destroy(&recursive);
+    stand_in_init(&host->stand_in);
     char cause[LOCKSTEP_WHY_SIZE];
     int status = open_parts(host, options, cause, sizeof cause);
     if (status == OK) {
@@ -460,6 +631,10 @@ void lockstep_station_close(struct lockstep_station *station)
     if (station == NULL)
         return;
     struct station_host *host = station_host(station);
+    if (is_orphaned(host)) {
+        station_abandon(station);
+        return;
+    }
     on_lock(host);
     invariant(!host->working, "lockstep_station_close is not called from a callback");
     host->closing = true;

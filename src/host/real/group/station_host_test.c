@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include <cmocka.h>
 
@@ -337,6 +338,169 @@ static void a_link_that_answers_is_preferred_to_one_that_leads_elsewhere(void **
     close(mute);
 }
 
+/* ---- slow callbacks, keepers and fork ---- */
+
+enum { MEANWHILE = 50, STATE_WORDS = 1 << 20 };
+
+static struct {
+    _Atomic int slow_side; /* that is in `save` or `restore`; -1: none */
+    _Atomic bool restored, disturbed;
+    _Atomic uint32_t views;
+} transfer;
+
+/* Returns when the other station has delivered safe messages, which this one must have acknowledged meanwhile. */
+static void outlast_messages(struct side *side)
+{
+    struct side *other = &sides[side == &sides[0]];
+    size_t own = side->delivered, until = other->delivered + MEANWHILE;
+    int64_t since_ns = clock_monotone_ns();
+    transfer.slow_side = (int)(side - sides);
+    while (other->delivered < until && clock_monotone_ns() - since_ns < PATIENCE_S * NS_PER_S)
+        usleep(1000);
+    transfer.slow_side = -1;
+    if (other->delivered < until || side->delivered != own)
+        transfer.disturbed = true;
+}
+
+static void save_slowly(void *context, struct lockstep_state *state)
+{
+    for (uint32_t word = 0; word < STATE_WORDS; word++) {
+        if (word == STATE_WORDS / 2)
+            outlast_messages(context);
+        lockstep_state_write(state, &word, sizeof word);
+    }
+}
+
+static void restore_slowly(void *context, const void *data, size_t size)
+{
+    outlast_messages(context);
+    bool whole = size == STATE_WORDS * sizeof(uint32_t);
+    for (uint32_t word = 0; whole && word < STATE_WORDS; word++)
+        whole = memcmp((const uint8_t *)data + word * sizeof word, &word, sizeof word) == 0;
+    if (!whole)
+        transfer.disturbed = true;
+    transfer.restored = true;
+}
+
+static void count_view(void *context, const struct lockstep_view *view)
+{
+    (void)context, (void)view;
+    transfer.views++;
+}
+
+static void the_others_go_on_while_a_station_saves_or_restores(void **state)
+{
+    (void)state;
+    choose_ports();
+    transfer.slow_side = -1;
+    uint32_t sent = 0;
+    struct lockstep_group *group;
+    for (int at = 0; at < COUNT; at++) {
+        start(options_of(at, LOCKSTEP_TCP));
+        struct lockstep_group_options how = {sizeof how, &sides[at], .save = save_slowly, .restore = restore_slowly};
+        assert_int_equal(lockstep_group_join(sides[at].station, "large", &how, &group), LOCKSTEP_OK);
+        assert_int_equal(lockstep_station_start(sides[at].station), LOCKSTEP_OK);
+    }
+    for (int slow = 0; slow < COUNT; slow++) {
+        int64_t since_ns = clock_monotone_ns();
+        for (; transfer.slow_side != slow; usleep(1000))
+            assert_true(clock_monotone_ns() - since_ns < 2 * PATIENCE_S * NS_PER_S);
+        for (uint32_t said[2] = {(uint32_t)slow, 0}; said[1] < MEANWHILE; said[1]++, sent++)
+            assert_int_equal(
+                lockstep_group_multicast(sides[!slow].group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, said, sizeof said),
+                LOCKSTEP_OK);
+    }
+    for (int64_t since_ns = clock_monotone_ns();
+         !transfer.restored || sides[0].delivered < sent || sides[1].delivered < sent; usleep(1000))
+        assert_true(clock_monotone_ns() - since_ns < 2 * PATIENCE_S * NS_PER_S);
+    stop(0);
+    stop(1);
+    assert_false(transfer.disturbed || sides[0].disorder || sides[1].disorder);
+}
+
+static void save_nothing(void *context, struct lockstep_state *state)
+{
+    (void)context, (void)state;
+}
+
+static void restore_nothing(void *context, const void *data, size_t size)
+{
+    (void)context, (void)data, (void)size;
+}
+
+static void die(void *context, const struct lockstep_message *message)
+{
+    (void)context, (void)message;
+    raise(SIGKILL);
+}
+
+/* The third station is the only member, and is killed as it delivers a safe message. */
+static pid_t start_keeper(enum lockstep_transport transport)
+{
+    pid_t child = fork();
+    if (child != 0)
+        return child;
+    struct lockstep_station_options options = options_of(0, transport);
+    struct lockstep_group_options how = {sizeof how, .deliver = die, .save = save_nothing, .restore = restore_nothing};
+    struct lockstep_station *station;
+    struct lockstep_group *group;
+    options.id = 3;
+    alarm(PATIENCE_S);
+    if (lockstep_station_open(&options, &station, NULL, 0) == LOCKSTEP_OK &&
+        lockstep_group_join(station, "kept", &how, &group) == LOCKSTEP_OK &&
+        lockstep_group_multicast(group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, "", 0) == LOCKSTEP_OK)
+        while (lockstep_station_dispatch(station, -1) >= 0)
+            continue;
+    _exit(1);
+}
+
+static void a_group_does_not_wait_for_a_killed_member(void **state)
+{
+    (void)state;
+    for (enum lockstep_transport transport = LOCKSTEP_TCP; transport <= LOCKSTEP_UDP; transport++) {
+        choose_ports();
+        snprintf(peers + strlen(peers), sizeof peers - strlen(peers), ",3=127.0.0.1:%d", free_port());
+        pid_t keeper = start_keeper(transport);
+        for (int at = 0; at < COUNT; at++)
+            start(options_of(at, transport));
+        int status = 0;
+        WORK_UNTIL(waitpid(keeper, &status, WNOHANG) == keeper);
+        assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+        struct lockstep_group_options how = {sizeof how, .view = count_view, .save = save_nothing,
+                                             .restore = restore_nothing};
+        struct lockstep_group *group;
+        transfer.views = 0;
+        assert_int_equal(lockstep_group_join(sides[0].station, "kept", &how, &group), LOCKSTEP_OK);
+        WORK_UNTIL(transfer.views > 0);
+        stop(0);
+        stop(1);
+    }
+}
+
+static void a_child_is_told_that_the_thread_stayed_behind(void **state)
+{
+    (void)state;
+    choose_ports();
+    for (int at = 0; at < COUNT; at++)
+        start(options_of(at, LOCKSTEP_TCP));
+    assert_int_equal(lockstep_station_start(sides[0].station), LOCKSTEP_OK);
+    WORK_UNTIL(sides[0].members == 2 && sides[1].members == 2);
+    const uint32_t said[2] = {0};
+    pid_t child = fork();
+    if (child == 0) {
+        int result = lockstep_group_multicast(sides[0].group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, said, sizeof said);
+        stop(0);
+        _exit(result != LOCKSTEP_ERROR_CLOSED || strstr(sides[0].log, "does not survive fork") == NULL);
+    }
+    int status = -1;
+    assert_true(waitpid(child, &status, 0) == child && status == 0);
+    assert_int_equal(lockstep_group_multicast(sides[0].group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, said, sizeof said),
+                     LOCKSTEP_OK);
+    WORK_UNTIL(sides[1].delivered == 1);
+    stop(0);
+    stop(1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -349,6 +513,9 @@ int main(void)
         cmocka_unit_test(addresses_that_are_mixed_up_are_told_of),
         cmocka_unit_test(a_station_says_that_it_waits_or_was_silent),
         cmocka_unit_test(a_link_that_answers_is_preferred_to_one_that_leads_elsewhere),
+        cmocka_unit_test(the_others_go_on_while_a_station_saves_or_restores),
+        cmocka_unit_test(a_group_does_not_wait_for_a_killed_member),
+        cmocka_unit_test(a_child_is_told_that_the_thread_stayed_behind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

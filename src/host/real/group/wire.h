@@ -32,6 +32,8 @@ struct wire_door {
     struct origin (*receive)(void *context, uint8_t *bytes, size_t size, const struct socket_address *from);
     /* That life is over or out of reach; incarnation 0: whichever it is. */
     void (*lost)(void *context, struct origin whom);
+    /* The machine of that place answers that nobody listens on its port. */
+    void (*refused)(void *context, uint32_t place);
 };
 
 struct wire {
@@ -41,6 +43,9 @@ struct wire {
     void (*flush)(struct wire *wire);
     /* Closes its handles. When the loop has run once more, free() ends the wire. */
     void (*close)(struct wire *wire);
+    /* Instead of that, in the child of a fork: closes its sockets and does not touch the loop, which the parent shares.
+     * Then free() ends the wire. */
+    void (*abandon)(struct wire *wire);
 };
 
 /* They listen at the own address. Options and door are borrowed. NULL and errno. */

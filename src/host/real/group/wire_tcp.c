@@ -176,6 +176,8 @@ static void dial(struct tcp *tcp, uint32_t place)
         close(fd);
     } else if (fd >= 0) {
         tcp->to[place] = link_open(tcp, fd, &tcp->options->addresses[place], place);
+    } else if (errno == ECONNREFUSED) {
+        tcp->door->refused(tcp->door->context, place);
     }
 }
 
@@ -232,6 +234,8 @@ static bool link_take(struct link *link, uint8_t *bytes, size_t size)
 static bool link_read(struct link *link)
 {
     ssize_t got = read(link->fd, link->input + link->input_size, INPUT_SIZE - link->input_size);
+    if (got < 0 && errno == ECONNREFUSED && link->origin.place != NOBODY)
+        link->tcp->door->refused(link->tcp->door->context, link->origin.place);
     if (got <= 0)
         return got < 0 && (errno == EAGAIN || errno == EINTR);
     uint8_t *next = link->input, *end = link->input + link->input_size + got;
@@ -288,6 +292,16 @@ static void tcp_close(struct wire *wire)
     acceptor_close(tcp->acceptor);
 }
 
+static void tcp_abandon(struct wire *wire)
+{
+    struct tcp *tcp = (struct tcp *)wire;
+    for (uint32_t i = 0; i < tcp->link_count; i++) {
+        close(tcp->links[i]->fd);
+        free(tcp->links[i]);
+    }
+    close(tcp->listener);
+}
+
 struct wire *wire_open_tcp(uv_loop_t *loop, const struct wire_options *options, const struct wire_door *door)
 {
     struct tcp *tcp = calloc(1, sizeof *tcp);
@@ -298,7 +312,7 @@ struct wire *wire_open_tcp(uv_loop_t *loop, const struct wire_options *options, 
         free(tcp);
         return NULL;
     }
-    tcp->wire = (struct wire){tcp_send, tcp_flush, tcp_close};
+    tcp->wire = (struct wire){tcp_send, tcp_flush, tcp_close, tcp_abandon};
     tcp->loop = loop;
     tcp->options = options;
     tcp->door = door;

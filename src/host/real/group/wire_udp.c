@@ -75,8 +75,10 @@ static bool read_error(struct udp *udp)
         memcpy(&error, control + CMSG_LEN(0), sizeof error);
     for (uint32_t place = 0; error.ee_errno == ECONNREFUSED && place < udp->options->count; place++) {
         const struct socket_address *address = &udp->options->addresses[place];
-        if (memcmp(&address->storage, &to.storage, address->size) == 0)
-            udp->door->lost(udp->door->context, (struct origin){.place = place});
+        if (memcmp(&address->storage, &to.storage, address->size) != 0)
+            continue;
+        udp->door->lost(udp->door->context, (struct origin){.place = place});
+        udp->door->refused(udp->door->context, place);
     }
     return true;
 }
@@ -152,12 +154,20 @@ static void udp_close(struct wire *wire)
     port_close(&((struct udp *)wire)->shared);
 }
 
+static void udp_abandon(struct wire *wire)
+{
+    const struct udp *udp = (struct udp *)wire;
+    close(udp->own.fd);
+    if (udp->shared.fd >= 0)
+        close(udp->shared.fd);
+}
+
 struct wire *wire_open_udp(uv_loop_t *loop, const struct wire_options *options, const struct wire_door *door)
 {
     struct udp *udp = calloc(1, sizeof *udp);
     if (udp == NULL)
         return NULL;
-    udp->wire = (struct wire){udp_send, udp_flush, udp_close};
+    udp->wire = (struct wire){udp_send, udp_flush, udp_close, udp_abandon};
     udp->options = options;
     udp->door = door;
     udp->own.fd = udp->shared.fd = -1;
