@@ -70,11 +70,18 @@ def a_survivor_that_fell_behind(site):
     cluster.create("old", "MEMBERS", "1,2")
     cluster.create("young", "MEMBERS", "2,3")
     client, nodes = Client(cluster.nodes[2].port), cluster.nodes
+    assert client("GROUP.CREATE desk PROTOCOL raft SERVICE desk MEMBERS 1,2") == "OK"
+
+    def desk_calls_young(asker):
+        count = asker("INCRBY young:calls 0")
+        until("the desk calls", lambda: isinstance(asker("GROUP.ASK desk CALL 2 young:calls"), int))
+        until("the call is executed", lambda: asker("INCRBY young:calls 0") > count)
 
     def is_prepared_in_old():
         return any(entry["state"] == "in doubt" for entry in Client(nodes[1].port).transactions())
 
     until("both work", lambda: client.multi("DEL old:0", "DEL young:0") == [0, 0])
+    desk_calls_young(client)
     assert client("TX.BEGIN", "SET young:doubted 1", "SET old:doubted 1") == ["OK"] * 3
     nodes[3].signal(signal.SIGSTOP)
     client.send("TX.COMMIT")
@@ -91,10 +98,12 @@ def a_survivor_that_fell_behind(site):
     cluster.start(nodes[1], nodes[3])
     for _ in range(3):
         until("a transfer", lambda: isinstance(client.multi("INCR old:n", "INCR young:n"), list))
+        desk_calls_young(client)
         time.sleep(0.3)  # so that each has a call of its own
     cluster.end()
     _, again = recovered(site, behind, nodes[3].data)
     until("both work again", lambda: isinstance(again.multi("INCR old:new", "INCR young:new"), list))
+    desk_calls_young(again)
     until("the home's letter is confirmed, so that it can go", lambda: again("GROUP.DROP old") == "OK")
 
 

@@ -49,6 +49,7 @@ static struct {
     bool goes_on, written, restores;
     uint64_t indices[GROUPS];
     uint32_t former_deeds;
+    uint32_t key_count; /* of the world's own clients, by which they know which keys are counters */
 } anew;
 
 /* NULL: the node has no copy of that group now. */
@@ -333,6 +334,7 @@ static void begin_anew(struct world *world)
 {
     struct node_group_status status;
     anew.written = true;
+    world->key_count = anew.key_count;
     backup_write(world, anew.indices, anew.restores);
     process_boot(world->processes);
     for (uint32_t group = 0; group < GROUPS && !world->stopped; group++) {
@@ -360,6 +362,7 @@ static void attend(struct world *world)
     }
     if (anew.goes_on && !anew.written)
         begin_anew(world);
+    anew.key_count = world->key_count;
     if (anew.cut_ns != 0 && world->now_ns >= anew.cut_ns)
         world_stop(world);
     if (world->options.founders > 0 && !world->healed && draw(30) == 0)
