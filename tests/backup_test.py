@@ -209,9 +209,7 @@ def wrong_starts(site):
     assert f"--data {data}/node-N" in refused(*server, data)
     assert "give --nodes 2" in refused("up", "--data", data, "--port", str(port))
     assert sorted(os.listdir(data)) == before
-    alone = site.start(*server, data + "/node-1")
-    until("it misses --peers", lambda: alone.said("no address of node 2"))
-    alone.kill()
+    assert "--peers is missing" in refused(*server, data + "/node-1")
     up = site.start("up", "--data", data, "--port", str(port), "--nodes", "2", "--no-http", *SMALL)
     until("it is ready", lambda: up.said("ready:"))
     assert ask(port, "GET", "late") == b"2"
