@@ -83,3 +83,9 @@ void acceptor_close(struct acceptor *acceptor)
     close(acceptor->listener);
     acceptor->listener = -1;
 }
+
+void acceptor_abandon(struct acceptor *acceptor)
+{
+    close(acceptor->listener);
+    free(acceptor);
+}

@@ -25,5 +25,7 @@ struct acceptor_handler {
 struct acceptor *acceptor_open(uv_loop_t *loop, int listener, struct acceptor_handler handler);
 /* Closes the socket at once; the loop frees the memory when it next runs. NULL is ignored. */
 void acceptor_close(struct acceptor *acceptor);
+/* In the child of a fork: closes the socket and frees the memory without touching the loop, which the parent shares. */
+void acceptor_abandon(struct acceptor *acceptor);
 
 #endif

@@ -299,7 +299,7 @@ static void tcp_abandon(struct wire *wire)
         close(tcp->links[i]->fd);
         free(tcp->links[i]);
     }
-    close(tcp->listener);
+    acceptor_abandon(tcp->acceptor);
 }
 
 struct wire *wire_open_tcp(uv_loop_t *loop, const struct wire_options *options, const struct wire_door *door)
