@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "check/check.h"
@@ -54,6 +55,7 @@ enum lockstep_verdict lockstep_check_history(const char *text, size_t size,
     if (text == NULL)
         return unknown("the text is NULL", why, why_size);
     size_t memory_size = options->memory_mib_max != 0 ? (size_t)options->memory_mib_max << 20 : CHECK_MEMORY_USUAL;
+    memory_size = address_space_share(memory_size, 50); /* the program may have other threads that need the rest */
     struct heap *heap = heap_create_system(memory_size < HEAP_REGION_SIZE_MAX ? memory_size : HEAP_REGION_SIZE_MAX);
     struct record *record = heap != NULL ? record_create(heap) : NULL;
     enum lockstep_verdict verdict = record != NULL ? check_history(record, span_of(text, size), options, why, why_size)
@@ -99,7 +101,7 @@ enum lockstep_verdict lockstep_check_promise(const char *text, size_t size, cons
         snprintf(why, why_size, "there is no promise '%s'", promise);
         return LOCKSTEP_VERDICT_UNKNOWN;
     }
-    struct heap *heap = heap_create_system(CHECK_MEMORY_USUAL);
+    struct heap *heap = heap_create_system(address_space_share(CHECK_MEMORY_USUAL, 50));
     enum lockstep_verdict verdict = heap != NULL ? check_promises(heap, span_of(text, size), only, why, why_size)
                                                  : unknown("there is not enough memory", why, why_size);
     heap_destroy_system(heap);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/address_space.h"
 #include "base/buffer.h"
 #include "base/heap_system.h"
 #include "base/time.h"
@@ -120,7 +121,8 @@ static bool record_check(const char *name, const struct check_options *options, 
 /* Checks one file and prints its line; returns 0, 1 or 2 as the exit status. */
 static int check_file(const char *name, const struct check_options *options)
 {
-    struct heap *heap = heap_create_system(options->memory_mib > 0 ? options->memory_mib << 20 : CHECK_MEMORY_USUAL);
+    size_t wanted = options->memory_mib > 0 ? options->memory_mib << 20 : CHECK_MEMORY_USUAL;
+    struct heap *heap = heap_create_system(address_space_share(wanted, 90));
     struct record *record = heap == NULL ? NULL : record_create(heap);
     struct verdict verdict = {.kind = VERDICT_UNKNOWN};
     struct seconds seconds = {0};

@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "check/check.h"
 #include "check/promise/promise.h"
@@ -20,7 +21,7 @@ void check_promise_help(FILE *out)
 static int check_file(const char *path, const char *name)
 {
     char why[LOCKSTEP_CHECK_WHY_SIZE] = "there is no memory";
-    struct heap *heap = heap_create_system(CHECK_MEMORY_USUAL);
+    struct heap *heap = heap_create_system(address_space_share(CHECK_MEMORY_USUAL, 90));
     enum lockstep_verdict verdict = LOCKSTEP_VERDICT_UNKNOWN;
     struct buffer text;
     if (heap != NULL) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "cli/cli.h"
 #include "cli/picture_options.h"
@@ -103,7 +104,7 @@ static int run(int argc, char **argv)
     int status = parse(&arguments, argc, argv);
     if (status != CLI_OK)
         return status;
-    struct heap *heap = heap_create_system(DIAGRAM_HEAP_BYTES);
+    struct heap *heap = heap_create_system(address_space_share(DIAGRAM_HEAP_BYTES, 60));
     if (heap == NULL) {
         fputs("lockstep diagram: no memory for the trace\n", stderr);
         return CLI_FAILED;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "cli/cli.h"
@@ -142,7 +143,7 @@ int pictures_begin(const char *who, struct pictures *pictures, const char *title
     if (try_file(who, pictures->trace_path) != CLI_OK || try_file(who, pictures->diagram_path) != CLI_OK ||
         try_file(who, pictures->html_path) != CLI_OK || try_file(who, pictures->shiviz_path) != CLI_OK)
         return CLI_FAILED;
-    pictures->heap = heap_create_system(PICTURES_HEAP_BYTES);
+    pictures->heap = heap_create_system(address_space_share(PICTURES_HEAP_BYTES, 12));
     if (pictures->heap == NULL)
         return no_memory(who, "the trace");
     trace_init(&pictures->trace, pictures->heap);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "cli/build.h"
@@ -140,7 +141,7 @@ static int replay_run(int argc, char **argv)
             return CLI_USAGE;
     if (recordings.count > 1 && arguments.first != 0)
         subcommand_refuse(&cli_replay, "--print shows steps of one recording, and %u are given", recordings.count);
-    struct heap *heap = heap_create_system((size_t)64 << 30);
+    struct heap *heap = heap_create_system(address_space_share((size_t)64 << 30, 75));
     if (heap == NULL) {
         fputs("lockstep replay: there is no memory\n", stderr);
         return CLI_USAGE;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "cli/cli.h"
@@ -76,7 +77,7 @@ int sim_shrink(const struct sim_options *options, const volatile sig_atomic_t *s
     char why[512] = "";
     if (try_path(options->shrink_path) != CLI_OK)
         return CLI_FAILED;
-    struct heap *heap = heap_create_system(HEAP_BYTES);
+    struct heap *heap = heap_create_system(address_space_share(HEAP_BYTES, 10));
     if (heap == NULL)
         return failed("no memory to shrink in", "");
     shrink.world.seed = options->campaign.seed_first;

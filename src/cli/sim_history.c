@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "check/history/write_history.h"
 #include "cli/cli.h"
@@ -33,7 +34,7 @@ void sim_history_take(struct sim_history *history, const struct campaign_options
         complain(history, "the run broke off in the middle of a step, and what its clients saw is lost");
         return;
     }
-    struct heap *heap = heap_create_system(HEAP_BYTES);
+    struct heap *heap = heap_create_system(address_space_share(HEAP_BYTES, 75));
     struct record *record = heap == NULL ? NULL : record_create(heap);
     errno = ENOMEM;
     history->written = record != NULL && run_history(world, options->world.client_count, 0, record) &&

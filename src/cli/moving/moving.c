@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "cli/cli.h"
@@ -37,7 +38,7 @@ void moving_begin(const char *subcommand)
 
 void moving_begin_small(const char *subcommand)
 {
-    size_t size = (64 << 20) + process_address_space() / 32;
+    size_t size = (64 << 20) + address_space_left() / 32;
     begin(subcommand, size < HEAP_BYTES ? size : HEAP_BYTES);
 }
 

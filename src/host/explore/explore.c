@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/address_space.h"
 #include "host/explore/explore_internal.h"
 
 #define GIB ((size_t)1 << 30)
@@ -101,14 +102,16 @@ static bool tables_open(struct explorer *x)
 
 static bool memory_open(struct explorer *x)
 {
-    return pool_open(&x->nodes, 16 * GIB) && pool_open(&x->images, 256 * GIB) && pool_open(&x->messages, 8 * GIB) &&
-           pool_open(&x->records, 4 * GIB) && pool_open(&x->bytes, 16 * GIB) && pool_open(&x->hashes, 64 * GIB) &&
-           pool_open(&x->sent_pool, 16 * GIB) && pool_open(&x->facts, 16 * GIB) && pool_open(&x->ghosts, 8 * GIB) &&
-           pool_open(&x->states, 256 * GIB) && pool_open(&x->parents, 64 * GIB) && pool_open(&x->edges, 256 * GIB) &&
-           pool_open(&x->alternates, GIB) && pool_open(&x->alternate_counts, 16 * GIB) &&
-           pool_open(&x->ghost_hashes, GIB) && pool_open(&x->lies, 4 * GIB) &&
-           pool_open(&x->search->stack_pool, 64 * GIB) && pool_open(&x->names, 4 * GIB) &&
-           pool_open(&x->covers, 32 * GIB) && tables_open(x);
+    enum { UNITS = 1102 }; /* in all pools together; the tables take what these leave of a limited address space */
+    size_t unit = address_space_share(UNITS * GIB, 70) / UNITS & ~(size_t)7;
+    return pool_open(&x->nodes, 16 * unit) && pool_open(&x->images, 256 * unit) && pool_open(&x->messages, 8 * unit) &&
+           pool_open(&x->records, 4 * unit) && pool_open(&x->bytes, 16 * unit) && pool_open(&x->hashes, 64 * unit) &&
+           pool_open(&x->sent_pool, 16 * unit) && pool_open(&x->facts, 16 * unit) && pool_open(&x->ghosts, 8 * unit) &&
+           pool_open(&x->states, 256 * unit) && pool_open(&x->parents, 64 * unit) && pool_open(&x->edges, 256 * unit) &&
+           pool_open(&x->alternates, unit) && pool_open(&x->alternate_counts, 16 * unit) &&
+           pool_open(&x->ghost_hashes, unit) && pool_open(&x->lies, 4 * unit) &&
+           pool_open(&x->search->stack_pool, 64 * unit) && pool_open(&x->names, 4 * unit) &&
+           pool_open(&x->covers, 32 * unit) && tables_open(x);
 }
 
 void explore_destroy(struct explorer *x)

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "base/address_space.h"
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/heap_system.h"
@@ -354,7 +355,7 @@ struct light *light_create(const struct light_options *options)
 {
     invariant(options->member_count >= 1 && options->member_count <= LIGHT_MEMBERS_MAX,
               "1 to LIGHT_MEMBERS_MAX members");
-    struct heap *heap = heap_create_system(HEAP_RESERVE);
+    struct heap *heap = heap_create_system(address_space_share(HEAP_RESERVE, 30));
     if (heap == NULL)
         return NULL;
     struct light *light = heap_alloc(heap, sizeof *light);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/address_space.h"
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/heap_system.h"
@@ -264,7 +265,7 @@ static const size_t WORKING_BYTES_MIN = (size_t)256 << 20, DATA_SPACE_MIN = (siz
 
 struct heap *host_make_heap(size_t size)
 {
-    uint64_t half = process_address_space() / 2;
+    uint64_t half = address_space_left() / 2;
     struct heap *heap = NULL;
     /* Some machines have less address space than others. */
     for (size = size < half ? size : (size_t)half; heap == NULL && size >= HEAP_REGION_SIZE_MIN; size /= 2)
@@ -274,7 +275,7 @@ struct heap *host_make_heap(size_t size)
 
 struct heap *host_make_sparse_heap(size_t size)
 {
-    struct heap *heap = size < process_address_space() / 2 ? heap_create_system(size) : NULL;
+    struct heap *heap = size < address_space_left() / 2 ? heap_create_system(size) : NULL;
     if (heap != NULL)
         (void)madvise(heap, size, MADV_NOHUGEPAGE);
     return heap;
@@ -283,7 +284,7 @@ struct heap *host_make_sparse_heap(size_t size)
 /* Where address space is limited the node's own heap takes a quarter of it, and leaves the rest to data and clients. */
 static void bound_memory(struct node_options *node)
 {
-    uint64_t quarter = process_address_space() / 4;
+    uint64_t quarter = address_space_left() / 4;
     node->regions_bytes_max = quarter < UINT64_MAX / 4 ? quarter / 2 : 0;
     size_t usual = node_heap_size(node), spare = node->working_bytes + node->groups_max * node->group_spare_bytes;
     if (usual <= quarter)
@@ -522,7 +523,7 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
     if (status != OK)
         return status;
     host->node_heap = heap_create_system(node_heap_size(&host->node_options));
-    if (host->node_heap == NULL || process_address_space() < DATA_SPACE_MIN) {
+    if (host->node_heap == NULL || address_space_left() < DATA_SPACE_MIN) {
         snprintf(why, why_size,
                  "the system gives too little address space for a node (ulimit -v): it takes at least %zu MiB",
                  (node_heap_size(&host->node_options) + DATA_SPACE_MIN) >> 20);

@@ -12,32 +12,23 @@ static int64_t us_of(struct timeval time)
     return (int64_t)time.tv_sec * 1000000 + time.tv_usec;
 }
 
-struct pages {
-    unsigned long long mapped, resident;
-};
-
-static uint64_t page_bytes(unsigned long long pages)
+/* 0 when it is not known. */
+static uint64_t resident_bytes(void)
 {
-    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
-}
-
-/* All 0 when it is not known. */
-static struct pages pages_now(void)
-{
-    struct pages pages = {0};
+    unsigned long long pages = 0;
     FILE *file = fopen("/proc/self/statm", "r");
     if (file == NULL)
-        return pages;
-    if (fscanf(file, "%llu %llu", &pages.mapped, &pages.resident) != 2)
-        pages = (struct pages){0};
+        return 0;
+    if (fscanf(file, "%*s %llu", &pages) != 1)
+        pages = 0;
     fclose(file);
-    return pages;
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 void process_look(struct front_process *out)
 {
     static char system[256], executable[PATH_MAX];
-    *out = (struct front_process){.user_us = -1, .resident_bytes = page_bytes(pages_now().resident)};
+    *out = (struct front_process){.user_us = -1, .resident_bytes = resident_bytes()};
     struct rusage own, children;
     if (getrusage(RUSAGE_SELF, &own) == 0 && getrusage(RUSAGE_CHILDREN, &children) == 0) {
         out->user_us = us_of(own.ru_utime);
@@ -83,13 +74,4 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
     own += descriptors_kept;
     uint64_t left = *limit > own ? *limit - own : 1;
     return wanted < left ? wanted : (uint32_t)left;
-}
-
-uint64_t process_address_space(void)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_AS, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY)
-        return UINT64_MAX;
-    uint64_t taken = page_bytes(pages_now().mapped);
-    return limit.rlim_cur > taken ? limit.rlim_cur - taken : 0;
 }

@@ -14,7 +14,4 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit);
 /* So many more are kept from clients, for something else in this process. Before its node is made. */
 void process_keep_descriptors(uint32_t count);
 
-/* Address space that this process may still take; UINT64_MAX: nobody limits it. */
-uint64_t process_address_space(void);
-
 #endif

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/address_space.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/time.h"
@@ -43,11 +44,10 @@ int record_file_open(struct record_file *record, const char *directory, struct n
         snprintf(why, why_size, "the recording %s cannot be made: %s", record->path, strerror(error));
         return failure(error);
     }
-    record->heap = heap_create_system(HEAP_BYTES);
+    record->heap = heap_create_system(address_space_share(HEAP_BYTES, 10));
     if (record->heap == NULL) {
         record_file_close(record);
-        snprintf(why, why_size, "the system refuses %zu MiB of address space for recording; see ulimit -v",
-                 HEAP_BYTES >> 20);
+        snprintf(why, why_size, "the system refuses the address space for recording; raise ulimit -v");
         return ERROR_NO_MEMORY;
     }
     recorder_begin(&record->recorder, record->heap, options, build);

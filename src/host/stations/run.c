@@ -231,8 +231,8 @@ static void start(struct process *process)
         .queue_bytes_max = simulation->queue_bytes_max,
         .ablations = run->setting->ablations,
     };
-    struct heap *heap = heap_init(run->setting->regions + process->seen.id * STATIONS_REGION_SIZE,
-                                  STATIONS_REGION_SIZE);
+    struct heap *heap = heap_init(run->setting->regions + process->seen.id * run->setting->region_size,
+                                  run->setting->region_size);
     const char *why;
     const struct station_door door = {
         .context = process, .send = send, .journals = &disks_door, .slow_call = slow_call};
@@ -447,7 +447,7 @@ static void prepare(struct run *run)
 
 void stations_run(const struct stations_setting *setting, const struct stations_plan *plan, struct story *story)
 {
-    struct heap *heap = heap_init(setting->regions, STATIONS_REGION_SIZE);
+    struct heap *heap = heap_init(setting->regions, setting->region_size);
     struct run *run = heap_alloc(heap, sizeof *run);
     *run = (struct run){setting, &setting->simulation, plan, story, .heap = heap};
     uint32_t count = run->simulation->processes;

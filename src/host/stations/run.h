@@ -10,12 +10,13 @@
 #include "host/stations/story.h"
 
 /* Of a run and of each of its processes. */
-#define STATIONS_REGION_SIZE ((size_t)2 << 30)
+#define STATIONS_REGION_SIZE_MAX ((size_t)2 << 30)
 
 struct stations_setting {
     struct lockstep_simulation simulation; /* with its defaults filled in */
     uint32_t ablations;                    /* enum station_ablation */
     uint8_t *regions;                      /* one more than there are processes */
+    size_t region_size;
 };
 
 /* What happened, and what went wrong, goes to the story, which has been begun. A failure of this kind is a station's

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "base/address_space.h"
 #include "host/stations/run.h"
 #include "protocol/detect/detector.h"
 
@@ -164,6 +165,8 @@ static const char *objection(const struct lockstep_simulation *simulation)
     return NULL;
 }
 
+static const size_t REGION_SIZE_MIN = (size_t)16 << 20;
+
 int stations_simulate(const struct lockstep_simulation *given, uint32_t ablations)
 {
     struct lockstep_simulation simulation = with_defaults(given);
@@ -173,15 +176,19 @@ int stations_simulate(const struct lockstep_simulation *given, uint32_t ablation
         return LOCKSTEP_ERROR_INVALID;
     }
     /* Not from heap_create_system, whose huge pages would be cleared for each of the small heaps. */
-    size_t regions_size = (simulation.processes + 1) * STATIONS_REGION_SIZE;
+    size_t regions = simulation.processes + 1;
+    size_t region_size = address_space_share(regions * STATIONS_REGION_SIZE_MAX, 75) / regions & ~(size_t)4095;
+    region_size = region_size > REGION_SIZE_MIN ? region_size : REGION_SIZE_MIN;
+    size_t regions_size = regions * region_size;
     size_t size = regions_size + sizeof(struct campaign);
     uint8_t *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (memory == MAP_FAILED) {
-        say(&simulation, "lockstep_group_simulate: the system refuses %zu GiB of address space", size >> 30);
+        say(&simulation, "lockstep_group_simulate: the system refuses %zu MiB of address space; raise ulimit -v",
+            size >> 20);
         return LOCKSTEP_ERROR_MEMORY;
     }
     struct campaign *campaign = (void *)(memory + regions_size);
-    campaign->setting = (struct stations_setting){simulation, ablations, memory};
+    campaign->setting = (struct stations_setting){simulation, ablations, memory, region_size};
     int result = simulation.replay != NULL ? replay_one(campaign) : search(campaign);
     munmap(memory, size);
     return result;

@@ -149,7 +149,7 @@ int64_t world_election_timeout_ns(const struct world *world, uint32_t place)
 static void *take(struct heap *heap, size_t size)
 {
     void *block = heap_alloc_zero(heap, size);
-    invariant(block != NULL, "the world's region has room for what lives as long as the run");
+    invariant(block != NULL, "the world's region has room for what lives as long as the run (see ulimit -v)");
     return block;
 }
 
@@ -401,9 +401,13 @@ void world_alarm(struct world *world, int64_t at_ns, uint64_t number)
     schedule_push_ranked(&world->schedule, RANK_ITEM, at_ns, WORLD_ALARM, 0, (void *)(uintptr_t)number);
 }
 
+size_t world_region_size_min(const struct world_options *options)
+{
+    size_t gateway = options->gateways > 0 ? process_region_size(options, options->node_count) : 0;
+    return WORLD_BYTES + options->node_count * process_region_size(options, 0) + options->gateways * gateway;
+}
+
 size_t world_region_size(const struct world_options *options)
 {
-    uint32_t count = options->node_count + world_twins_max(options->node_count);
-    size_t gateway = options->gateways > 0 ? process_region_size(options, options->node_count) : 0;
-    return WORLD_BYTES + count * process_region_size(options, 0) + options->gateways * gateway;
+    return world_region_size_min(options) + world_twins_max(options->node_count) * process_region_size(options, 0);
 }

@@ -232,6 +232,8 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
 
 /* Bytes of address space that a run with these options needs. */
 size_t world_region_size(const struct world_options *options);
+/* The same without room for twins, which only an adversary makes. For where address space is short. */
+size_t world_region_size_min(const struct world_options *options);
 
 /* One whole run in the region (aligned to 4 KiB, of at least the size above; its contents do not matter). `*made` is
  * set as soon as there is a world; it lies in the region and may be looked at until the region is used again, also

@@ -24,6 +24,7 @@ enum {
     TURNS_A_RUN_MAX = 32,
     FRONT_BYTES = 8 << 20,
     NODE_WORKING_BYTES = 32 << 20,
+    GROUP_SPARE_BYTES = 8 << 20,
     TURN_COST_NS = 4000,
     RETRY_BOOT_MS = 200,
     CLOCK_DRIFT_PPB_MAX = 50000, /* of healthy clocks */
@@ -224,7 +225,7 @@ static void options_fill(struct process *process)
     /* Only some, so that members are compared with and without. */
     if (world->options.groups_max > 0 ? process->id % 2 == 1 : process->id == 1 && world->options.seed % 4 == 3)
         process->options.crew = (struct crew_door){.run = run_backwards, .always = true};
-    process->options.group_spare_bytes = NODE_WORKING_BYTES;
+    process->options.group_spare_bytes = GROUP_SPARE_BYTES;
     process->options.disk = &process->disk.door;
     process->options.wal_segment_bytes = 64 << 10;
     process->options.log_bytes = 1 << 20;

@@ -5,6 +5,7 @@
 
 #include <lauxlib.h>
 
+#include "base/address_space.h"
 #include "base/heap_system.h"
 #include "lab/scenario/scenario_stage.h"
 
@@ -18,7 +19,7 @@ struct place {
 
 static bool open_place(struct place *place, const struct scenario_options *options, struct scenario_report *report)
 {
-    place->stage_heap = heap_create_system(STAGE_HEAP_BYTES);
+    place->stage_heap = heap_create_system(address_space_share(STAGE_HEAP_BYTES, 5));
     place->lua_heap = heap_create_system(SCENARIO_MEMORY_BYTES + SCENARIO_LUA_SLACK);
     if (place->stage_heap == NULL || place->lua_heap == NULL)
         return false;

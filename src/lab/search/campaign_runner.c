@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 #include <sys/time.h>
 
+#include "base/address_space.h"
 #include "base/panic.h"
 #include "lab/exhibit/exhibit.h"
 #include "lab/exhibit/facts_run.h"
@@ -22,7 +23,7 @@ enum { JUDGE_HEAP_MIB = 1024, RUN_CPU_SECONDS_MAX = 120 };
 
 struct campaign_runner {
     void *region;
-    size_t region_size;
+    size_t region_size, judge_region_size;
     struct heap *heap;
     void *judge_region;
     const struct exhibit *exhibit; /* NULL: only the world judges */
@@ -80,7 +81,7 @@ static void *reserve(size_t size)
 
 static bool make_judges(struct campaign_runner *runner, const struct world_options *options)
 {
-    runner->heap = heap_init(runner->judge_region, (size_t)JUDGE_HEAP_MIB << 20);
+    runner->heap = heap_init(runner->judge_region, runner->judge_region_size);
     judge_agreement_init(&runner->agreement, runner->heap);
     runner->exhibit = exhibit_find(options->protocol->name);
     if (runner->exhibit != NULL && strcmp(runner->exhibit->service, options->service->name) != 0)
@@ -104,9 +105,11 @@ struct campaign_runner *campaign_runner_create(const struct world_options *optio
 {
     static struct campaign_runner only; /* as the jump is process-wide */
     struct campaign_runner *runner = &only;
-    *runner = (struct campaign_runner){.region_size = world_region_size(options)};
+    size_t least = world_region_size_min(options), share = address_space_share(world_region_size(options), 85);
+    *runner = (struct campaign_runner){.region_size = share > least ? share : least};
     runner->region = reserve(runner->region_size);
-    runner->judge_region = reserve((size_t)JUDGE_HEAP_MIB << 20);
+    runner->judge_region_size = address_space_share((size_t)JUDGE_HEAP_MIB << 20, 50);
+    runner->judge_region = reserve(runner->judge_region_size);
     if (runner->region == NULL || runner->judge_region == NULL || !make_judges(runner, options)) {
         campaign_runner_free(runner);
         return NULL;
@@ -121,7 +124,7 @@ void campaign_runner_free(struct campaign_runner *runner)
     if (runner->region != NULL)
         munmap(runner->region, runner->region_size);
     if (runner->judge_region != NULL)
-        munmap(runner->judge_region, (size_t)JUDGE_HEAP_MIB << 20);
+        munmap(runner->judge_region, runner->judge_region_size);
     panic_hook_set(NULL, NULL);
 }
 

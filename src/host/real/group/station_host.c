@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/address_space.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/panic.h"
@@ -535,7 +536,8 @@ static int open_parts(struct station_host *host, const struct lockstep_station_o
         snprintf(why, why_size, "there is no file descriptor or no source of randomness for a station");
         return ERROR_IO;
     }
-    uint64_t memory = setup->given.memory_bytes_max != 0 ? setup->given.memory_bytes_max : MEMORY_BYTES;
+    uint64_t memory = setup->given.memory_bytes_max != 0 ? setup->given.memory_bytes_max
+                                                         : address_space_share(MEMORY_BYTES, 25);
     if ((host->heap = heap_create_system(memory)) == NULL) {
         snprintf(why, why_size, "%llu bytes of address space cannot be reserved: give another options.memory_bytes_max",
                  (unsigned long long)memory);
