@@ -338,6 +338,19 @@ static void errors_name_the_fields_of_the_options(void **state)
     assert_int_not_equal(access(options.data, F_OK), 0);
 }
 
+static void the_directory_of_a_lone_node_takes_no_peers(void **state)
+{
+    struct fixture *fixture = *state;
+    struct lockstep_options options;
+    lockstep_close(fixture->node);
+    lockstep_options_init(&options);
+    options.data = fixture->data;
+    options.peers = "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3";
+    options.peer_listen = "127.0.0.1:0";
+    expect_why(&options, "cluster of one, and options.peers lists");
+    open_node(fixture);
+}
+
 static void status_shows_the_only_node_as_leader(void **state)
 {
     struct fixture *fixture = *state;
@@ -369,6 +382,7 @@ int main(void)
         LIBRARY_TEST(longer_options_are_refused_only_when_they_ask_for_more),
         LIBRARY_TEST(options_that_nobody_filled_in_are_refused),
         cmocka_unit_test(errors_name_the_fields_of_the_options),
+        LIBRARY_TEST(the_directory_of_a_lone_node_takes_no_peers),
         LIBRARY_TEST(status_shows_the_only_node_as_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
