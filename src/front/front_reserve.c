@@ -341,9 +341,11 @@ static void claim_more(struct connection *connection, uint64_t size, uint64_t cl
 void reserve_check_input(struct connection *connection)
 {
     const struct resp_parser *parser = &connection->parser;
-    uint64_t received = resp_parser_kept(parser) + queued_bytes(connection), size = received + resp_parser_missing(parser);
+    uint64_t received = resp_parser_kept(parser) + queued_bytes(connection),
+             size = received + resp_parser_missing(parser);
     /* An announcement alone claims nothing. The input itself is one of the copies, and counts as held. */
-    uint64_t claim = received > SMALL_BYTES && !connection->ending ? smaller((REQUEST_COPIES - 1) * size, UINT32_MAX) : 0;
+    uint64_t claim = received > SMALL_BYTES && !connection->ending ? smaller((REQUEST_COPIES - 1) * size, UINT32_MAX)
+                                                                   : 0;
     if (claim < connection->share.claimed)
         set_claim(connection, claim);
     else if (claim > connection->share.claimed && connection->stall == STALL_NONE)

@@ -87,7 +87,8 @@ static void pass_on(const struct note *note, struct span first, struct span seco
         tally->denied(tally->context, first, (unsigned)note->number, second);
 }
 
-/* A large answer ends its job. Its note is freed before the answer is copied once more, for the client; the notices move. */
+/* A large answer ends its job. Its note is freed before the answer is copied once more, for the client; the notices
+ * move. */
 static struct span keep_only(struct ahead *ahead, struct span notices)
 {
     buffer_clear(&ahead->reply);

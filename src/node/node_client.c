@@ -119,7 +119,8 @@ void member_answer_clients(struct member *member)
 {
     struct clients *clients = &member->clients;
     /* The memory of a large answer is not kept for smaller ones, and is freed before the answer is copied again. */
-    if (member->reply.capacity > POOL_BUFFER_BYTES_MAX) buffer_free(&member->reply);
+    if (member->reply.capacity > POOL_BUFFER_BYTES_MAX)
+        buffer_free(&member->reply);
     for (uint32_t i = 0; i < clients->told_count; i++) {
         struct told *told = &clients->told[i];
         if (member_client(member, told->client, told->session) != NULL) send_told(member, told);

@@ -8,12 +8,12 @@
 enum {
     WAL_BLOCK_SIZE = DISK_ALIGNMENT,
     WAL_HEAD_VERSION = 1,
-    WAL_MARK_TYPE = 1,      /* header.type of a mark, whose header.kind is HEADER_NODE */
-    WAL_IMAGES_MAX = 3,     /* segments kept in memory, the current one included */
+    WAL_MARK_TYPE = 1,              /* header.type of a mark, whose header.kind is HEADER_NODE */
+    WAL_IMAGES_MAX = 3,             /* segments kept in memory, the current one included */
     WAL_SCRATCH_KEPT_MAX = 2 << 20, /* bytes of the memory for reads from the disk that are always kept */
-    WAL_HOLES_MAX = 240,    /* ranges of released sequences that fit into a segment's head */
-    WAL_SPARES_MAX = 16,    /* ready for use */
-    WAL_LOST_MAX = 1 << 19, /* lost positions in a row that the index keeps; more begin it anew */
+    WAL_HOLES_MAX = 240,            /* ranges of released sequences that fit into a segment's head */
+    WAL_SPARES_MAX = 16,            /* ready for use */
+    WAL_LOST_MAX = 1 << 19,         /* lost positions in a row that the index keeps; more begin it anew */
 };
 
 #define WAL_RECORD_SIZE_MAX (UINT64_C(1) << 30) /* bytes of a body */

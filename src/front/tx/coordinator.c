@@ -437,9 +437,8 @@ static void make_move(struct coordinator *coordinator)
     struct buffer step = {.heap = front->heap};
     const char *error = !node_hosts(front->node, group)
                             ? "TRYAGAIN a group of the transaction is no longer on this node; nothing was executed"
-                        : !encode(coordinator, move, &step)
-                            ? "OOM no memory left to hold the request"
-                            : hand_in_move(coordinator, group, &step);
+                        : !encode(coordinator, move, &step) ? "OOM no memory left to hold the request"
+                                                            : hand_in_move(coordinator, group, &step);
     buffer_free(&step);
     coordinator->asks = error == NULL;
     if (error != NULL)

@@ -123,6 +123,7 @@ const struct exhibit virtual_synchrony_exhibit = {
     .needs = (const struct exhibit_need[]){{"safe-on-receipt", "VS-7", MISSED_IN_RUNS},
                                            {"cut-not-adopted", "synchrony_flush_test", MISSED_IN_TEST},
                                            {"no-catching-up", "synchrony_flush_test", MISSED_IN_TEST},
+                                           {"past-undoubted", "synchrony_flush_test", MISSED_IN_TEST},
                                            {0}},
 };
 

@@ -184,6 +184,25 @@ static void cut_past(struct synchrony *self, uint32_t places, uint8_t past)
     }
 }
 
+/* Has the view of `places` perhaps been ended by a member that is absent now? A majority of its members would know
+ * that from the cut that they accepted. A minority learns it only from a newcomer, which was ready for a view that
+ * nobody here has installed. The absent member may have delivered safe messages at that end, which `places` lack. */
+static bool may_be_superseded(const struct synchrony *self, uint32_t places)
+{
+    if (places == 0 || self->version.partitionable || is_majority(self, places) ||
+        synchrony_lacks(self, SYNCHRONY_PAST_UNDOUBTED))
+        return false;
+    for (uint32_t others = self->attempt.next.members & ~places, other; places_take(&others, &other);) {
+        uint64_t prepared = self->reports[other].prepared;
+        bool known = prepared == 0 || reporters_in(self, prepared) != 0;
+        for (uint32_t rest = places, place; places_take(&rest, &place);)
+            known |= self->reports[place].prepared == prepared && self->reports[place].accepted != 0;
+        if (!known)
+            return true;
+    }
+    return false;
+}
+
 static void decide(struct synchrony *self)
 {
     struct synchrony_view *next = &self->attempt.next;
@@ -192,6 +211,8 @@ static void decide(struct synchrony *self)
         next->primary = next->number;
     else if (places != 0)
         next->primary = self->reports[__builtin_ctz(places)].primary;
+    if (may_be_superseded(self, places))
+        places = 0; /* so all join anew */
     for (uint8_t past = 1; places != 0; past++) {
         cut_past(self, places, past);
         rest &= ~places;

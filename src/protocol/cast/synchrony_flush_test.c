@@ -162,6 +162,34 @@ static void a_safe_message_of_the_flush_outlasts_who_delivered_it(void **state)
     }
 }
 
+/* Once 1 has installed a view with 3, nothing of it arrives. */
+static bool loses_news_of_view(struct driver *driver, const struct driver_message *message)
+{
+    (void)driver;
+    return message->from == 1 && places_have(member_of(1)->view.members, 2);
+}
+
+/* 1 takes 3 in place of 2, delivers its safe message at the end of the old view, and is cut off before 3 has installed
+ * the new one. 2 never had that message, so it must not go on as if it had missed nothing. */
+static void a_minority_does_not_go_on_from_a_view_that_another_may_have_ended(void **state)
+{
+    (void)state;
+    for (int lacks = 0; lacks < 2; lacks++) {
+        group_begin(&virtual_synchrony_protocol, 3, lacks ? "past-undoubted" : NULL);
+        partition("3");
+        pass(3 * TIMEOUT_MS);
+        partition("2");
+        cast(1, 's');
+        group.driver.lose = loses_news_of_view;
+        pass(3 * TIMEOUT_MS);
+        assert_heard(1, "[12]s[13]");
+        assert_heard(3, "");
+        partition("1");
+        pass(3 * TIMEOUT_MS);
+        assert_heard(2, lacks ? "[12][23]" : "[12]<23>");
+    }
+}
+
 static void a_message_that_cuts_is_followed_by_a_view(void **state)
 {
     (void)state;
@@ -184,6 +212,7 @@ int main(void)
         cmocka_unit_test(who_missed_install_catches_up_with_the_next_coordinator),
         cmocka_unit_test(a_cut_that_may_have_been_delivered_is_the_cut),
         cmocka_unit_test(a_safe_message_of_the_flush_outlasts_who_delivered_it),
+        cmocka_unit_test(a_minority_does_not_go_on_from_a_view_that_another_may_have_ended),
         cmocka_unit_test(a_message_that_cuts_is_followed_by_a_view),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,6 +17,7 @@ static const char *const rules[SYNCHRONY_RULES] = {
     [SYNCHRONY_REST_UNSORTED] = "rest-unsorted",
     [SYNCHRONY_CUT_NOT_ADOPTED] = "cut-not-adopted",
     [SYNCHRONY_NO_CATCHING_UP] = "no-catching-up",
+    [SYNCHRONY_PAST_UNDOUBTED] = "past-undoubted",
 };
 
 /* Each version lists the rules that it is there to show. */
@@ -135,7 +136,7 @@ const struct protocol lamport_multicast_protocol = {
 };
 
 VERSION(virtual, MANNER_CAUSAL | MANNER_TOTAL | MANNER_SAFE, ORDERER_SEQUENCER, false, "safe-on-receipt",
-        "cut-not-adopted", "no-catching-up")
+        "cut-not-adopted", "no-catching-up", "past-undoubted")
 const struct protocol virtual_synchrony_protocol = {
     TABLE(virtual),
     .name = "virtual-synchrony",

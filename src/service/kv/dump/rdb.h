@@ -97,7 +97,7 @@ uint64_t rdb_unpacked_size(struct rdb_reader reader);
 struct rdb_writer {
     struct buffer *out; /* appended to; NULL: bytes are only counted */
     size_t counted;     /* so many */
-    bool failed; /* its heap was full */
+    bool failed;        /* its heap was full */
 };
 
 /* Where the next byte goes. */
