@@ -343,11 +343,16 @@ int resp_client_read(struct resp_client *client, struct resp_value *out)
 int resp_client_command(struct resp_client *client, int argc, const char *const *argv, struct resp_value *out)
 {
     *out = (struct resp_value){.type = '_'};
+    /* For a login the node asks its cluster, whose other nodes may be far away. */
+    enum { LOGIN_EXTRA_MS = 1500 };
+    int extra_ms = client->timeout_ms > 0 && strcmp(argv[0], "AUTH") == 0 ? LOGIN_EXTRA_MS : 0;
     int status = resp_client_append(client, argc, argv, NULL);
     if (status == OK)
         status = resp_client_flush(client);
+    client->timeout_ms += extra_ms;
     if (status == OK)
         status = resp_client_read(client, out);
+    client->timeout_ms -= extra_ms;
     return status;
 }
 

@@ -30,6 +30,7 @@ enum {
     LEVEL_TRANSACTIONS = 6,
     LEVEL_RESTS = 6,
     LEVEL_BOUNDS = 7,
+    LEVEL_DISTANCE = 7, /* gateways measure round trips; markers and the deadlock rule allow for them */
     LEVEL_NEWEST = 7,
 };
 

@@ -76,6 +76,7 @@ struct protocol {
     bool atomic;
     bool durable;
     bool rests; /* an idle group may do without steps: it knows PEER_RESTED, and `progress` tells what others have */
+    uint32_t heartbeat_answers; /* if it rests: a bit for each type of message that answers a heartbeat */
     enum failure_model masks;
     enum members_for_k members_for_k;
     uint32_t members_max; /* 0: it has no bound of its own */

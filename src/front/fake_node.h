@@ -647,6 +647,12 @@ uint64_t node_command_bytes_max(const struct node *node)
     return node_group_status(node, 0, &status) ? status.spec->tuning.command_bytes_max : 0;
 }
 
+int64_t node_travel_ns(const struct node *node)
+{
+    (void)node;
+    return 0;
+}
+
 int64_t node_request_timeout_ns(const struct node *node)
 {
     (void)node;
@@ -680,6 +686,12 @@ bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, s
 {
     (void)connection, (void)command, (void)cookie;
     return node_speaks(node, group);
+}
+
+bool node_request_listening(struct node *node, uint32_t group, uint64_t connection, struct span command,
+                            uint64_t cookie)
+{
+    return node_request_tied(node, group, connection, command, cookie);
 }
 
 void node_tie_limit(struct node *node, uint32_t group, uint64_t connection, int64_t patience_ns)

@@ -373,7 +373,15 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
 void node_request_abandon(struct node *node, uint32_t group, bool read);
 /* May an update follow one of its connection that is unanswered? Not for a moment after the group has deferred one. */
 bool node_request_may_follow(const struct node *node, uint32_t group);
+/* The time that one command may spend on the network between distant nodes; 0 where all are near. */
+int64_t node_travel_ns(const struct node *node);
+/* The option request_timeout_ns, and that time. */
 int64_t node_request_timeout_ns(const struct node *node);
+/* Like node_request_tied, for a command that is never held, such as SUBSCRIBE. A connection may have any number of
+ * these under way, but not together with one of the other kind. It stays tied until node_untie, which is due when an
+ * answer is ANSWER_INDETERMINATE. */
+bool node_request_listening(struct node *node, uint32_t group, uint64_t connection, struct span command,
+                            uint64_t cookie);
 /* NULL, or why the services of two groups cannot call each other. */
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other);
 /* The memory that clients' input, requests and answers may take together: a quarter of options.memory_bytes. */

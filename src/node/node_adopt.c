@@ -15,6 +15,7 @@
 
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
+enum { WINDOW_ROUND_TRIP_MS = 10 }; /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
 
 #define CHUNK_REQUEST_FIELDS(FIELD, S) FIELD(S, U64, index) FIELD(S, U64, offset)
 #define CHUNK_FIELDS(FIELD, S)                                                                               \
@@ -159,10 +160,28 @@ void member_adopt_abandon(struct member *member)
     tell_failure(member);
 }
 
+static int64_t holder_round_trip_ns(const struct member *member)
+{
+    return node_round_trip_ns(member->node, member->adopting.holders[member->adopting.holder]);
+}
+
+static int64_t next_retry_ns(const struct member *member)
+{
+    return member->node->now_ns + RETRY_MS * NS_PER_MS + 2 * holder_round_trip_ns(member);
+}
+
+/* One window arrives in a round trip, so it grows with the distance, as far as the holder has room to send it. */
+static uint64_t window_bytes(const struct member *member)
+{
+    uint64_t near = (uint64_t)CHUNKS_INFLIGHT * CHUNK_BYTES, room = member->node->options->peer_output_bytes_max / 64;
+    uint64_t more = near * (uint64_t)(holder_round_trip_ns(member) / (WINDOW_ROUND_TRIP_MS * NS_PER_MS));
+    return near + (more < room ? more : room) / CHUNK_BYTES * CHUNK_BYTES;
+}
+
 static void ask(struct member *member)
 {
     struct adopting *state = &member->adopting;
-    uint64_t end = state->have - state->staged.size + (uint64_t)CHUNKS_INFLIGHT * CHUNK_BYTES;
+    uint64_t end = state->have - state->staged.size + window_bytes(member);
     uint64_t size = state->head.size == 0 ? 1 : state->head.size;
     for (; state->asked < size && state->asked < end; state->asked += CHUNK_BYTES) {
         struct chunk_request request = {.index = state->index, .offset = state->asked};
@@ -181,7 +200,7 @@ static void begin_fetch(struct member *member)
     state->sealed = 0;
     state->finish_called = false;
     state->retries = 0;
-    state->retry_at_ns = member->node->now_ns + RETRY_MS * NS_PER_MS;
+    state->retry_at_ns = next_retry_ns(member);
     ask(member);
 }
 
@@ -216,7 +235,7 @@ static void add_staged(struct member *member)
     if (state->staged.size == 0 || !checkpoint_ready(state->writer)) return;
     int error = checkpoint_add(state->writer, buffer_span(&state->staged));
     buffer_clear(&state->staged);
-    state->retry_at_ns = member->node->now_ns + RETRY_MS * NS_PER_MS;
+    state->retry_at_ns = next_retry_ns(member);
     if (error < 0)
         give_up(member, error);
     else if (state->have == state->head.size) state->phase = ADOPT_SEAL;
@@ -407,7 +426,7 @@ void member_adopt_drive(struct member *member)
             return;
         }
         state->asked = state->have;
-        state->retry_at_ns = member->node->now_ns + RETRY_MS * NS_PER_MS;
+        state->retry_at_ns = next_retry_ns(member);
         ask(member);
         return;
     case ADOPT_LEAVE:

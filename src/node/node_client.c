@@ -210,7 +210,7 @@ static void take_look(struct member *member, const struct peer *client, const st
     look->number = member->clients.next_look++;
     look->client = client->id;
     look->incarnation = bundle->incarnation;
-    look->deadline_ns = member->node->now_ns + member->node->options->request_timeout_ns;
+    look->deadline_ns = member->node->now_ns + node_request_timeout_ns(member->node);
     member->clients.look_bytes += look->bundle.size;
     hand_in(member, REQUEST_READ, bundle, look->number, 1, bytes);
 }

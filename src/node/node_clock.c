@@ -19,9 +19,10 @@
 #include "node/node_internal.h"
 
 enum {
-    ROUND_TRIP_MS_MAX = 250, /* an answer that took longer says little */
+    ROUND_TRIP_MS_MAX = 250, /* an answer that took longer, beyond the peer's distance, says little */
     OWN_STEP_MS = 1,         /* by which the own wall clock must move against the monotone one to be looked at again */
     SLOWER_BY = 10,          /* a tenth */
+    CLIENT_UNSENT_MAX = 1 << 16, /* a gateway that has not taken so many bytes gets no answer */
 };
 
 /* ---- the clocks of others ---- */
@@ -29,6 +30,13 @@ enum {
 static bool tells_time(const struct node *node, const struct peer *peer)
 {
     return peer->id != 0 && !peer->client && peer->connected && node->options->groups[0].served_by == NULL;
+}
+
+/* A gateway asks too, though only to learn how far away the members are. */
+static bool is_asked(const struct node *node, const struct peer *peer)
+{
+    return tells_time(node, peer) ||
+           (peer->id != 0 && !peer->client && peer->connected && peer->card.level >= LEVEL_DISTANCE);
 }
 
 /* Its clock is compared in the turn that follows: who has slept does not know yet how late it is. */
@@ -50,7 +58,7 @@ void node_clock_turn(struct node *node)
     node->clock_ask_ns = INT64_MAX;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         struct peer *peer = &node->peers[i];
-        if (!tells_time(node, peer))
+        if (!is_asked(node, peer))
             continue;
         if (peer->clock_new) {
             peer->clock_ahead_ns = peer->card.wall_ns - node->now_ns;
@@ -70,7 +78,8 @@ void node_clock_turn(struct node *node)
 void node_clock_asked(struct node *node, struct peer *from, const struct node_clock_ask *ask)
 {
     const struct node_clock answer = {.sent_ns = ask->sent_ns, .wall_ns = node->wall_ns};
-    node_talk_send(node, from, NODE_CLOCK, &answer);
+    if (!from->client || from->out.size - from->out_sent < CLIENT_UNSENT_MAX)
+        node_talk_send(node, from, NODE_CLOCK, &answer);
 }
 
 void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer)
@@ -78,9 +87,13 @@ void node_clock_told(struct node *node, struct peer *from, const struct node_clo
     int64_t took_ns = node->now_ns - answer->sent_ns;
     if (took_ns < 0)
         return;
-    durations_note(&from->contact.round_trips, took_ns, node->now_ns);
-    node_late(node, false, took_ns);
-    if (took_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
+    if (tells_time(node, from))
+        durations_note(&from->contact.round_trips, took_ns, node->now_ns);
+    if (node_distance_note(node, from, took_ns))
+        from->clock_ask_ns = node->clock_ask_ns = node->now_ns;
+    int64_t late_ns = took_ns - from->distance.round_trip_ns;
+    node_late(node, false, late_ns);
+    if (late_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
         return;
     from->clock_ahead_ns = answer->wall_ns + took_ns / 2 - node->now_ns;
     node->clocks_changed++;

@@ -24,6 +24,7 @@
  *     node_lives.c       what nodes tell each other of themselves: starts, lost disks
  *     node_arrive.c      a node with an empty directory finds its cluster, or begins one with others
  *     node_late.c        by how much things are late
+ *     node_distance.c    how far away the other nodes are
  *     node_clock.c       what time it is for a group
  *     node_level.c       what members may say to each other while a cluster is upgraded
  *     node_speech.h      services that answer later, push and call: a map of its own
@@ -75,6 +76,8 @@ static inline bool member_stays_calm(const struct member *member)
 }
 /* At the end of its turn. */
 void member_note_calm(struct member *member);
+/* True for a message that a resting member neither needs nor wakes for. */
+bool member_rest_ignores(const struct member *member, const struct peer *from, const struct header *header);
 void member_rest_message(struct member *member, struct peer *from, struct span body);
 /* Is that node there, by what nodes say to each other in any case? */
 bool member_hears_node(const struct member *member, uint32_t id);
@@ -328,6 +331,17 @@ void node_arrive_birth(struct node *node, const struct node_birth *birth);
 void node_late(struct node *node, bool disk, int64_t late_ns);
 /* What is to be reckoned with now. */
 int64_t node_late_ns(const struct node *node);
+
+/* node_distance.c. On a near network all round trips count as 0. */
+/* The peer has answered after that time. True: it seems far, and should be asked again at once to make sure. */
+bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns);
+int64_t node_round_trip_ns(const struct node *node, uint32_t id);
+/* To the farthest member of the group. */
+int64_t member_round_trip_ns(const struct member *member);
+/* To the farthest of the members that the protocol waits for in its present role. */
+int64_t member_awaited_round_trip_ns(const struct member *member);
+/* How long a command may take before it seems lost: the election timeout, and the time that it travels. */
+int64_t member_patience_ns(const struct member *member);
 
 /* node_clock.c */
 /* So many of its members must be there to order anything; 0: that depends. */

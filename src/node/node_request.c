@@ -107,7 +107,7 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
 
 int64_t node_request_timeout_ns(const struct node *node)
 {
-    return node->options->request_timeout_ns;
+    return node->options->request_timeout_ns + node_travel_ns(node);
 }
 
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
@@ -152,7 +152,7 @@ void node_request_abandon(struct node *node, uint32_t group, bool read)
 static void set_deadlines(struct member *member, struct lane *lane, const struct outgoing *outgoing)
 {
     const struct node *node = member->node;
-    int64_t patience_ns = node->options->request_timeout_ns +
+    int64_t patience_ns = node_request_timeout_ns(node) +
                           (int64_t)(outgoing->bytes.size >> 20) * (NS_PER_S / MIB_A_SECOND);
     for (uint64_t number = outgoing->first; number < outgoing->first + outgoing->count; number++) {
         struct pending *pending = &lane->ring[number & lane->mask];
@@ -280,7 +280,7 @@ void lane_hand_in(struct member *member, struct lane *lane)
         if (!outgoing->with_member && has_unanswered(lane, outgoing)) hand_in_one(member, lane, outgoing);
     }
     if (lane->retry_at_ns == INT64_MAX && lane->bundles_head != lane->bundles_tail) {
-        lane->retry_delay_ns = member->spec->tuning.election_timeout_ns;
+        lane->retry_delay_ns = member_patience_ns(member);
         lane->retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
     }
 }
@@ -358,7 +358,7 @@ static void advance(struct member *member, struct lane *lane)
     }
     /* Only the group's own answers put the next try off. Behind a lost request none executes, and while clients go on
      * asking, one deadline follows the other for ever. */
-    lane->retry_delay_ns = member->spec->tuning.election_timeout_ns;
+    lane->retry_delay_ns = member_patience_ns(member);
     int64_t retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
     if (lane->bundles_head == lane->bundles_tail)
         lane->retry_at_ns = INT64_MAX;
@@ -539,13 +539,13 @@ static int64_t cut_off_ns(const struct member *member)
         if (!peer->connected && peer->lost_ns > latest_ns)
             latest_ns = peer->lost_ns;
     }
-    return there < quorum ? latest_ns + member->spec->tuning.election_timeout_ns : INT64_MAX;
+    return there < quorum ? latest_ns + member_patience_ns(member) : INT64_MAX;
 }
 
 static int64_t deadline_of_first(const struct member *member, const struct lane *lane)
 {
     int64_t deadline_ns = lane->ring[lane->first_incomplete & lane->mask].deadline_ns;
-    int64_t patient_ns = lane->answered_ns + member->node->options->request_timeout_ns;
+    int64_t patient_ns = lane->answered_ns + node_request_timeout_ns(member->node);
     return deadline_ns > patient_ns ? deadline_ns : patient_ns;
 }
 
@@ -593,7 +593,7 @@ static void retry_lane(struct member *member, struct lane *lane)
     lane->hand_in = true;
     lane->bundles_looked = lane->bundles_head;
     lane->retried_ns = member->node->now_ns;
-    int64_t longest = RETRY_DELAYS_MAX * member->spec->tuning.election_timeout_ns;
+    int64_t longest = RETRY_DELAYS_MAX * member_patience_ns(member);
     lane->retry_delay_ns = lane->retry_delay_ns * 2 < longest ? lane->retry_delay_ns * 2 : longest;
     lane->retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
 }

@@ -272,6 +272,15 @@ void member_wake_for(struct member *member, const struct peer *from)
         say_to_all(member, WORD_AWAKE);
 }
 
+/* A far member's answers to the last heartbeats arrive when the rest has begun. If they ended it, the next heartbeat
+ * would be sent, and so on for ever. They tell nothing new, since all had everything before. */
+bool member_rest_ignores(const struct member *member, const struct peer *from, const struct header *header)
+{
+    return member->rest.state == REST_RESTS && from != NULL && from->distance.round_trip_ns > 0 &&
+           header->kind == HEADER_MESSAGE && header->slot == 0 && header->type < 32 &&
+           (member->protocol->heartbeat_answers >> header->type & 1) != 0;
+}
+
 void member_rest_message(struct member *member, struct peer *from, struct span body)
 {
     struct rest_message message;

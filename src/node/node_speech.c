@@ -81,7 +81,7 @@ static bool is_stuck(const struct member *member)
     const struct lane *lane = &member->lanes[0];
     const struct pending *oldest = &lane->ring[lane->first_incomplete & lane->mask];
     bool overdue = oldest->waiting && oldest->deadline_ns != INT64_MAX &&
-                   member->node->now_ns - oldest->taken_ns > member->spec->tuning.election_timeout_ns;
+                   member->node->now_ns - oldest->taken_ns > member_patience_ns(member);
     return overdue || node_log_room(member->node) == 0;
 }
 
@@ -101,8 +101,6 @@ bool member_say_anyway(struct member *member, const struct word *word, uint64_t 
     }
     command_end(out, at);
     node_request_commit(node, group, false, cookie);
-    struct lane *lane = &member->lanes[0];
-    lane->ring[(lane->next_number - 1) & lane->mask].tied = word->op == OP_FROM;
     return true;
 }
 
@@ -125,7 +123,7 @@ bool member_repeats(const struct member *member, int64_t *again_ns)
 {
     if (*again_ns > member->node->now_ns)
         return false;
-    *again_ns = member->node->now_ns + 2 * member->spec->tuning.election_timeout_ns;
+    *again_ns = member->node->now_ns + member->spec->tuning.election_timeout_ns + member_patience_ns(member);
     return true;
 }
 

@@ -346,6 +346,14 @@ struct large {
     uint64_t stream;
 };
 
+/* How far away a peer is (node_distance.c). */
+enum { DISTANCE_SAMPLES = 4 };
+struct distance {
+    int64_t samples_ns[DISTANCE_SAMPLES]; /* the latest round trips */
+    uint64_t count;                       /* of all that were measured */
+    int64_t round_trip_ns;                /* 0: it is near, or has not answered yet */
+};
+
 struct peer {
     uint32_t id;   /* 0: the slot is free */
     bool client;   /* no member of any group: it asks */
@@ -381,6 +389,7 @@ struct peer {
     uint64_t dropped;
     uint64_t unproven; /* messages whose proof is not its */
     struct node_contact contact;
+    struct distance distance;
     uint32_t suspicion;
     uint64_t detector;     /* digest of the one that it lives by (companion/node_detector.c); 0: none */
     bool watched, cut_off; /* by this node's; as in node_peer_status */
@@ -447,6 +456,7 @@ struct node {
     int64_t clock_ahead_ns;                   /* wall time less monotone time */
     int64_t clock_ask_ns;                     /* when another's clock is to be asked for */
     struct node_delay delays[NODE_DELAYS];    /* the worst of those seen lately (node_late.c) */
+    int64_t farthest_ns;                      /* the longest round trip to a peer (node_distance.c) */
     uint64_t clocks_changed;                  /* how often one of them was seen to be elsewhere */
     struct member *members[NODE_MEMBERS_MAX]; /* ascending by group, but the first of the options comes first */
     uint32_t member_count;

@@ -110,7 +110,11 @@ void member_ties_settle(struct member *member, bool skipped)
 
 static bool ask(struct member *member, uint64_t connection, struct span command)
 {
-    return member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, connection);
+    if (!member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, connection))
+        return false;
+    struct lane *lane = &member->lanes[0];
+    lane->ring[(lane->next_number - 1) & lane->mask].tied = true;
+    return true;
 }
 
 bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie)
@@ -122,6 +126,16 @@ bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, s
     tie->flags |= TIE_ASKED;
     tie->value = cookie;
     ledger_keep(&member->speech.ties, tie, command);
+    return true;
+}
+
+bool node_request_listening(struct node *node, uint32_t group, uint64_t connection, struct span command,
+                            uint64_t cookie)
+{
+    struct member *member = node_member_of(node, group);
+    if (!member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, cookie))
+        return false;
+    (void)ledger_open(&member->speech.ties, 0, 0, connection);
     return true;
 }
 

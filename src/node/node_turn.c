@@ -259,7 +259,7 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         from->last_heard_ns = node->now_ns;
     }
     if (header.kind == HEADER_NODE && header.type >= NODE_TALK_FIRST && from != NULL &&
-        (!from->client || header.type == NODE_PORTS)) {
+        (!from->client || header.type == NODE_PORTS || header.type == NODE_CLOCK_ASK)) {
         node_talk(node, from, &header, body);
         if (!node->arriving)
             step_lives(node);
@@ -298,6 +298,8 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
             member_adopt_message(member, from, header.type, body);
         return;
     }
+    if (member_rest_ignores(member, from, &header))
+        return;
     member->rest.offered = false;
     member_wake_for(member, from);
     if (header.position != 0 && header.position != node->incarnation) {

@@ -98,7 +98,8 @@ static bool seems_gone(const struct member *member, const struct peer *peer)
         return false;
     if (peer->watched && peer->suspicion > 0) /* the node's detector has done the waiting */
         return silence_ns(member, peer) > member->spec->tuning.heartbeat_ns;
-    int64_t patience_ns = member->spec->tuning.election_timeout_ns + node_late_ns(member->node);
+    int64_t reconnect_ns = 3 * peer->distance.round_trip_ns; /* TCP, TLS and the greeting */
+    int64_t patience_ns = member->spec->tuning.election_timeout_ns + node_late_ns(member->node) + reconnect_ns;
     return silence_ns(member, peer) > patience_ns + (peer->watched || is_trusted(peer) ? SILENCE_S * NS_PER_S : 0);
 }
 
@@ -109,7 +110,7 @@ static bool stays_in_doubt(struct member *member, uint32_t node)
     if (doubt == NULL || node == member->spec->self)
         return false;
     if (doubt->again_ns == 0)
-        doubt->again_ns = member->node->now_ns + member->spec->tuning.election_timeout_ns + SILENCE_S * NS_PER_S;
+        doubt->again_ns = member->node->now_ns + member_patience_ns(member) + SILENCE_S * NS_PER_S;
     return member->node->now_ns - node_late_ns(member->node) > doubt->again_ns;
 }
 

@@ -91,7 +91,7 @@ static void look_at_standing(json_t *found, const json_t *nodes, const json_t *n
         finding_add(found, FINDING_GRAY_PEER, id,
                     "%s %u is up, but no other node reaches it well: %s\n"
                     "Look for loss on its network (ping, ip -s link), and for a stopped process, a hanging disk, "
-                    "swapping or CPU limits. If it is just far away, raise --election-timeout to ten round trips.",
+                    "swapping or CPU limits. If it is just far away, up to 300 ms of round trip need no other options.",
                     kind, id, standing.fault.text);
     else if (!survey_answered(node))
         finding_add(found, FINDING_NOT_ASKED, id,

@@ -186,7 +186,8 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
     if (login->waiting_command != connection->commands + 1) {
         login->waiting_command = connection->commands + 1;
         login->question = asking->wanted = asking->begun + 1;
-        login->until_ns = front_clock_ns(front, front->now_ns) + patience_ns;
+        /* Its question may have to wait for one that is under way. */
+        login->until_ns = front_clock_ns(front, front->now_ns) + patience_ns + 2 * node_travel_ns(front->node);
         ask(front);
     }
     if (asking->ended >= login->question && (front->rights.confirmed || asking->failed))

@@ -3,10 +3,11 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "contract/level.h"
 #include "front/front_internal.h"
 #include "node/node_tie.h"
 
-enum { REST_SHARE = 4, REST_US_MIN = 500, REST_MS_MAX = 50 };
+enum { REST_SHARE = 4, REST_US_MIN = 500, REST_MS_MAX = 50, DEADLOCK_STEPS = 3 };
 
 static uint32_t whole_ms(int64_t ns)
 {
@@ -47,16 +48,27 @@ static bool hand_in(struct front *front, uint32_t group, struct span await, stru
     return true;
 }
 
+/* Between distant nodes the holder of a key needs longer for its last steps, and waiting for those is no deadlock. */
+static uint32_t deadlock_allowance_ms(const struct front *front, uint32_t group)
+{
+    struct node_group_status status;
+    int64_t travel_ns = node_travel_ns(front->node);
+    bool allowed = travel_ns > 0 && node_group_status(front->node, group, &status) && status.level >= LEVEL_DISTANCE;
+    return allowed ? whole_ms(DEADLOCK_STEPS * travel_ns) : 0;
+}
+
 const char *await_hand_in(struct front *front, uint32_t group, struct span command, struct patience *patience,
                           uint64_t tie, uint64_t cookie)
 {
-    uint8_t times[8];
+    uint8_t times[12];
+    uint32_t longer_ms = deadlock_allowance_ms(front, group);
     struct buffer await = {.heap = front->heap};
-    if (command.size + AWAIT_EXTRA_SIZE > front->command_bytes_max)
+    if (command.size + AWAIT_EXTRA_SIZE + (longer_ms > 0 ? sizeof longer_ms : 0) > front->command_bytes_max)
         return "ERR with what a transaction adds, this is larger than the limit command_bytes_max; nothing was executed";
     store_u32(times, whole_ms(front->now_ns - patience->since_ns));
     store_u32(times + 4, await_left_ms(front, patience));
-    bool sent = front_compose(&await, OP_TX_AWAIT, (struct span[]){{times, sizeof times}, command}, 2) &&
+    store_u32(times + 8, longer_ms);
+    bool sent = front_compose(&await, OP_TX_AWAIT, (struct span[]){{times, longer_ms > 0 ? 12 : 8}, command}, 2) &&
                 (tie == 0 && may_block(command) ? front_hand_in(front, group, false, buffer_span(&await), cookie)
                                                 : hand_in(front, group, buffer_span(&await), patience, tie, cookie));
     buffer_free(&await);

@@ -374,7 +374,8 @@ static struct tx_head head_of(const struct coordinator *coordinator, const struc
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         head.flags |= coordinator->parties[i].joined ? TX_HOLDS : 0;
     if (coordinator->depth == 0 || coordinator->job == JOB_COMMIT)
-        head.lease_ms = await_left_ms(coordinator->front, &coordinator->patience) + GRACE_MS;
+        head.lease_ms = await_left_ms(coordinator->front, &coordinator->patience) + GRACE_MS +
+                        (uint32_t)(node_travel_ns(coordinator->front->node) / NS_PER_MS);
     else if (!party->joined)
         head.lease_ms = await_left_ms(coordinator->front, &coordinator->lease) + 1;
     return head;
@@ -552,7 +553,9 @@ enum front_outcome coordinator_start(struct coordinator *coordinator, enum job j
     connection_slot(connection, sequence)->assured = true; /* it is put together from the answers of several steps */
     coordinator->job = job;
     coordinator->cookie = connection_cookie(connection, sequence);
-    coordinator->patience = await_begin(front, node_request_timeout_ns(front->node));
+    /* Its moves travel one after the other, and so does the commit of a transaction that it may have to wait for. */
+    int64_t travel_ns = (coordinator->move_count + 1) * node_travel_ns(front->node);
+    coordinator->patience = await_begin(front, node_request_timeout_ns(front->node) + travel_ns);
     front_submitted(connection, coordinator->parties[coordinator->home].group, true);
     connection->barrier = true;
     list(coordinator);

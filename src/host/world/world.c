@@ -37,7 +37,11 @@ enum {
     HEALED_S_MIN = 10,     /* of virtual time */
     CALM_TIMEOUT_MS = 200, /* of the first node's election, where nothing is drawn */
     SMALL_DISK_BYTES = 3 << 19,
-    QUIET_S = 3, /* at the end nobody asks, so that everybody can catch up */
+    DISTANT_ONE_IN = 6,
+    ROUND_TRIP_MS_MAX = 300,
+    DISTANT_CLIENT_ROUND_TRIPS = 10, /* that clients of distant nodes wait longer */
+    DISTANT_HEALED_ROUND_TRIPS = 50, /* by which the healed phase of distant nodes is longer */
+    QUIET_S = 3,                     /* at the end nobody asks, so that everybody can catch up */
     WATCHDOG_ENTRIES_A_NS = 100000,
 };
 
@@ -158,7 +162,8 @@ static void draw_clients(struct world *world)
     struct random random = world_dice(world->options.seed, KEY_CLIENTS, 0, 0);
     world->key_count = (uint32_t)(2 + random_below(&random, 5));
     world->think_ns = random_between(&random, 70, 500) * NS_PER_MS;
-    world->client_timeout_ns = random_between(&random, 1000, 5000) * NS_PER_MS;
+    world->client_timeout_ns = random_between(&random, 1000, 5000) * NS_PER_MS +
+                               DISTANT_CLIENT_ROUND_TRIPS * 2 * world->network.distance_ns;
     world->client_count = world->options.client_count;
     world->clients = take(world->heap, world->client_count * sizeof *world->clients);
     for (uint32_t i = 0; i < world->client_count; i++)
@@ -177,7 +182,7 @@ static void set_times(struct world *world)
     int64_t healed_ns = time_ns - world->heal_at_ns;
     if (healed_ns < HEALED_S_MIN * NS_PER_S)
         healed_ns = HEALED_S_MIN * NS_PER_S;
-    world->end_ns = world->heal_at_ns + healed_ns;
+    world->end_ns = world->heal_at_ns + healed_ns + DISTANT_HEALED_ROUND_TRIPS * 2 * world->network.distance_ns;
     world->quiet_at_ns = world->end_ns - QUIET_S * NS_PER_S;
 }
 
@@ -194,6 +199,30 @@ static void draw_latency(struct world *world)
     bool tokens = strcmp(world->options.service->name, "token") == 0;
     manner->latency_ns = random_between(&random, 50, 2000) * NS_PER_US * (tokens ? 100 : 1);
     manner->latency_tail_ns = manner->latency_ns / random_between(&random, 2, 8);
+}
+
+/* Some clusters of the server's protocols are spread out: one node is far from the others, or there are two sites, or
+ * each node has its own. They have the default timeouts, and clients are near the node that they ask. */
+static void draw_distance(struct world *world)
+{
+    const struct world_options *options = &world->options;
+    struct network *network = &world->network;
+    struct random random = world_dice(options->seed, KEY_NETWORK, 1, 0);
+    enum members_for_k members = options->protocol->members_for_k;
+    bool serves = options->protocol->order == ORDER_TOTAL && strcmp(options->service->name, "kv") == 0 &&
+                  (members == MEMBERS_2K_PLUS_1 || members == MEMBERS_3K_PLUS_1);
+    if (options->calm || !serves || options->client_count == 0 || !random_chance(&random, 1, DISTANT_ONE_IN))
+        return;
+    int64_t round_trip_ms = random_chance(&random, 1, 2) ? ROUND_TRIP_MS_MAX
+                                                         : random_between(&random, 20, ROUND_TRIP_MS_MAX);
+    network->distance_ns = round_trip_ms * NS_PER_MS / 2;
+    struct tuning usual;
+    spec_defaults(&usual);
+    world->tuning.election_timeout_ns = usual.election_timeout_ns;
+    world->tuning.heartbeat_ns = usual.heartbeat_ns;
+    uint64_t layout = random_below(&random, 4), far = random_below(&random, world->node_count);
+    for (uint32_t place = 0; place < world->node_count; place++)
+        network->sites[place] = (uint8_t)(layout == 0 ? place == far : layout == 1 ? place % 2 : place);
 }
 
 static void draw_disks(struct world *world)
@@ -242,12 +271,13 @@ static struct world *make(void *region, size_t region_size, const struct world_o
     world->node_count = world_process_count(options);
     world->raw = !serves_resp(options);
     schedule_init(&world->schedule, heap);
-    set_times(world);
-    schedule_push_ranked(&world->schedule, RANK_END, world->heal_at_ns, WORLD_HEAL, 0, NULL);
     draw_tuning(world);
     network_init(&world->network, heap, world_key(options->seed, KEY_LATENCY, 0, 0), world->node_count);
     world->network.record = options->record;
     draw_latency(world);
+    draw_distance(world);
+    set_times(world);
+    schedule_push_ranked(&world->schedule, RANK_END, world->heal_at_ns, WORLD_HEAL, 0, NULL);
     world->digests = take(heap, DIGESTS_KEPT * sizeof *world->digests);
     for (uint32_t i = 0; i < world->member_count; i++)
         world->members[i] = i + 1;

@@ -140,7 +140,8 @@ static uint64_t key_of(uint64_t seed, uint32_t from, uint32_t to, uint64_t numbe
 
 static int64_t message_latency(const struct network *network, uint32_t from, uint32_t to, uint64_t number)
 {
-    return network_latency(network, key_of(network->latency_seed, from, to, number));
+    int64_t distance_ns = network->sites[from] != network->sites[to] ? network->distance_ns : 0;
+    return distance_ns + network_latency(network, key_of(network->latency_seed, from, to, number));
 }
 
 /* ---- fates ---- */

@@ -63,6 +63,9 @@ struct network {
     struct fates fates;        /* planned; what has none there is drawn by the rates */
     struct plan *record;       /* NULL, or where the fates of messages are noted */
     uint32_t node_count;
+    /* No fault, but where the nodes are: messages between different sites take `distance_ns` longer, for ever. */
+    uint8_t sites[WORLD_NODES_MAX];
+    int64_t distance_ns;
     int64_t *last_arrival_ns;  /* of each directed link: later packets do not overtake without a fault */
     int64_t *extra_latency_ns; /* of each directed link: a slow one */
     uint64_t *numbers;         /* of each directed link: messages so far */

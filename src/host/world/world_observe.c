@@ -107,10 +107,11 @@ static uint64_t index_furthest(const struct world *world)
 }
 
 /* Nodes order commands when no client asks too, as when a lease ends, and a follower hears of a commit with the next
- * heartbeat. So what is first executed in the last two of them is not asked of all. */
+ * heartbeat. So what is first executed in the last two of them, and a round trip, is not asked of all. */
 static void note_index_due(struct world *world)
 {
-    if (world->healed && world->index_due == 0 && world->end_ns - world->now_ns < 2 * world->tuning.heartbeat_ns)
+    int64_t unheard_ns = 2 * world->tuning.heartbeat_ns + 2 * world->network.distance_ns;
+    if (world->healed && world->index_due == 0 && world->end_ns - world->now_ns < unheard_ns)
         world->index_due = index_furthest(world);
 }
 
@@ -281,6 +282,14 @@ static void check_members_equal(struct world *world)
         desk_end(compared);
 }
 
+static void check_reads_served(struct world *world)
+{
+    for (uint32_t i = 0; i < world->node_count && !world->stopped; i++)
+        if (world->processes[i].reads_refused > 0 && !process_is_shunned(&world->processes[i]))
+            world_fail(world, "PROGRESS", "node %u has refused %u reads, long after everything healed",
+                       world->processes[i].id, world->processes[i].reads_refused);
+}
+
 void observe_end(struct world *world)
 {
     if (world->options.protocol->order != ORDER_TOTAL || world->raw)
@@ -288,6 +297,7 @@ void observe_end(struct world *world)
     for (uint32_t i = 0; i < world->client_count && !world->stopped; i++)
         if (!world->clients[i].wrote_after_heal && (world->desk == NULL || desk_asks_progress(&world->clients[i])))
             world_fail(world, "PROGRESS", "no write of client %u succeeded after everything healed", i);
+    check_reads_served(world);
     check_members_equal(world);
     operator_end(world);
 }

@@ -175,6 +175,16 @@ static bool is_misunderstood(const struct world *world, const struct answer_valu
             begins(value->text, "ERR wrong number") || begins(value->text, "ERR Error compiling"));
 }
 
+/* Distance alone must make no read fail. The first two thirds of the healed phase are left for recovery. */
+static void note_refusal(struct world *world, const struct client *client, const struct world_operation *operation,
+                         struct span error)
+{
+    bool settled = operation->after_heal &&
+                   world->now_ns > world->heal_at_ns + (world->end_ns - world->heal_at_ns) / 3 * 2;
+    if (world->network.distance_ns > 0 && settled && world_operation_reads(operation) && begins(error, "CLUSTERDOWN"))
+        world->processes[client->wire->place].reads_refused++;
+}
+
 /* False: an answer that no server may give. */
 static bool answered(struct world *world, struct client *client, const struct expected *expected,
                      const struct answer_value *value)
@@ -198,6 +208,7 @@ static bool answered(struct world *world, struct client *client, const struct ex
             return true;
         }
         operation->outcome = WORLD_FAIL;
+        note_refusal(world, client, operation, value->text);
         /* Who asks what it likes gets errors as it deserves, and judges them itself. */
         return is_refusal(value->text) || (errors_are_usual && is_in_vain(value->text)) ||
                world->options.ear.answered != NULL;

@@ -165,6 +165,7 @@ struct process {
     bool removed;         /* from its cluster: it stays down, which is no fault */
     uint32_t promised_in; /* the last instance in which a record of its core was durable */
     uint64_t began_at;
+    uint32_t reads_refused; /* in a distant cluster, long after everything healed */
     bool turned;       /* what it claims counts no more: see world_member_faults.h */
     struct member_faults member_faults;
     struct adversary *adversary; /* NULL: it is under none */

@@ -57,6 +57,7 @@ static const struct exhibit_spare spares[] = {
 };
 
 static const struct exhibit_need needs[] = {
+    {"late-answer-dropped", "PROGRESS", MISSED_IN_RUNS},
     {"promise-not-stored", "PAX-[2-5D]|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"accept-not-stored", "PAX-[2-5D]", MISSED_IN_RUNS},
     {"choose-own-value", "PAX-[1345D]|MPX-[12]|DIGEST", MISSED_IN_RUNS},

@@ -96,6 +96,8 @@ static const struct exhibit_need needs[] = {
     {"executed-behind-stop", "AGREEMENT|DIGEST|PROGRESS|RAFT-8", MISSED_IN_RUNS},
     {"numbering-not-carried", "RAFT-8|PROGRESS", MISSED_IN_RUNS},
     {"files-dropped-early", "WHOLE|PROGRESS", MISSED_IN_RUNS},
+    {"late-answer-dropped", "PROGRESS", MISSED_IN_RUNS},
+    {"round-trips-ignored", "PROGRESS", MISSED_IN_RUNS},
     {"former-life-begins", "SUCCESSION", MISSED_IN_RUNS},
     {0},
 };

@@ -5,6 +5,8 @@
 
 enum {
     WORD_SIZE = 12,
+    WORD_TRIAL = 1 << 13, /* in the 14 bits of a word's time: the others are that of a trial */
+    REST_TIMES = 9,       /* a long round is followed by a rest of so many times its length */
     HELD_BYTES_MAX = 64 << 20,
     APART_MS_MIN = 100, /* between two rounds, whoever asks for them */
     STORED_SIZE = 52 + 8 * MARKER_MEMBERS_MAX,
@@ -15,10 +17,11 @@ enum {
 
 static uint64_t pack(const struct marker_word *word)
 {
-    return word->round << 16 | word->hold_ms << 2 | word->kind;
+    uint32_t time = word->trial_ms > 0 ? WORD_TRIAL | word->trial_ms : word->hold_ms;
+    return word->round << 16 | time << 2 | word->kind;
 }
 
-static bool read_word(const struct member *member, uint32_t origin, const struct command *command,
+static bool read_word(const struct member *member, uint32_t origin, uint32_t level, const struct command *command,
                       struct marker_word *out)
 {
     struct span rest = command->arguments, bytes;
@@ -26,9 +29,10 @@ static bool read_word(const struct member *member, uint32_t origin, const struct
         !argument_next(&rest, &bytes) || bytes.size != WORD_SIZE)
         return false;
     uint64_t packed = load_u64(bytes.data);
-    *out = (struct marker_word){(enum marker_kind)(packed & 3), packed >> 16, (uint32_t)(packed & 0xffff) >> 2,
-                                load_u32(bytes.data + 8)};
-    return out->hold_ms <= MARKER_HOLD_MS_MAX;
+    uint32_t time = (uint32_t)(packed & 0xffff) >> 2, time_ms = time & ~(uint32_t)WORD_TRIAL;
+    *out = (struct marker_word){(enum marker_kind)(packed & 3), packed >> 16, .group = load_u32(bytes.data + 8)};
+    *(time == time_ms ? &out->hold_ms : &out->trial_ms) = time_ms;
+    return level >= LEVEL_DISTANCE ? time_ms <= MARKER_FAR_MS_MAX : time <= MARKER_HOLD_MS_MAX;
 }
 
 static bool hand_in(struct node *node, uint32_t group, const struct marker_word *word)
@@ -95,10 +99,11 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
     marking->words++;
     buffer_clear(&member->reply);
     invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
-    if (!read_word(member, delivery->origin, &delivery->command, &word) || word.kind != MARKER_BEGIN ||
+    if (!read_word(member, delivery->origin, delivery->level, &delivery->command, &word) || word.kind != MARKER_BEGIN ||
         !may_begin(member, delivery, &word))
         return;
-    marking->last = (struct marker){MARKER_OPEN, word.hold_ms, word.round, .time_ns = delivery->time_ns};
+    marking->last = (struct marker){MARKER_OPEN, word.hold_ms, word.round, .time_ns = delivery->time_ns,
+                                    .trial_ms = word.trial_ms};
     marking->writes_marked = delivery->index - marking->words;
     marking->begin_ns = member->node->now_ns + marker_interval_ns(member->node->directory.count);
     marking->nudge_ns = member->node->now_ns + marker_patience_ns(&marking->last);
@@ -160,7 +165,8 @@ static enum marker_phase look_into(struct member *member, const struct bundle *b
     for (struct span rest = bundle->commands; command_next(&rest, &command);) {
         if (cannot_wait(command.op) && member_seats(member, bundle->node))
             return MARKER_GIVEN_UP;
-        if (!read_word(member, bundle->node, &command, &word) || word.round != member->marking.last.round)
+        if (!read_word(member, bundle->node, bundle->level, &command, &word) ||
+            word.round != member->marking.last.round)
             continue;
         if (word.kind == MARKER_READY)
             note_ready(member, bundle->node, word.group);
@@ -180,6 +186,15 @@ static void hold(struct buffer *held, uint64_t index, int64_t time_ns, struct sp
               "what waits behind a marker has room in the node's heap");
 }
 
+/* This only decides when this node begins its next round, so members may differ in it. */
+static void rest_after_round(struct member *member, int64_t took_ns)
+{
+    struct marking *marking = &member->marking;
+    int64_t begin_ns = member->node->now_ns + REST_TIMES * took_ns;
+    if (member->node->farthest_ns > 0 && marking->last.hold_ms > 0 && begin_ns > marking->begin_ns)
+        marking->begin_ns = begin_ns;
+}
+
 bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns, struct span bytes)
 {
     struct marking *marking = &member->marking;
@@ -191,6 +206,8 @@ bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns,
     if (time_ns - marker->time_ns >= marker_patience_ns(marker) ||
         (phase == MARKER_OPEN && marking->held.size + bytes.size > HELD_BYTES_MAX))
         phase = MARKER_GIVEN_UP;
+    if (phase == MARKER_ENDED)
+        rest_after_round(member, time_ns - marker->time_ns);
     if (phase != MARKER_OPEN)
         close_round(member, phase);
     if (phase != MARKER_OPEN || marker->hold_ms == 0 || member->node->marker_ablation == MARKER_NOTHING_HELD)
@@ -210,7 +227,7 @@ bool marking_write(const struct marking *marking, struct buffer *out)
     uint8_t head[STORED_SIZE];
     store_u32(head, STORED_MARK);
     store_u32(head + 4, marking->last.phase);
-    store_u32(head + 8, marking->last.hold_ms);
+    store_u32(head + 8, marking->last.trial_ms << 16 | marking->last.hold_ms);
     store_u64(head + 12, marking->last.round);
     store_u64(head + 20, marking->last.index);
     store_u64(head + 28, (uint64_t)marking->last.time_ns);
@@ -233,8 +250,13 @@ bool marking_read(struct marking *marking, struct span *rest)
     uint32_t phase = load_u32(head + 4), size = load_u32(head + 40);
     if (phase > MARKER_GIVEN_UP || size > (phase == MARKER_OPEN ? rest->size - STORED_SIZE : 0))
         return false;
-    marking->last = (struct marker){(enum marker_phase)phase, load_u32(head + 8),  load_u64(head + 12),
-                                    load_u64(head + 20),      load_u64(head + 44), (int64_t)load_u64(head + 28)};
+    marking->last = (struct marker){.phase = (enum marker_phase)phase,
+                                    .hold_ms = load_u16(head + 8),
+                                    .trial_ms = load_u16(head + 10),
+                                    .round = load_u64(head + 12),
+                                    .index = load_u64(head + 20),
+                                    .end = load_u64(head + 44),
+                                    .time_ns = (int64_t)load_u64(head + 28)};
     marking->instance = load_u32(head + 36);
     for (size_t place = 0; place < MARKER_MEMBERS_MAX; place++)
         marking->said[place] = load_u64(head + 52 + 8 * place);

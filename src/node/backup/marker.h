@@ -17,7 +17,10 @@
  *
  * After a round that was given up, *trials* follow, which hold nothing and are no points, until one ends in time: a
  * group that is down delays the others once. Where lies are masked, k+1 members must say a word; but anybody may begin
- * a round in the first group, since the others end it. */
+ * a round in the first group, since the others end it.
+ *
+ * Between distant nodes a round takes several round trips. It is given that much more time, and the nodes' own rounds
+ * come less often, so that clients are not held up for most of the time. */
 #ifndef LOCKSTEP_NODE_BACKUP_MARKER_H
 #define LOCKSTEP_NODE_BACKUP_MARKER_H
 
@@ -34,8 +37,9 @@ enum marker_kind { MARKER_BEGIN, MARKER_READY, MARKER_END, MARKER_NUDGE };
 struct marker_word {
     enum marker_kind kind;
     uint64_t round;
-    uint32_t hold_ms; /* BEGIN; 0: a trial */
-    uint32_t group;   /* READY */
+    uint32_t hold_ms;  /* BEGIN; 0: a trial */
+    uint32_t group;    /* READY */
+    uint32_t trial_ms; /* BEGIN of a trial, as in struct marker */
 };
 
 struct marking {
@@ -57,7 +61,8 @@ struct marking {
 
 static inline int64_t marker_patience_ns(const struct marker *marker)
 {
-    return (marker->hold_ms > 0 ? marker->hold_ms : MARKER_HOLD_MS) * NS_PER_MS;
+    uint32_t trial_ms = marker->trial_ms > 0 ? marker->trial_ms : MARKER_HOLD_MS;
+    return (marker->hold_ms > 0 ? marker->hold_ms : trial_ms) * NS_PER_MS;
 }
 
 /* marker.c */

@@ -44,12 +44,31 @@ static uint32_t hold_for_all_ms(const struct node *node, uint32_t hold_ms)
     return hold_ms > 0 && needed_ms > MARKER_HOLD_MS && needed_ms > hold_ms ? needed_ms : hold_ms;
 }
 
+/* The word as that group's level allows it. */
+static struct marker_word begin_word(const struct member *member, uint64_t round, uint32_t hold_ms, uint32_t trial_ms)
+{
+    bool far = member_level(member) >= LEVEL_DISTANCE;
+    uint32_t most_ms = far ? MARKER_FAR_MS_MAX : MARKER_HOLD_MS_MAX;
+    return (struct marker_word){MARKER_BEGIN, round, .hold_ms = hold_ms < most_ms ? hold_ms : most_ms,
+                                .trial_ms = far ? trial_ms : 0};
+}
+
+/* Proposes the next round, or a trial if `hold_ms` is 0. While it is open, the first group's marker and then the
+ * others' must be ordered, one after the other. */
+static void propose_round(struct member *first, uint32_t hold_ms)
+{
+    uint32_t travel_ms = (uint32_t)(2 * node_travel_ns(first->node) / NS_PER_MS);
+    const struct marker_word word = begin_word(first, first->marking.last.round + 1,
+                                               hold_ms > 0 ? hold_for_all_ms(first->node, hold_ms) + travel_ms : 0,
+                                               hold_ms == 0 && travel_ms > 0 ? MARKER_HOLD_MS + travel_ms : 0);
+    (void)member_marker_say(first, &word);
+}
+
 bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 {
     struct member *first = node->members[0];
-    hold_ms = hold_for_all_ms(node, hold_ms);
     if (takes_part(first) && round == first->marking.last.round + 1 && first->marking.last.phase != MARKER_OPEN)
-        (void)member_marker_say(first, &(struct marker_word){MARKER_BEGIN, round, .hold_ms = hold_ms});
+        propose_round(first, hold_ms);
     return member_level(first) >= LEVEL_OPERATED;
 }
 
@@ -96,7 +115,7 @@ static void speak(struct member *member, struct member *first, bool all_marked)
 {
     const struct marker *own = &member->marking.last, *lead = &first->marking.last;
     if (lead->phase == MARKER_OPEN && own->phase != MARKER_OPEN && own->round < lead->round)
-        say_once(member, member, (struct marker_word){MARKER_BEGIN, lead->round, .hold_ms = lead->hold_ms});
+        say_once(member, member, begin_word(member, lead->round, lead->hold_ms, lead->trial_ms));
     if (own->phase != MARKER_OPEN || own->round != lead->round)
         return;
     if (member != first && lead->phase == MARKER_OPEN)
@@ -115,7 +134,7 @@ static int64_t nudge(struct member *member)
     (void)member_marker_say(member, &(struct marker_word){.kind = MARKER_NUDGE});
     int64_t late_ns = member_time_ns(member) - marking->last.time_ns - marker_patience_ns(&marking->last);
     late_ns = late_ns < 0 ? 0 : late_ns < NS_PER_S ? late_ns : NS_PER_S;
-    return marking->nudge_ns = now_ns + late_ns + NUDGE_AGAIN_MS * NS_PER_MS;
+    return marking->nudge_ns = now_ns + late_ns + NUDGE_AGAIN_MS * NS_PER_MS + member_round_trip_ns(member);
 }
 
 static void spread_news(struct member *member)
@@ -137,10 +156,8 @@ static int64_t begin_round(struct member *first)
     const struct node *node = first->node;
     if (marking->begin_ns > node->now_ns)
         return marking->begin_ns;
-    uint32_t hold_ms = marking->last.phase == MARKER_GIVEN_UP ? 0 : hold_for_all_ms(node, MARKER_HOLD_MS);
     if (directory_needs_markers(&node->directory))
-        (void)member_marker_say(first,
-                                &(struct marker_word){MARKER_BEGIN, marking->last.round + 1, .hold_ms = hold_ms});
+        propose_round(first, marking->last.phase == MARKER_GIVEN_UP ? 0 : MARKER_HOLD_MS);
     return marking->begin_ns = node->now_ns + marker_interval_ns(node->directory.count);
 }
 

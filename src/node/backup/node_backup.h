@@ -7,6 +7,7 @@
 /* ---- markers (marker.h) ---- */
 
 enum { MARKER_HOLD_MS = 100, MARKER_HOLD_MS_MAX = 1000, MARKER_INTERVAL_MS = 1000 };
+enum { MARKER_FAR_MS_MAX = 5000 }; /* from LEVEL_DISTANCE on: of a round between distant nodes */
 
 enum marker_phase { MARKER_ENDED, MARKER_OPEN, MARKER_GIVEN_UP };
 
@@ -18,6 +19,7 @@ struct marker {
     uint64_t index;   /* once it is closed: the cut lies behind this one, */
     uint64_t end;     /* and the delivery that closed it begins with this */
     int64_t time_ns;
+    uint32_t trial_ms; /* how long a trial may take; 0: MARKER_HOLD_MS */
 };
 
 static inline bool marker_is_whole(const struct marker *marker)

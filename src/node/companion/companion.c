@@ -127,7 +127,7 @@ void companion_step(struct companion *self, struct event *event)
     event->now_ns = node->now_ns;
     event->wall_ns = node->wall_ns;
     event->wall_error_ns = INT64_MAX;
-    event->late_ns = node_late_ns(node);
+    event->late_ns = node_late_ns(node) + node->farthest_ns;
     self->effects.count = 0;
     self->effects.scratch_used = 0;
     self->wants_turn = event->kind != EVENT_TURN;

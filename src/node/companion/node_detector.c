@@ -185,7 +185,8 @@ int64_t member_late_ns(const struct member *member)
     const struct node *node = member->node;
     const struct peer *orderer = node->detecting != NULL ? node_peer_of(node, member->orderer) : NULL;
     bool vouched = orderer != NULL && orderer->watched && orderer->suspicion == 0;
-    return node_late_ns(node) + (vouched ? member->spec->tuning.election_timeout_ns : 0);
+    return node_late_ns(node) + member_awaited_round_trip_ns(member) +
+           (vouched ? member->spec->tuning.election_timeout_ns : 0);
 }
 
 /* ---- lent to another companion ---- */

@@ -265,7 +265,7 @@ static void follow(struct casting *self, uint64_t topic_count)
     if (topic_count > 0 || self->companion.core == NULL)
         self->end_ns = INT64_MAX;
     else if (self->end_ns == INT64_MAX)
-        self->end_ns = node->now_ns + node->options->request_timeout_ns;
+        self->end_ns = node->now_ns + node_request_timeout_ns(node);
     if (!changed && self->end_ns > node->now_ns)
         return;
     self->topic_count = topic_count;

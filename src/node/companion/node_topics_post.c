@@ -141,7 +141,7 @@ void posts_lost(struct casting *self)
 static int64_t deadline_of_first(const struct casting *self)
 {
     int64_t since_ns = self->first->taken_ns > self->answered_ns ? self->first->taken_ns : self->answered_ns;
-    return since_ns + self->companion.node->options->request_timeout_ns;
+    return since_ns + node_request_timeout_ns(self->companion.node);
 }
 
 /* The member may deliver it, and so free it, in the very step. */

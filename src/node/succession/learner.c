@@ -106,6 +106,12 @@ static void ask_all(struct member *member, const struct roster *known, uint64_t 
             ask(member, seat->node, after, want);
 }
 
+/* Each answer may be a whole batch, so a question is not repeated before its answer can have come. */
+static int64_t next_ask_ns(const struct member *member)
+{
+    return member->node->now_ns + member->spec->tuning.heartbeat_ns + member_round_trip_ns(member);
+}
+
 static void take_batches(struct member *member, const struct roster *known)
 {
     struct succession *state = &member->succession;
@@ -115,7 +121,7 @@ static void take_batches(struct member *member, const struct roster *known)
         member_learn(member, &delivery, member_store_own(member, RECORD_LEARNT, delivery.whole));
     bool went_on = member->state_index > before;
     if (went_on) {
-        state->ask_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
+        state->ask_ns = next_ask_ns(member);
         state->asks_in_vain = 0;
         state->next_ns = 0;
     }
@@ -224,7 +230,7 @@ void member_learner_turn(struct member *member, const struct roster *known)
         write_checkpoint(member);
     if (state->ask_ns > member->node->now_ns)
         return;
-    state->ask_ns = member->node->now_ns + tuning->heartbeat_ns;
+    state->ask_ns = next_ask_ns(member);
     bool stuck = offers_fail(member, known) && state->asks_in_vain >= ASKS_BEFORE_CHECKPOINT;
     state->asks_in_vain++;
     if (member->adopting.phase != ADOPT_NONE)

@@ -33,7 +33,7 @@ static uint32_t first_of_successor(const struct member *member)
     const struct roster *roster = &member->succession.plan.roster;
     uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_PLANNED, planned), ready = 0, lowest = 0;
     int64_t waited_ns = member->node->now_ns - member->succession.planned_ns;
-    bool patient = waited_ns < 5 * member->spec->tuning.election_timeout_ns + node_late_ns(member->node);
+    bool patient = waited_ns < 5 * member_patience_ns(member) + node_late_ns(member->node);
     if (count > 0 && node_lacks(member->node, SUCCESSION_NOT_FILLED))
         return planned[0];
     for (uint32_t i = count; i-- > 0;) {

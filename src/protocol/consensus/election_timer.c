@@ -3,7 +3,7 @@
 
 #include "base/time.h"
 
-enum { LATE_TIMES = 3, ADDED_TIMEOUTS_MAX = 3 };
+enum { LATE_TIMES = 3, ADDED_TIMEOUTS_MAX = 3, OVERLAP_MS = 10 };
 
 static int64_t added_ns(const struct election_timer *timer)
 {
@@ -14,6 +14,11 @@ static int64_t added_ns(const struct election_timer *timer)
 int64_t election_timer_patience_ns(const struct election_timer *timer)
 {
     return timer->timeout_ns + added_ns(timer);
+}
+
+bool election_timer_tries_overlap(const struct election_timer *timer)
+{
+    return timer->late_ns >= OVERLAP_MS * NS_PER_MS;
 }
 
 void election_timer_postpone(struct election_timer *timer, int64_t now_ns)

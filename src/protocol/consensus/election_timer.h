@@ -7,7 +7,8 @@
  * is full leaves the first try to those that have room.
  *
  * On a busy machine everything is late, signs of life too, and an election would help nobody. So three times what was
- * late lately (event.late_ns) is added to the timeout, but no more than three timeouts. */
+ * late lately (event.late_ns) is added to the timeout, but no more than three timeouts. The same goes for the round
+ * trip to distant members, which event.late_ns includes. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_ELECTION_TIMER_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_ELECTION_TIMER_H
 
@@ -39,6 +40,9 @@ static inline void election_timer_create(struct election_timer *timer, struct ra
 
 /* The timeout, with what is added to it now. */
 int64_t election_timer_patience_ns(const struct election_timer *timer);
+
+/* Do messages take so long that the drawn timeouts no longer keep the tries of two members apart? */
+bool election_timer_tries_overlap(const struct election_timer *timer);
 
 /* It fired. The deadline may be a later one by now. */
 void election_timer_fired(struct election_timer *timer);

@@ -141,7 +141,7 @@ static void on_stored(struct paxos *self, const struct event *event, struct effe
 static void on_rested(struct paxos *self, const struct event *event)
 {
     if (self->role == PAXOS_LEADER) {
-        peers_expect(&self->peers, event->now_ns, self->spec->tuning.election_timeout_ns);
+        peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
     } else if (self->leader == event->peer.node) {
         self->heard_ns = event->now_ns;
         election_timer_led(&self->timer, event->now_ns);
@@ -383,6 +383,7 @@ const struct protocol paxos_protocol = {
     .atomic = true,
     .durable = true,
     .rests = true,
+    .heartbeat_answers = 1 << PAXOS_ACCEPTED | 1 << PAXOS_BEAT_ACK,
     .masks = MASKS_TIMING,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,

@@ -30,7 +30,8 @@ void paxos_lead(struct paxos *self, const struct event *event, struct effects *o
     self->reads.remote_gathered = 0;
     self->own_match = self->commit;
     self->checkpoint_wanted = 0;
-    peers_lead(&self->peers, self->window.top + 1, event->now_ns, self->spec->tuning.election_timeout_ns);
+    peers_lead(&self->peers, self->window.top + 1, event->now_ns + event->late_ns,
+               self->spec->tuning.election_timeout_ns);
     self->open_bytes = 0;
     for (uint64_t slot = self->commit + 1; slot <= self->window.top; slot++) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, slot);

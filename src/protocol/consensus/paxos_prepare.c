@@ -347,8 +347,10 @@ void paxos_on_promise(struct paxos *self, const struct event *event, struct effe
         return;
     *reported = promise->upto == PAXOS_REPORTED_ALL ? PAXOS_REPORTED_ALL : promise->upto + 1;
     peer->in_doubt |= (promise->ask & REFILL_IN_DOUBT) != 0;
-    if ((promise->ask & ~REFILL_IN_DOUBT) != 0)
+    if ((promise->ask & ~REFILL_IN_DOUBT) != 0) {
         ask_promise(self, peer->node, *reported, out);
+        election_timer_postpone(&self->timer, event->now_ns); /* a long report takes many round trips */
+    }
 }
 
 void paxos_on_nack(struct paxos *self, const struct event *event, struct effects *out)

@@ -71,6 +71,7 @@ void paxos_request_create(struct paxos *self)
     static const struct intake_order order = {&wire, load, append, count_stored};
     self->intake = (struct intake){.order = &order, .self = self, .peers = &self->peers, .reads = &self->reads};
     self->reads.wire = &wire;
+    self->reads.spec = self->spec;
 }
 
 static struct intake_role part(const struct paxos *self, const struct event *event)
@@ -97,12 +98,12 @@ void paxos_on_leader_message(struct paxos *self, const struct event *event, stru
 void paxos_read_timeout(struct paxos *self, const struct event *event, struct effects *out)
 {
     if (self->role != PAXOS_LEADER)
-        reads_timeout(&self->reads, self->leader, event->now_ns, 2 * self->spec->tuning.heartbeat_ns, out);
+        reads_timeout(&self->reads, self->leader, event, out);
 }
 
 void paxos_read_ask(struct paxos *self, const struct event *event, struct effects *out)
 {
-    reads_follow_turn(&self->reads, self->leader, event->now_ns, 2 * self->spec->tuning.heartbeat_ns, out);
+    reads_follow_turn(&self->reads, self->leader, event, out);
 }
 
 void paxos_read_beats(struct paxos *self, const struct event *event, struct effects *out)

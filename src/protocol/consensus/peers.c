@@ -86,16 +86,16 @@ enum peer_life peers_life(struct peer *peer, uint64_t incarnation)
     return first ? PEER_SAME : PEER_RESTARTED;
 }
 
-void peers_expect(struct peers *peers, int64_t now_ns, int64_t timeout_ns)
+void peers_expect(struct peers *peers, int64_t since_ns, int64_t timeout_ns)
 {
     if (peers->detector->expect != NULL)
-        peers->detector->expect(peers->detector_state, now_ns);
-    peers->window_end_ns = now_ns + timeout_ns;
+        peers->detector->expect(peers->detector_state, since_ns);
+    peers->window_end_ns = since_ns + timeout_ns;
 }
 
-void peers_lead(struct peers *peers, uint64_t next, int64_t now_ns, int64_t timeout_ns)
+void peers_lead(struct peers *peers, uint64_t next, int64_t since_ns, int64_t timeout_ns)
 {
-    peers_expect(peers, now_ns, timeout_ns);
+    peers_expect(peers, since_ns, timeout_ns);
     peers->beat = 0;
     peers->beat_due = peers->heartbeat_due = peers->told_due = false;
     for (uint32_t i = 0; i < peers->count; i++) {

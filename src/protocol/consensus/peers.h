@@ -113,11 +113,11 @@ enum peer_life { PEER_SAME, PEER_RESTARTED, PEER_FORMER };
  * messages are to be dropped. */
 enum peer_life peers_life(struct peer *peer, uint64_t incarnation);
 
-/* The silence of the others counts from now. */
-void peers_expect(struct peers *peers, int64_t now_ns, int64_t timeout_ns);
+/* The silence of the others counts from `since_ns`, when their first answers are due. */
+void peers_expect(struct peers *peers, int64_t since_ns, int64_t timeout_ns);
 
 /* This member leads from now on, and knows nothing of the others; `next` is the entry after its last. */
-void peers_lead(struct peers *peers, uint64_t next, int64_t now_ns, int64_t timeout_ns);
+void peers_lead(struct peers *peers, uint64_t next, int64_t since_ns, int64_t timeout_ns);
 
 /* It leads no more: nobody is suspected by it. */
 void peers_unlead(struct peers *peers, struct effects *out);

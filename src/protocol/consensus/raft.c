@@ -121,7 +121,7 @@ static void on_stored(struct raft *self, const struct event *event, struct effec
 static void on_rested(struct raft *self, const struct event *event)
 {
     if (self->role == RAFT_LEADER) {
-        peers_expect(&self->peers, event->now_ns, self->spec->tuning.election_timeout_ns);
+        peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
     } else if (self->leader == event->peer.node) {
         self->heard_ns = event->now_ns;
         election_timer_led(&self->timer, event->now_ns);
@@ -416,6 +416,7 @@ const struct protocol raft_protocol = {
     .atomic = true,
     .durable = true,
     .rests = true,
+    .heartbeat_answers = 1 << RAFT_APPEND_ACK | 1 << RAFT_ROUND_ACK,
     .masks = MASKS_TIMING,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,

@@ -44,7 +44,7 @@ void raft_lead(struct raft *self, const struct event *event, struct effects *out
 {
     self->term_first = raft_log_last_index(&self->log) + 1;
     self->reads.remote_gathered = 0;
-    peers_lead(&self->peers, self->log.tail, event->now_ns, self->spec->tuning.election_timeout_ns);
+    peers_lead(&self->peers, self->log.tail, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
     invariant(raft_log_after(&self->log, self->commit, &self->committed), "the commit index is a boundary");
     self->uncommitted_bytes = 0;
     for (uint64_t at = self->committed; at < self->log.tail; at++)

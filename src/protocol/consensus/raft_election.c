@@ -217,6 +217,22 @@ static struct effect_send *answer(struct raft *self, const struct event *event, 
     return send;
 }
 
+/* Between distant members, two that miss their leader both collect pre-votes before either hears of the other's term,
+ * and then split the vote, time after time. So one of them withdraws: the one whose log is older, or else the one with
+ * the higher id. It has just granted `request`. */
+static void yield_to_rival(struct raft *self, const struct event *event, struct effects *out)
+{
+    const struct raft_vote *request = event->message.body;
+    bool same_log = request->last_term == raft_log_last_term(&self->log) &&
+                    request->last_index == raft_log_last_index(&self->log);
+    if (self->role != RAFT_PRE_CANDIDATE || !election_timer_tries_overlap(&self->timer) ||
+        (same_log && event->message.from.node > self->peers.self_node))
+        return;
+    self->timer.quick_tries = 0;
+    election_timer_draw(&self->timer, event->now_ns);
+    raft_become_follower(self, event, self->term, 0, out);
+}
+
 void raft_on_vote(struct raft *self, const struct event *event, struct effects *out)
 {
     const struct raft_vote *request = event->message.body;
@@ -225,6 +241,8 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
     if (request->pre) {
         bool granted = !raft_abstains(self) && !heard && request->term > self->term && log_current(self, request);
         answer(self, event, granted, out);
+        if (granted)
+            yield_to_rival(self, event, out);
         return;
     }
     if (request->term > self->term) {

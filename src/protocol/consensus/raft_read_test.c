@@ -123,7 +123,7 @@ static void follower_serves_reads(void **state)
     end();
 }
 
-/* A question that got lost is asked anew under a new number, and the answer to the old one does not serve it. */
+/* A question without an answer is asked anew under a new number, and a late answer to the old one serves too. */
 static void repeated_question_has_a_new_number(void **state)
 {
     (void)state;
@@ -138,7 +138,7 @@ static void repeated_question_has_a_new_number(void **state)
     assert_true(second.number != first.number);
     const struct leader_read_ack late = {.number = first.number, .mark = 1};
     replica_inject(&driver, 0, 2, 1, RAFT_READ_ACK, &late);
-    assert_int_equal(driver.members[2].reads_done, 0);
+    assert_int_equal(driver.members[2].reads_done, 1);
     driver_pump(&driver);
     assert_int_equal(driver.members[2].reads_done, 1);
     end();

@@ -47,6 +47,7 @@ void raft_request_create(struct raft *self)
     static const struct intake_order order = {&wire, load, append, count_stored};
     self->intake = (struct intake){.order = &order, .self = self, .peers = &self->peers, .reads = &self->reads};
     self->reads.wire = &wire;
+    self->reads.spec = self->spec;
 }
 
 static struct intake_role part(const struct raft *self, const struct event *event)
@@ -73,12 +74,12 @@ void raft_on_leader_message(struct raft *self, const struct event *event, struct
 void raft_read_timeout(struct raft *self, const struct event *event, struct effects *out)
 {
     if (self->role != RAFT_LEADER)
-        reads_timeout(&self->reads, self->leader, event->now_ns, 2 * self->spec->tuning.heartbeat_ns, out);
+        reads_timeout(&self->reads, self->leader, event, out);
 }
 
 void raft_read_ask(struct raft *self, const struct event *event, struct effects *out)
 {
-    reads_follow_turn(&self->reads, self->leader, event->now_ns, 2 * self->spec->tuning.heartbeat_ns, out);
+    reads_follow_turn(&self->reads, self->leader, event, out);
 }
 
 void raft_read_rounds(struct raft *self, const struct event *event, struct effects *out)

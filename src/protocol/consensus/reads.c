@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "contract/safeguard.h"
+
 static bool list_add(struct reads_list *list, uint64_t first_number, uint32_t count)
 {
     if (list->count > 0) {
@@ -153,30 +155,36 @@ void reads_lead_turn(struct reads *reads, struct peers *peers, const struct read
     land(reads);
 }
 
-static void ask(struct reads *reads, uint32_t leader, int64_t at_ns, struct effects *out)
+static void ask(struct reads *reads, uint32_t leader, const struct event *event, struct effects *out)
 {
     const struct leader_wire *wire = reads->wire;
     uint32_t count = 0;
     for (uint32_t i = 0; i < reads->flying.count; i++)
         count += reads->flying.list[i].count;
-    reads->number = ++reads->last_number;
-    const struct leader_read question = {.number = reads->number, .count = count};
+    /* The answer takes the way to the leader and back, the beat that is in flight there, and the next one. */
+    int64_t at_ns = event->now_ns + 2 * reads->spec->tuning.heartbeat_ns;
+    if (safeguard_is_off(reads->spec, SAFEGUARD_LATE_ANSWERS))
+        reads->number = reads->last_number + 1;
+    else
+        at_ns += 3 * event->late_ns;
+    const struct leader_read question = {.number = ++reads->last_number, .count = count};
     effect_send_one(out, wire->table, wire->slot, wire->read, &question, leader);
     effect_arm(out, wire->slot, wire->read_timer, 0, at_ns);
 }
 
-void reads_follow_turn(struct reads *reads, uint32_t leader, int64_t now_ns, int64_t again_ns, struct effects *out)
+void reads_follow_turn(struct reads *reads, uint32_t leader, const struct event *event, struct effects *out)
 {
     land(reads);
     if (leader == 0 || reads->out || reads->gathered.count == 0)
         return;
     take_off(reads);
-    ask(reads, leader, now_ns + again_ns, out);
+    reads->number = reads->last_number + 1;
+    ask(reads, leader, event, out);
 }
 
 void reads_on_answer(struct reads *reads, const struct leader_read_ack *ack, struct effects *out)
 {
-    if (!reads->out || reads->confirmed || ack->number != reads->number)
+    if (!reads->out || reads->confirmed || ack->number < reads->number || ack->number > reads->last_number)
         return;
     reads->confirmed = true;
     reads->mark = ack->mark;
@@ -185,10 +193,10 @@ void reads_on_answer(struct reads *reads, const struct leader_read_ack *ack, str
     land(reads);
 }
 
-void reads_timeout(struct reads *reads, uint32_t leader, int64_t now_ns, int64_t again_ns, struct effects *out)
+void reads_timeout(struct reads *reads, uint32_t leader, const struct event *event, struct effects *out)
 {
     if (leader != 0 && reads->out && !reads->confirmed)
-        ask(reads, leader, now_ns + again_ns, out);
+        ask(reads, leader, event, out);
 }
 
 void reads_deliver(struct reads *reads, const struct reads_applied *applied, struct effects *out)

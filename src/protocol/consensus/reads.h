@@ -5,10 +5,10 @@
  * one beat is in flight; all reads that come in the meantime are gathered for the next. A follower asks the leader for
  * a mark, one question at a time, and serves its reads itself when it has executed that much.
  *
- * A read moves: gathered -> flying (in a beat, or asked) -> ready (waiting to be applied) -> delivered. An answer
- * counts only for the question that is out: each question has a new number, also when it is repeated to another leader,
- * so that no read is served by a mark from before it came. With no leader in sight, reads that are not ready go back to
- * node/ with REPLY_AGAIN.
+ * A read moves: gathered -> flying (in a beat, or asked) -> ready (waiting to be applied) -> delivered. Each question
+ * has a new number, also when it is repeated. The answer to any question that was sent since the reads took off counts,
+ * however late it comes; an answer to an earlier one does not, so that no read is served by a mark from before it came.
+ * With no leader in sight, reads that are not ready go back to node/ with REPLY_AGAIN.
  *
  * When a leader knows enough to answer is the protocol's matter: it says when its commit mark counts. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_READS_H
@@ -31,10 +31,11 @@ struct reads_list {
 
 struct reads {
     const struct leader_wire *wire;
+    const struct group_spec *spec;
     struct reads_list gathered, flying, ready;
     bool out, confirmed;   /* `flying` is under way; and may be served */
     uint64_t beat;         /* leader: that confirms it */
-    uint64_t number;       /* follower: of the READ that is out */
+    uint64_t number;       /* follower: of the first READ that was sent for `flying` */
     uint64_t mark;         /* that it must see */
     int64_t time_ns;
     uint64_t last_number;  /* of READs, used up */
@@ -68,14 +69,14 @@ struct reads_leader {
 /* Leader, in TURN before it sends: ends the beat that a majority answered, begins the next one. */
 void reads_lead_turn(struct reads *reads, struct peers *peers, const struct reads_leader *leader, struct effects *out);
 
-/* Follower, in TURN: asks the leader for what was gathered. Asked anew after `again_ns` (reads_timeout). */
-void reads_follow_turn(struct reads *reads, uint32_t leader, int64_t now_ns, int64_t again_ns, struct effects *out);
+/* Follower, in TURN: asks the leader for what was gathered. Without an answer it asks again (reads_timeout). */
+void reads_follow_turn(struct reads *reads, uint32_t leader, const struct event *event, struct effects *out);
 
 /* Follower: the leader's READ_ACK. */
 void reads_on_answer(struct reads *reads, const struct leader_read_ack *ack, struct effects *out);
 
 /* Follower: the timer fired. */
-void reads_timeout(struct reads *reads, uint32_t leader, int64_t now_ns, int64_t again_ns, struct effects *out);
+void reads_timeout(struct reads *reads, uint32_t leader, const struct event *event, struct effects *out);
 
 struct reads_applied {
     uint64_t mark, index; /* of the last entry that was delivered */

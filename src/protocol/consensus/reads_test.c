@@ -13,6 +13,8 @@ static struct peer *peer(uint32_t node)
     return peers_find(&group.peers, node);
 }
 
+#define AT(time_ns) (&(struct event){.now_ns = (time_ns)})
+
 static int begin(void **state)
 {
     (void)state;
@@ -20,7 +22,7 @@ static int begin(void **state)
     peers_lead(&group.peers, 1, 0, GROUP_TIMEOUT_NS);
     for (uint32_t node = 1; node <= 5; node++)
         peers_voter(&group.peers, peer(node), true);
-    reads = (struct reads){.wire = &group_wire};
+    reads = (struct reads){.wire = &group_wire, .spec = &group.spec};
     return 0;
 }
 
@@ -124,40 +126,59 @@ static void a_follower_asks_one_question_at_a_time(void **state)
 {
     (void)state;
     reads_request(&reads, 2, 1, 2, &group.out);
-    reads_follow_turn(&reads, 2, 100, 50, &group.out);
+    reads_follow_turn(&reads, 2, AT(100), &group.out);
     struct leader_read question;
     group_sent(&group, GROUP_READ, 2, &question);
     assert_int_equal(question.count, 2);
     const struct effect *arm = NULL;
     assert_int_equal(group_effects(&group, EFFECT_ARM, &arm), 1);
-    assert_int_equal(arm->arm.at_ns, 150);
+    assert_int_equal(arm->arm.at_ns, 100 + 2 * group.spec.tuning.heartbeat_ns);
     group_clear(&group);
     reads_request(&reads, 2, 3, 1, &group.out);
-    reads_follow_turn(&reads, 2, 110, 50, &group.out);
+    reads_follow_turn(&reads, 2, AT(110), &group.out);
     assert_int_equal(group.out.count, 0);
     reads_on_answer(&reads, &(struct leader_read_ack){.number = question.number, .mark = 4, .time = 9}, &group.out);
     assert_int_equal(delivered(4), 1);
     assert_int_equal(group.list[0].deliver.count, 2);
 }
 
-/* A mark from before a read came must not serve it: not one for another leader, nor one for a repeated question. */
+static void a_late_answer_serves_only_reads_that_came_before_its_question(void **state)
+{
+    (void)state;
+    struct leader_read first, second;
+    reads_request(&reads, 2, 1, 1, &group.out);
+    reads_follow_turn(&reads, 2, AT(100), &group.out);
+    group_sent(&group, GROUP_READ, 2, &first);
+    group_clear(&group);
+    reads_timeout(&reads, 2, AT(150), &group.out);
+    group_sent(&group, GROUP_READ, 2, &second);
+    reads_request(&reads, 2, 2, 1, &group.out);
+    reads_on_answer(&reads, &(struct leader_read_ack){.number = first.number, .mark = 1}, &group.out);
+    assert_int_equal(delivered(9), 1);
+    assert_int_equal(group.list[0].deliver.count, 1);
+    reads_follow_turn(&reads, 2, AT(160), &group.out);
+    reads_on_answer(&reads, &(struct leader_read_ack){.number = second.number, .mark = 1}, &group.out);
+    assert_int_equal(delivered(9), 0);
+}
+
+/* Neither an answer to a question that was never sent, nor one of the leader before. */
 static void only_the_question_that_is_out_is_answered(void **state)
 {
     (void)state;
     reads_request(&reads, 2, 1, 1, &group.out);
-    reads_follow_turn(&reads, 2, 100, 50, &group.out);
+    reads_follow_turn(&reads, 2, AT(100), &group.out);
     struct leader_read first, second;
     group_sent(&group, GROUP_READ, 2, &first);
     group_clear(&group);
-    reads_timeout(&reads, 2, 150, 50, &group.out);
+    reads_timeout(&reads, 2, AT(150), &group.out);
     group_sent(&group, GROUP_READ, 2, &second);
     assert_true(second.number > first.number);
-    reads_on_answer(&reads, &(struct leader_read_ack){.number = first.number, .mark = 1}, &group.out);
+    reads_on_answer(&reads, &(struct leader_read_ack){.number = second.number + 1, .mark = 1}, &group.out);
     assert_int_equal(delivered(9), 0);
     reads_leader_changed(&reads, 4, &group.out);
     reads_on_answer(&reads, &(struct leader_read_ack){.number = second.number, .mark = 1}, &group.out);
     assert_int_equal(delivered(9), 0);
-    reads_follow_turn(&reads, 4, 160, 50, &group.out);
+    reads_follow_turn(&reads, 4, AT(160), &group.out);
     group_sent(&group, GROUP_READ, 4, &first);
     assert_true(first.number > second.number);
 }
@@ -167,7 +188,7 @@ static void without_a_leader_reads_go_back(void **state)
     (void)state;
     reads_request(&reads, 0, 9, 1, &group.out);
     reads_request(&reads, 2, 1, 1, &group.out);
-    reads_follow_turn(&reads, 2, 100, 50, &group.out);
+    reads_follow_turn(&reads, 2, AT(100), &group.out);
     reads_request(&reads, 2, 5, 1, &group.out);
     reads_leader_changed(&reads, 0, &group.out);
     assert_int_equal(group_effects(&group, EFFECT_REPLY, NULL), 3);
@@ -197,6 +218,7 @@ int main(void)
         test(a_members_question_is_answered_with_its_mark),
         test(a_restarted_member_has_no_question),
         test(a_follower_asks_one_question_at_a_time),
+        test(a_late_answer_serves_only_reads_that_came_before_its_question),
         test(only_the_question_that_is_out_is_answered),
         test(without_a_leader_reads_go_back),
         test(more_runs_than_the_list_holds_go_back),

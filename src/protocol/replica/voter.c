@@ -91,7 +91,7 @@ static void arm(struct voter *self, int64_t at_ns, struct effects *out)
 static void on_read(struct voter *self, const struct event_request *request, struct effects *out)
 {
     const struct client_bundle body = {.bundle = request->bytes};
-    int64_t deadline_ns = self->now_ns + self->spec->tuning.election_timeout_ns / 2;
+    int64_t deadline_ns = self->now_ns + self->spec->tuning.election_timeout_ns / 2 + 2 * self->late_ns;
     if (!self->arbitrary) {
         order_reads(request->first_number, request->count, out);
         return;
@@ -267,6 +267,7 @@ static void step(void *state, const struct event *event, struct effects *out)
 {
     struct voter *self = state;
     self->now_ns = event->now_ns;
+    self->late_ns = event->late_ns;
     switch (event->kind) {
     case EVENT_START:
         self->incarnation = event->start.incarnation;

@@ -25,7 +25,7 @@ struct voter {
     uint64_t agreed, ordered;             /* looks */
     uint64_t dropped;                     /* messages that are no answers */
     uint64_t touched_first, touched_last; /* updates since the last check; none: first > last */
-    int64_t now_ns;
+    int64_t now_ns, late_ns;              /* of the present event */
 };
 
 /* Who takes requests: the voter itself, or nobody (0) while too few members can be reached. */

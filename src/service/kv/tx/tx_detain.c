@@ -15,8 +15,8 @@ enum { DETAINED_HEAD_SIZE = 30 + TX_ID_SIZE, COPIES = 8 };
 
 struct detained {
     struct ticket ticket;
-    int64_t since_ms, until_ms;
-    bool admitted, bounded; /* as in the kv_call that brought it */
+    int64_t since_ms, until_ms; /* the first is what TX_DEADLOCK_MS counts from */
+    bool admitted, bounded;     /* as in the kv_call that brought it */
     struct tx_hindrance hindrance;
     struct command command;
 };
@@ -113,9 +113,9 @@ static bool gives_up(struct kv_call *call, const struct detained *detained, bool
 {
     const struct kv *kv = call->kv;
     if (yields(kv, detained))
-        answer_about(call,
-                     "DEADLOCK the transaction holds keys and has waited 500 ms for one of the older transaction ",
-                     ", which may wait for it; it is aborted: begin it again");
+        answer_about(
+            call, "DEADLOCK the transaction holds keys and has waited 500 ms or more for one of the older transaction ",
+            ", which may wait for it; it is aborted: begin it again");
     else if (!overdue)
         return false;
     else if (kv->tx.hindrance.kind == HINDERED_KEY)
@@ -147,12 +147,12 @@ void detain_or_execute(struct kv_call *call, const struct command *await)
     struct kv *kv = call->kv;
     struct span rest = await->arguments, times, bytes;
     struct detained detained = {.admitted = call->admitted, .bounded = call->bounded};
-    if (!argument_next(&rest, &times) || times.size != 8 || !argument_next(&rest, &bytes) ||
-        !command_open(bytes, &detained.command)) {
+    if (!argument_next(&rest, &times) || (times.size != 8 && (times.size != 12 || !call->bounded)) ||
+        !argument_next(&rest, &bytes) || !command_open(bytes, &detained.command)) {
         kv_call_error(call, TX_ERROR_MALFORMED);
         return;
     }
-    detained.since_ms = kv->now_ms - load_u32(times.data);
+    detained.since_ms = kv->now_ms - load_u32(times.data) + (times.size > 8 ? load_u32(times.data + 8) : 0);
     detained.until_ms = kv->now_ms + load_u32(times.data + 4);
     if (!attempt(call, &detained.command) || gives_up(call, &detained, detained.until_ms == kv->now_ms) ||
         !kv_call_room(call, COPIES * (uint64_t)bytes.size))

@@ -5,7 +5,8 @@
  *             After the last two the step has done nothing, and the transaction is to be aborted
  *   TX_MAIL   sender (u32), letters; answer: letters, as a bulk string
  *   TX_AWAIT  u32 ms that it has waited and u32 ms that it still may; a whole command. It is the one command that is
- *             held where another is deferred; when its time is over it gets an error
+ *             held where another is deferred; when its time is over it gets an error. From LEVEL_DISTANCE on a third
+ *             u32 may follow the two: ms that it waits beyond TX_DEADLOCK_MS, because the nodes are far apart
  *   TX_TOLD   id, outsiders (u32 each): OK, when those have heard the outcome
  *   TX_CLOSE  no arguments: OK, when the group has no part in any transaction; it then takes none for a while
  *   TX_PARTS  (read) a bulk string: for each a struct tx_report and a key, as two arguments
