@@ -10,6 +10,7 @@
 
 enum {
     SLOTS_MIN = 8,
+    READ_AHEAD_BYTES = 4096,   /* of input, for a connection that waits for the node */
     OUTPUT_FIRST_SIZE = 512,   /* reserved at the first answer, so that a hot connection does not grow it in steps */
     ANSWER_SMALL = 256,        /* bytes: always finds room in the output */
     ANSWER_GUESSED = 1 << 20,  /* size of a connection's first answer, before it is known */
@@ -20,16 +21,21 @@ enum {
 
 /* ---- lists ---- */
 
+static inline struct connection_link *link_of(struct connection *connection, enum connection_list list)
+{
+    return list < LIST_SUBSCRIBING ? &connection->links[list] : &connection->order->links[list - LIST_SUBSCRIBING];
+}
+
 void connection_list_add(struct connection *connection, enum connection_list list)
 {
-    struct connection_link *link = &connection->links[list];
+    struct connection_link *link = link_of(connection, list);
     if (connection_is_in(connection, list))
         return;
     connection->lists |= (uint16_t)(1u << list);
     struct connection_queue *queue = &connection->front->queues[list];
     *link = (struct connection_link){.previous = queue->last};
     if (queue->last != NULL)
-        queue->last->links[list].next = connection;
+        link_of(queue->last, list)->next = connection;
     else
         queue->first = connection;
     queue->last = connection;
@@ -37,17 +43,17 @@ void connection_list_add(struct connection *connection, enum connection_list lis
 
 void connection_list_remove(struct connection *connection, enum connection_list list)
 {
-    struct connection_link *link = &connection->links[list];
+    struct connection_link *link = link_of(connection, list);
     if (!connection_is_in(connection, list))
         return;
     connection->lists &= (uint16_t) ~(1u << list);
     struct connection_queue *queue = &connection->front->queues[list];
     if (link->previous != NULL)
-        link->previous->links[list].next = link->next;
+        link_of(link->previous, list)->next = link->next;
     else
         queue->first = link->next;
     if (link->next != NULL)
-        link->next->links[list].previous = link->previous;
+        link_of(link->next, list)->previous = link->previous;
     else
         queue->last = link->previous;
     *link = (struct connection_link){0};
@@ -392,6 +398,8 @@ void connection_free(struct connection *connection)
     errand_free(connection);
     buffer_free(&connection->withdrawn);
     heap_free(front->heap, connection->arrival);
+    heap_free(front->heap, connection->order);
+    heap_free(front->heap, connection->asked_group);
     buffer_free(&connection->blocking);
     front_wait_free(connection);
     resp_parser_free(&connection->parser);
@@ -446,6 +454,10 @@ bool connection_wants_read(const struct connection *connection)
     /* Who waits at a service, in a pause or in a handover is read on, so that its leaving is noticed. */
     if ((connection->held || connection_paused(connection) || connection->stall == STALL_HANDOVER) &&
         connection->parser.rest.size < connection->limits->query_bytes_max && !connection->unread)
+        return !connection->ending;
+    /* A SUBSCRIBE that follows a few commands must be seen, so that no later PUBLISH overtakes it. */
+    if ((connection->stall == STALL_ORDER || connection->stall == STALL_BARRIER || connection->stall == STALL_USERS) &&
+        connection->wait == NULL && resp_parser_kept(&connection->parser) < READ_AHEAD_BYTES)
         return !connection->ending;
     /* Who sends all its commands before it reads must be able to: else both sides wait. */
     return !connection->ending &&

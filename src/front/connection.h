@@ -64,6 +64,10 @@ enum connection_list {
     LIST_DEFERRED,  /* has deferred requests, and none with the node (tx/defer.c) */
     LIST_USERS,     /* stopped until the cluster has told its users (rights/rights_learn.c) */
     LIST_MEMORY,    /* waits for space in the reserve (front_reserve.h) */
+    /* For listen/listen_order.c: */
+    LIST_STALLED,     /* has stopped, or got input while it stood, since that was last searched for subscriptions */
+    LIST_SUBSCRIBING, /* has subscriptions in its input, or under way. From here on the links are in `order` */
+    LIST_PUBLISHING,  /* stopped until those have taken effect */
     LIST_COUNT,
 };
 
@@ -87,6 +91,20 @@ enum stall {
     STALL_USERS,       /* waits for the cluster's users */
     STALL_OUTPUT,      /* much waits to be sent, or will as soon as it is answered */
     STALL_MEMORY,      /* the reserve has no space for its next request */
+    STALL_SUBSCRIBERS, /* it would publish before the earlier subscriptions of others */
+};
+
+enum awaited { AWAITED_NOT, AWAITED_INPUT, AWAITED_ANSWERS };
+
+/* Positions in a connection's input, by which publishers keep behind subscribers (listen/listen_order.c). */
+struct input_order {
+    int64_t searched;          /* for subscriptions, up to here */
+    int64_t subscribes_before; /* the last one that was found begins before this */
+    int64_t publishes_before;  /* what begins before this has had its wait */
+    enum awaited awaited;      /* by the present round: until it has executed, then until it has answered, */
+    uint32_t awaited_tail;     /* … up to this slot, */
+    int64_t awaited_position;  /* what begins before this */
+    struct connection_link links[LIST_COUNT - LIST_SUBSCRIBING];
 };
 
 /* MULTI and WATCH; made at the first of them. */
@@ -94,6 +112,7 @@ struct transaction {
     bool open; /* MULTI has been said */
     bool grows;      /* one of its commands may need memory */
     bool subscribes; /* one of its commands is SUBSCRIBE or its like */
+    bool publishes;  /* one of them may publish */
     bool failed; /* a command was refused while collecting: EXEC aborts */
     uint8_t db;  /* of the next command that is collected */
     uint32_t count;       /* of collected commands */
@@ -197,6 +216,7 @@ struct connection {
     struct coordinator *coordinator; /* tx/coordinator.h */
     struct wait *wait;
     struct listener *listener; /* listen/listening.h */
+    struct input_order *order; /* NULL until it is needed */
     struct errand *errand;
     uint64_t tie;            /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
@@ -205,9 +225,9 @@ struct connection {
     struct arrival *arrival; /* NULL unless it comes from another process, and has not gone on yet */
     uint64_t last_write_index;
     uint32_t last_write_group;
-    bool wants_input;     /* it waits in LIST_MEMORY for a request that is arriving */
-    bool unread;          /* the reserve has no space for more of its input while it is stalled */
-    char asked_group[32]; /* by GROUP.INFO */
+    bool wants_input;  /* it waits in LIST_MEMORY for a request that is arriving */
+    bool unread;       /* the reserve has no space for more of its input while it is stalled */
+    char *asked_group; /* by GROUP.INFO; NULL before the first */
 
     char *peer, *local, *name, *library_name, *library_version;
     int64_t created_ns, active_ns;
@@ -216,7 +236,7 @@ struct connection {
     bool last_upper;
     uint16_t last_op; /* the present command's, while there is one */
     uint16_t lists;   /* a bit for each that it is in */
-    struct connection_link links[LIST_COUNT];
+    struct connection_link links[LIST_SUBSCRIBING];
     struct login login;
 };
 

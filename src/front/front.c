@@ -300,6 +300,7 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
     if (connection->stall != STALL_NONE) {
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
+        connection_list_add(connection, LIST_STALLED);
         limits_check_input(connection);
         reserve_check_input(connection);
         return 0;
@@ -336,6 +337,7 @@ enum front_outcome front_stall(struct connection *connection, enum stall stall)
 {
     connection->stall = (uint8_t)stall;
     connection->told_full = true;
+    connection_list_add(connection, LIST_STALLED);
     if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE)
         connection_list_add(connection, LIST_ROOM);
     return FRONT_STALL;
@@ -350,6 +352,7 @@ void front_unstall(struct connection *connection)
     case STALL_TIME:
     case STALL_USERS:
     case STALL_MEMORY:
+    case STALL_SUBSCRIBERS:
     case STALL_ROOM_READ:
     case STALL_ROOM_UPDATE:
         return;
@@ -474,6 +477,8 @@ int64_t front_next_timer_ns(const struct front *front)
         next = tx_next_ns(front);
     if (outside_next_ns(front) < next)
         next = outside_next_ns(front);
+    if (front->listening.order.round_end_ns != 0 && front->listening.order.round_end_ns < next)
+        next = front->listening.order.round_end_ns;
     if (rights_next_ns(front) < next)
         next = rights_next_ns(front);
     if (front->queues[LIST_POSTPONED].first != NULL && front->wake_ns < next)

@@ -202,8 +202,13 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     } else {
         if (answer->unnoticed)
             listen_unnoticed(connection, sequence);
+        bool subscribed_perhaps = answer->kind == ANSWER_INDETERMINATE && front_op_subscribes(slot->op);
         settle(connection, slot, answer);
         connection_answer(connection, sequence, value_of(connection, slot, answer));
+        if (subscribed_perhaps) {
+            connection_end(connection);
+            front_untie(connection);
+        }
     }
     if (connection->stall != STALL_NONE)
         front_unstall(connection);

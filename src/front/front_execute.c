@@ -204,7 +204,10 @@ static enum front_outcome submit(struct front_call *call)
     if (front_op_subscribes(call->spec->op))
         return front_subscribe(call);
     struct topic topic;
-    if (topic_of_call(call, &topic))
+    bool to_topic = topic_of_call(call, &topic);
+    if (front_may_publish(call) && listen_order_holds(connection, group == 0 && !read && !to_topic))
+        return FRONT_STALL;
+    if (to_topic)
         return topic_publish(call, &topic);
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
@@ -475,7 +478,7 @@ enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
 enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
 {
     const struct resp_command *command = &preview->words;
-    if (connection->barrier && connection_unanswered(connection) > 0)
+    if (connection->barrier && connection_unanswered(connection) > 0 && !listen_may_follow(connection, preview->spec))
         return front_stall(connection, STALL_BARRIER);
     if (connection_unanswered(connection) >= front->options.pipeline_max)
         return front_stall(connection, STALL_PIPELINE);

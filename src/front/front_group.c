@@ -208,7 +208,12 @@ enum front_outcome front_group_list(struct front_call *call)
 
 enum front_outcome front_group_info(struct front_call *call)
 {
-    if (!front_group_name(call_argument(call, 1), call->connection->asked_group))
+    struct connection *connection = call->connection;
+    if (connection->asked_group == NULL)
+        connection->asked_group = heap_alloc(call->front->heap, DIRECTORY_TEXT_SIZE_MAX + 1);
+    if (connection->asked_group == NULL)
+        return front_group_error(call, "OOM no memory left to hold the request");
+    if (!front_group_name(call_argument(call, 1), connection->asked_group))
         return front_group_error(call, "ERR there is no group of that name; GROUP.LIST names those that there are");
     return ask(call, MEANING_GROUP_INFO);
 }

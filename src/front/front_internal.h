@@ -458,8 +458,17 @@ static inline bool front_op_subscribes(uint16_t op)
 {
     return op >= OP_SUBSCRIBE && op <= OP_SUNSUBSCRIBE;
 }
-/* Such a request goes alone. False: `stall` is set. */
-bool front_may_subscribe(struct connection *connection);
+/* Or does it count subscribers? */
+static inline bool front_may_publish(const struct front_call *call)
+{
+    const struct command_spec *spec = call->spec;
+    if ((spec->flags & CMD_PUBSUB) != 0)
+        return !front_op_subscribes(spec->op);
+    return spec->group == GROUP_SCRIPTING || command_wraps(spec->op) ||
+           (call->front->listening.order.keyspace && (spec->flags & CMD_WRITE) != 0);
+}
+/* Such a request goes alone, or behind others of its kind. False: `stall` is set. */
+bool front_may_subscribe(const struct front_call *call);
 /* Hands in what is in front->other (empty: it found no room). NULL: it has been answered with an error. */
 struct slot *front_submit_subscribing(struct front_call *call);
 

@@ -56,6 +56,7 @@ void front_multi_reset(struct connection *connection)
     if (transaction == NULL)
         return;
     transaction->open = transaction->failed = transaction->grows = transaction->subscribes = false;
+    transaction->publishes = false;
     transaction->count = transaction->local_count = transaction->part_count = 0;
     transaction->group = GROUP_ANY;
     clear(&transaction->queued);
@@ -177,6 +178,7 @@ void front_multi_queue(struct front_call *call)
         transaction->local_count += local;
         transaction->grows = transaction->grows || front_grows(call);
         transaction->subscribes |= front_op_subscribes(call->spec->op);
+        transaction->publishes |= front_may_publish(call);
         answer(call, "QUEUED");
     }
 }
@@ -344,7 +346,7 @@ static enum front_outcome exec_subscribing(struct front_call *call)
 {
     struct connection *connection = call->connection;
     struct transaction *transaction = connection->transaction;
-    if (!front_may_subscribe(connection))
+    if (!front_may_subscribe(call))
         return FRONT_STALL;
     buffer_clear(&call->front->other);
     (void)exec_encode(&call->front->other, transaction, front_flags(connection));
@@ -381,6 +383,8 @@ static enum front_outcome exec(struct front_call *call)
         connection_answer_new(connection, finish_locals(connection, (struct span){0}));
         return FRONT_DONE;
     }
+    if (transaction->publishes && listen_order_holds(connection, group_of(transaction) == 0))
+        return FRONT_STALL;
     if (transaction->group == GROUP_SEVERAL)
         return tx_exec(call);
     const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});

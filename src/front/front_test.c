@@ -72,7 +72,7 @@ static void test_read_behind_update(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
-/* An update behind unanswered reads waits for them, and the connection is not read meanwhile. */
+/* An update behind unanswered reads waits for them, and only a few kilobytes are read meanwhile. */
 static void test_update_behind_read(void **state)
 {
     (void)state;
@@ -82,6 +82,9 @@ static void test_update_behind_read(void **state)
     client_send(&w, c, "GET a\r\nGET a\r\nSET a 1\r\nGET a\r\n");
     assert_int_equal(w.node->lanes[0].count, 0);
     assert_int_equal(w.node->lanes[1].count, 2);
+    assert_true(connection_wants_read(c));
+    for (int line = 0; line < 2048; line++)
+        client_send(&w, c, "\r\n");
     assert_false(connection_wants_read(c));
     client_send(&w, c, "GET a\r\n"); /* came before the host stopped reading */
     fake_world_turn(&w);

@@ -1,7 +1,7 @@
 /* Connections that a service knows, so that it can answer them later and push to them (contract/speech.h); GROUP.ASK.
  *
- * What follows such a request waits for its answer. GROUP.ASK also waits for those before it, so the answer that
- * makes a connection listen is in its output before the first push. */
+ * What follows such a request waits for its answer, unless both subscribe. GROUP.ASK also waits for those before it,
+ * so the answer that makes a connection listen is in its output before the first push. */
 #include "front/front_group.h"
 
 enum { PLACE_BITS = 20 };
@@ -64,8 +64,8 @@ enum front_outcome front_submit_tied(struct front_call *call, uint32_t group)
     if (connection->tie == 0)
         connection->tie = front_new_tie(front, connection->place);
     connection->barrier = true;
-    if (node_request_tied(front->node, group, connection->tie, buffer_span(&front->other),
-                          connection_cookie(connection, sequence)))
+    if ((front_op_subscribes(call->spec->op) ? node_request_listening : node_request_tied)(
+            front->node, group, connection->tie, buffer_span(&front->other), connection_cookie(connection, sequence)))
         front_submitted(connection, group, true);
     else
         connection_answer(connection, sequence, span_string("-BUSY commands of 16 MiB wait at this node\r\n"));

@@ -82,9 +82,11 @@ bool listen_allows(const struct front_call *call, struct buffer *reply)
     return false;
 }
 
-bool front_may_subscribe(struct connection *connection)
+bool front_may_subscribe(const struct front_call *call)
 {
-    if (connection_unanswered(connection) == 0)
+    struct connection *connection = call->connection;
+    listen_order_expect(call);
+    if (connection_unanswered(connection) == 0 || listen_may_follow(connection, call->spec))
         return front_may_submit(connection, 0, false);
     front_stall(connection, STALL_BARRIER);
     return false;
@@ -101,19 +103,25 @@ struct slot *front_submit_subscribing(struct front_call *call)
         error = "ERR command larger than the limit command_bytes_max";
     if (error == NULL && (front->other.size == 0 || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string(""))))
         error = "OOM no memory left to hold the request";
+    uint32_t updates = connection->updates;
     if (error != NULL)
         front_group_error(call, error);
     else
         front_submit_tied(call, 0);
-    return connection->updates > 0 ? connection_slot(connection, connection->head) : NULL;
+    if (connection->updates == updates)
+        return NULL;
+    connection->listener->changing = true;
+    return connection_slot(connection, connection->tail - 1);
 }
 
 enum front_outcome front_subscribe(struct front_call *call)
 {
-    if (!front_may_subscribe(call->connection))
+    if (!front_may_subscribe(call))
         return FRONT_STALL;
     buffer_clear(&call->front->other);
-    (void)front_encode(&call->front->other, call->spec->op, front_flags(call->connection), &call->words, 1);
+    /* It follows only other subscriptions, which no transaction can hold back. */
+    uint16_t flags = front_flags(call->connection) & (uint16_t)~KV_FLAG_FOLLOWS;
+    (void)front_encode(&call->front->other, call->spec->op, flags, &call->words, 1);
     struct slot *slot = front_submit_subscribing(call);
     if (slot != NULL) {
         slot->meaning = MEANING_PLAIN;

@@ -46,6 +46,7 @@ void listening_turn(struct front *front)
     struct listening *listening = &front->listening;
     if (listening->pool.garbage != NULL)
         items_collect(&listening->pool, COLLECT_BYTES);
+    listen_order_turn(front);
     if (front->door.notices_wanted == 0)
         return;
     want_notices(front);
@@ -205,10 +206,11 @@ void listener_release(struct connection *connection)
 
 void listener_answered(struct connection *connection)
 {
-    const struct listener *listener = connection->listener;
+    struct listener *listener = connection->listener;
     if (listener->defers && listener->behind + 1 == connection->head)
         listener_release(connection);
-    if (listener->counts[AUDIENCE_SUBSCRIBERS] > 0 && !listener_subscribes(connection)) {
+    listener->changing &= connection_unanswered(connection) > 0;
+    if (!listener->changing && listener->counts[AUDIENCE_SUBSCRIBERS] > 0 && !listener_subscribes(connection)) {
         listener_leave_all(connection, AUDIENCE_SUBSCRIBERS);
         if (!connection->may_get_pushes)
             front_untie(connection); /* else it would be closed with those who have missed something */

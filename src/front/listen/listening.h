@@ -3,6 +3,7 @@
  *     listener.c           who is on which audience; pushes, their place among the answers and their limit
  *     listen_notice.c      the notices of a delivery (contract/notice.h), to the three below
  *     listen_subscribe.c   subscriptions and messages
+ *     listen_order.c       no PUBLISH overtakes a SUBSCRIBE that had arrived before it
  *     listen_invalidate.c  tracked keys and their invalidations; listen_tracking.c has the commands
  *     listen_monitor.c     MONITOR
  *
@@ -15,6 +16,7 @@
 #include "front/connection.h"
 #include "front/listen/audience.h"
 
+struct command_spec;
 struct front_call;
 
 /* Before these stand the kinds of topics. */
@@ -52,7 +54,8 @@ struct listener {
     struct items names; /* under which it stands: keys are u8 kind of audience, name */
     uint32_t counts[AUDIENCE_KINDS];
     struct tracking tracking;
-    bool defers; /* pushes, until the slot `behind` has left */
+    bool changing; /* its unanswered commands subscribe or unsubscribe */
+    bool defers;   /* pushes, until the slot `behind` has left */
     uint32_t behind;
     struct buffer deferred;
     bool lags; /* it is over the soft limit, since then */
@@ -66,6 +69,12 @@ struct push_limit {
 /* The last is for subscribers and monitors; the others are only kept and shown. */
 enum { LIMIT_NORMAL, LIMIT_REPLICA, LIMIT_PUBSUB, LIMIT_CLASSES };
 
+struct publish_order {
+    bool in_input;        /* some connection has a subscription that it has not handed in yet */
+    bool keyspace;        /* one that has not taken effect may be to keyspace events, so any write may publish */
+    int64_t round_end_ns; /* when the publishers of the present round go on at the latest; 0: there is no round */
+};
+
 /* Of a front. */
 struct listening {
     struct item_pool pool;
@@ -74,6 +83,7 @@ struct listening {
     uint64_t keys_max;    /* tracking-table-max-keys; 0: no limit */
     uint64_t stamps, keys_evicted;
     struct push_limit limits[LIMIT_CLASSES];
+    struct publish_order order;
     struct connection *reader; /* while its read is executed on this node's own state */
     struct buffer push;        /* in the making */
 };
@@ -155,6 +165,16 @@ void listen_subscribed(struct connection *asker, const struct command *notice);
 void listen_message(struct front *front, const struct command *notice);
 /* In RESP2 pushes look like answers, so a subscriber may say few things. False: `reply` has the error. */
 bool listen_allows(const struct front_call *call, struct buffer *reply);
+
+/* ---- listen_order.c ---- */
+
+/* May that command, which may be NULL, be handed in behind the connection's unanswered ones, which subscribe? */
+bool listen_may_follow(struct connection *connection, const struct command_spec *spec);
+/* The command subscribes or unsubscribes, now or once it can. */
+void listen_order_expect(const struct front_call *call);
+/* Before a command that may publish, or counts subscribers. True: it has to wait, and `stall` is set. */
+bool listen_order_holds(struct connection *connection, bool through_default_log);
+void listen_order_turn(struct front *front);
 
 /* ---- listen_invalidate.c. `writer` is the connection that changed the key, or NULL. ---- */
 

@@ -142,10 +142,15 @@ static void without_faults_no_connection_is_closed(void **state)
     assert_int_equal(lines_closed, 0);
 }
 
+/* A restart must meet a request that is under way, which not every seed brings about. */
 static void a_host_that_packs_before_its_front_rests_is_found(void **state)
 {
     (void)state;
-    assert_string_equal(run_with(sites_calm(), SITE_PACKS_EARLY).property, "ONCE");
+    struct world_options options = sites_calm();
+    struct world_result result = {0};
+    for (; options.seed <= 20 && strcmp(result.property, "ONCE") != 0; options.seed++)
+        result = run_with(options, SITE_PACKS_EARLY);
+    assert_string_equal(result.property, "ONCE");
 }
 
 int main(int argc, char **argv)
