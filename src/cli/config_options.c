@@ -69,6 +69,8 @@ const struct option config_options[] = {
      .help = "beside --init: nodes that need not have said so; they are filled from the others when they come"},
     {"accept-loss", 0, OPTION_TEXT, "WORD", AT(accept_loss), .only = "server",
      .help = "a cluster of one starts although data is damaged, and goes on without it: the word that its refusal names"},
+    {"retry-entry", 0, OPTION_LIST, "GROUP:INDEX,...", AT(retry_entry), .only = "server",
+     .help = "execute these entries of the log although the node has crashed twice in each"},
     {"take-over", 0, OPTION_YES_NO, "yes|no", AT(take_over),
      .help = "replace the process that runs on --data, if there is one, and keep its clients' connections"},
     {"hold-level", 0, OPTION_YES_NO, "yes|no", AT(hold_level), .only = "server",

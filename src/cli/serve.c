@@ -204,6 +204,7 @@ static int run_until_done(const char *command, struct config *config)
     serving.options.commit = cli_commit();
     serving.options.release = cli_release();
     serving.options.starting = systemd_starting;
+    serving.options.counts_crashes = true;
     serving.options.parcel = &serving.parcel;
     char module[PLUGIN_PATH_SIZE];
     (void)plugin_find("lockstep-postgresql.so", module); /* who needs it says that it lacks */

@@ -36,6 +36,7 @@
 #include "storage/wal.h"
 
 struct detector;
+struct last_resort;
 struct node;
 struct seat;
 struct topic_door;
@@ -211,7 +212,8 @@ struct node_options {
     void (*progress)(void *context, const char *what, uint64_t done_bytes, uint64_t bytes);
     void *progress_context;
     struct service_log service_log;
-    uint64_t boot; /* differs after each boot of the machine; 0: not known */
+    struct last_resort *last_resort; /* node/last_resort.h; NULL: crashes are not counted */
+    uint64_t boot;                   /* differs after each boot of the machine; 0: not known */
     uint64_t seed;
     struct disk *disk;
     uint64_t wal_segment_bytes; /* 0: default of production */

@@ -2,6 +2,7 @@
 #include "node/node_ahead.h"
 
 #include "base/panic.h"
+#include "node/last_resort.h"
 #include "node/node_speech.h"
 #include "node/succession/succession.h"
 
@@ -15,6 +16,7 @@ enum {
 struct ahead {
     struct heap *heap;
     struct member *member;  /* NULL between jobs */
+    uint32_t mark;          /* which of the last resort's marks is this job's */
     uint32_t effect_count;  /* that it looks at */
     struct buffer bundles;  /* of their updates, laid out as arguments: the log lends only one at a time */
     struct buffer sessions; /* a copy of the member's, whose numbers go on */
@@ -200,15 +202,22 @@ static bool execute_updates(struct ahead *ahead, const struct effect_deliver *de
     struct session *session = bundle_open(bytes, &bundle) && bundle.count > 0 ? session_of(ahead, &bundle) : NULL;
     if (session == NULL)
         return false;
+    const struct last_resort *resort = ahead->member->node->options->last_resort;
+    uint32_t group = ahead->member->spec->group;
     struct command command;
     for (uint32_t place = 0; command_next(&bundle.commands, &command); place++) {
         if (session_judge(session, bundle.first_number + place) != SESSION_EXECUTE || !may_execute(ahead, &command))
+            return false;
+        if (resort != NULL && resort->careful && last_resort_wants(resort, group, deliver->index + place))
             return false;
         session->last_executed = bundle.first_number + place;
         ahead->index = deliver->index + place;
         member_foresee(ahead->member, place, bundle.commands);
         struct delivery delivery = delivery_of_update(ahead->member, deliver, &bundle, &command, ahead->index);
-        if (!execute(ahead, &delivery, ahead->index))
+        entry_enter(resort, ahead->mark, group, ahead->index, &command);
+        bool goes_on = execute(ahead, &delivery, ahead->index);
+        entry_leave(resort, ahead->mark);
+        if (!goes_on)
             return false;
     }
     return true;
@@ -357,6 +366,7 @@ static bool prepare(struct node *node, uint32_t place, struct member *member)
     if (!buffer_append(&ahead->sessions, member->sessions.sessions, member->sessions.count * sizeof(struct session)))
         return false;
     ahead->member = member;
+    ahead->mark = 1 + place;
     ahead->effect_count = effects_ahead(member);
     ahead->index = member_executed_index(member);
     ahead->tick_at_ns = member->tick_at_ns;

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "contract/reply.h"
+#include "node/last_resort.h"
 #include "node/node_ahead.h"
 #include "node/succession/succession.h"
 
@@ -176,6 +177,23 @@ static void tell_again(struct member *member, const struct peer *client, const s
     member_tell_client(member, client, false, &answer);
 }
 
+/* Executes a command of an ordered group so that a crash in it can be traced to it. False: the node has stopped. */
+static bool execute_entry(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,
+                          const struct command *command, uint64_t index)
+{
+    struct last_resort *resort = member->node->options->last_resort;
+    bool careful = resort != NULL && resort->careful;
+    enum entry_verdict verdict = careful ? last_resort_judge(member, index, command) : ENTRY_EXECUTE;
+    if (verdict != ENTRY_EXECUTE)
+        return verdict == ENTRY_SKIP;
+    entry_enter(resort, 0, member->spec->group, index, command);
+    execute_update(member, deliver, bundle, command, index);
+    entry_leave(resort, 0);
+    if (careful)
+        last_resort_acquit(resort, member->spec->group, index);
+    return true;
+}
+
 /* The command's number decides whether it executes now. */
 static void deliver_in_session(struct member *member, const struct effect_deliver *deliver,
                                const struct bundle *bundle, struct session *session, const struct command *command,
@@ -187,7 +205,8 @@ static void deliver_in_session(struct member *member, const struct effect_delive
     struct span reply = {0};
     switch (session == NULL ? SESSION_STALE : session_judge(session, number)) {
     case SESSION_EXECUTE:
-        execute_update(member, deliver, bundle, command, index);
+        if (!execute_entry(member, deliver, bundle, command, index))
+            break;
         reply = (struct span){member->reply.data, member->reply.size};
         session_record(&member->sessions, session, number, reply);
         node->answering.executed = command;
@@ -257,12 +276,15 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     struct span rest = bundle.commands;
     struct command command;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
+        if (member->node->failed)
+            return;
         if (member->ahead == NULL)
             member_foresee(member, place, rest);
         if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place);
         else deliver_plain(member, deliver, &bundle, &command, place);
     }
-    if (deliver->kind == DELIVER_READ) return;
+    if (deliver->kind == DELIVER_READ || member->node->failed)
+        return;
     uint64_t last = deliver->index + (bundle.count > 0 ? bundle.count - 1 : 0);
     if (last > member->state_index) member->state_index = last;
     if (deliver->time_ns > member->state_time_ns) member->state_time_ns = deliver->time_ns;

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "cli/backup/backup_time.h"
 #include "cli/backup/new_cluster.h"
+#include "cli/backup/skipping.h"
 #include "cli/cli.h"
 #include "host/real/clock.h"
 #include "host/real/disk_home.h"
@@ -27,6 +28,7 @@ struct wish {
     struct roster former;
     uint64_t memory_bytes_max;
     const char *empty;
+    struct skip_wish skip;
 };
 
 struct survivor {
@@ -43,6 +45,7 @@ struct recovery {
     struct wish wish;
     struct survivor survivors[ROSTER_MEMBERS_MAX];
     uint32_t count;
+    struct last_resort *last_resort;
 };
 
 /* ---- opening ---- */
@@ -150,6 +153,7 @@ static void open_survivor(struct recovery *recovery, const char *path)
     if (survivor->identity.cluster != recovery->survivors[0].identity.cluster)
         moving_fail("%s and %s belong to different clusters", recovery->survivors[0].path, path);
     describe(survivor, &recovery->wish, disk);
+    survivor->options.last_resort = recovery->last_resort;
     struct heap *heap = backup_memory.region_make(node_heap_size(&survivor->options));
     moving_require_memory(heap != NULL);
     error = node_create(&survivor->node, heap, &survivor->options, why, sizeof why);
@@ -217,12 +221,14 @@ static int recover(int argc, char **argv)
                                         "directory with --data");
     moving_begin_small("recover");
     new_cluster_begin(&wish->cluster);
+    recovery.last_resort = skipping_begin(&wish->skip, argv + 1, count);
     for (int i = 1; i <= count; i++)
         open_survivor(&recovery, argv[i]);
     struct revival *first = best_copy(&recovery, 0);
     if (first == NULL)
         moving_fail("these directories have nothing of group default; take another node's, or restore a backup");
     new_cluster_write(&wish->cluster, first, salvage, &recovery);
+    skipping_end();
     return CLI_OK;
 }
 
@@ -248,6 +254,10 @@ static const struct option options[] = {
      .help = "under pbft: its --maxmemory, so that what it refused stays refused"},
     {"empty", 0, OPTION_LIST, "GROUP,...", OPTION_AT(struct wish, empty), 1,
      .help = "groups that may begin empty, since none of their members is left"},
+    {"skip", 0, OPTION_ON, NULL, OPTION_AT(struct wish, skip.fatal),
+     .help = "leave out the commands in which one of these nodes has crashed twice"},
+    {"skip-entry", 0, OPTION_LIST, "GROUP:INDEX,...", OPTION_AT(struct wish, skip.entries), 1,
+     .help = "leave out the commands at these entries of the log"},
     NEW_CLUSTER_OPTIONS(struct wish),
     {0}};
 

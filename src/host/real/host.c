@@ -472,6 +472,7 @@ void real_host_destroy(struct real_host *host)
 #endif
     if (host->keys != NULL)
         proof_sodium_close(host->keys);
+    crash_file_close(&host->crashes);
     heap_destroy_system(host->front_heap);
     heap_destroy_system(host->node_heap);
     for (size_t i = 0; i < sizeof host->texts / sizeof host->texts[0]; i++)

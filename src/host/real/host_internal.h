@@ -7,6 +7,7 @@
 #include "contract/spec.h"
 #include "front/front_tls.h"
 #include "host/real/adversary.h"
+#include "host/real/crash_file.h"
 #include "host/real/crew.h"
 #include "host/real/demand.h"
 #include "host/real/descriptor.h"
@@ -90,6 +91,7 @@ struct real_host {
     struct proof_sodium *keys; /* NULL: none are needed */
     struct adversary *adversary; /* NULL: it is honest */
     struct heap *node_heap, *front_heap;
+    struct crash_file crashes;
     struct record_file record;
     struct real_disk *disk;
     struct node *node;

@@ -2,7 +2,7 @@
  *
  * A gateway is a node that is no member: its core is the voter's, which asks the members; its identity is theirs, so that
  * their greetings agree. */
-#include <fcntl.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,18 +34,6 @@ uint64_t host_draw_seed(void)
     if (getrandom(&seed, sizeof seed, 0) != (ssize_t)sizeof seed)
         seed = hash_mix((uint64_t)clock_wall_ns(), (uint64_t)getpid());
     return seed;
-}
-
-/* 0: not known. In a container it is the machine's. */
-static uint64_t boot_of_machine(void)
-{
-    static const uint64_t key[2] = {UINT64_C(0x626f6f742d696421), UINT64_C(0x6f665f6d61636869)};
-    char text[64];
-    int file = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    ssize_t size = file < 0 ? -1 : read(file, text, sizeof text);
-    if (file >= 0)
-        close(file);
-    return size > 0 ? hash_keyed(key, text, (size_t)size) : 0;
 }
 
 static uint64_t cluster_identity(const struct real_host *host)
@@ -362,7 +350,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->progress_context = host;
     node->service_log = (struct service_log){host, tell_script_line};
     node->connectors = (struct connector_door){host, host_call_participant};
-    node->boot = boot_of_machine();
+    node->boot = process_boot_of_machine();
     node->seed = host_draw_seed();
     node->disk = real_disk_door(host->disk);
     node->log_bytes = log_bytes(host);
@@ -502,6 +490,28 @@ static int find_tag(const struct real_host *host, uint64_t *tag, char *why, size
     return *tag == given ? OK : check_tag(host, &identity, *tag, why, why_size);
 }
 
+/* An entry is named here too, because a node comes to it only when its group has a quorum. */
+static void count_crashes(struct real_host *host)
+{
+    const struct host_options *options = &host->options;
+    host->crashes.resort.retried = options->retry_entry;
+    if (!crash_file_open(&host->crashes, options->data)) {
+        report(&host->report, REPORT_WARNING, "node %" PRIu32 " cannot use %s/%s, so it does not count its crashes: %s",
+               options->id, options->data, CRASH_FILE_NAME, strerror(errno));
+        return;
+    }
+    crash_file_watch(NULL);
+    host->node_options.last_resort = &host->crashes.resort;
+    for (uint32_t i = 0; i < ENTRY_MARKS; i++) {
+        const struct suspect_entry *suspect = &host->crashes.resort.notes->suspects[i];
+        if (suspect->index != 0 && suspect->name[0] != '\0')
+            report(&host->report, REPORT_WARNING,
+                   "node %" PRIu32 " has ended more than once while it executed entry %s (%s); crashes among these "
+                   "ends: %" PRIu32,
+                   options->id, suspect->name, suspect->command, suspect->crashes);
+    }
+}
+
 int host_make_node(struct real_host *host, char *why, size_t why_size)
 {
     uint64_t identity;
@@ -529,7 +539,11 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
                  (node_heap_size(&host->node_options) + DATA_SPACE_MIN) >> 20);
         return ERROR_NO_MEMORY;
     }
+    if (host->options.counts_crashes && !host->options.gateway)
+        count_crashes(host);
     status = node_create(&host->node, host->node_heap, &host->node_options, why, why_size);
+    if (status != OK)
+        crash_file_take_back(&host->crashes, host->options.data);
     host->record.recorder.node = host->node;
     if (status == OK)
         unleash(host);

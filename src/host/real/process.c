@@ -1,11 +1,14 @@
 /* Looked up anew at each call: INFO is rare, and nothing else asks (process.h). */
 #include "host/real/process.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
+
+#include "base/hash.h"
 
 static int64_t us_of(struct timeval time)
 {
@@ -74,4 +77,15 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
     own += descriptors_kept;
     uint64_t left = *limit > own ? *limit - own : 1;
     return wanted < left ? wanted : (uint32_t)left;
+}
+
+uint64_t process_boot_of_machine(void)
+{
+    static const uint64_t key[2] = {UINT64_C(0x626f6f742d696421), UINT64_C(0x6f665f6d61636869)};
+    char text[64];
+    int file = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    ssize_t size = file < 0 ? -1 : read(file, text, sizeof text);
+    if (file >= 0)
+        close(file);
+    return size > 0 ? hash_keyed(key, text, (size_t)size) : 0;
 }

@@ -197,6 +197,7 @@ struct world_options {
     struct world_ear ear;
     uint32_t ablations; /* enum ablation */
     const struct world_attacks *attacks; /* NULL, or those that may be planned and drawn; borrowed for the run */
+    struct fatal_entry *fatal_entry;     /* world_fatal_entry.h; NULL: there is none */
     struct world_watch watch;
     struct world_tracer tracer;
     struct world_alarm alarm;

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/world_fatal_entry.h"
 #include "host/world/world_mutate.h"
 #include "host/world/world_state.h"
 
@@ -213,7 +214,9 @@ static bool guarded(struct process *process, void (*action)(struct process *proc
 
 void process_run_guarded(struct process *process)
 {
-    if (!process->turned)
+    if (process->world->options.fatal_entry != NULL)
+        fatal_entry_run(process);
+    else if (!process->turned)
         process_run(process);
     else if (!guarded(process, process_run))
         process_crash(process, STOPPED_RESTART_MS * NS_PER_MS, process->member_faults.stopped);

@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "contract/safeguard.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_fatal_entry.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
 #include "node/node_members.h"
@@ -431,6 +432,7 @@ void process_boot(struct process *process)
     process->options.seed = world_key(world->options.seed, KEY_BOOT, process->place, ~process->boots);
     process->options.now_ns = process_mono_ns(process, world->now_ns);
     process->options.wall_ns = process_wall_ns(process, world->now_ns);
+    fatal_entry_boot(process);
     char why[200] = "";
     int error = slip_create_node(process, why, sizeof why);
     if (error != OK) {

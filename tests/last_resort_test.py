@@ -1,0 +1,136 @@
+#!/usr/bin/python3
+# test: long --protocol raft
+# test: long --protocol paxos
+# test: long --protocol pbft
+"""A command that crashes every node is named, and `lockstep recover --skip` goes on without it.
+
+The crash is planted by a variable that only builds for tests read (src/host/real/crash_file.c).
+usage: last_resort_test.py [--protocol NAME]
+"""
+import argparse
+import os
+import re
+import signal
+import socket
+import subprocess
+import tempfile
+from pathlib import Path
+
+from failure_cluster import Cluster
+from gateway_cluster import PROGRAM, connect, until, works
+
+NAMED = re.compile(r"it has crashed twice in entry (\S+) \(set far:bad\); `lockstep recover --skip`")
+
+
+def send(node, *lines):
+    """Returns when the node has answered or gone."""
+    with socket.create_connection(("127.0.0.1", node.port), timeout=60) as client:
+        client.sendall("".join(line + "\r\n" for line in lines).encode())
+        try:
+            client.recv(1)
+        except ConnectionError:
+            pass
+
+
+def restart_until(cluster, what, condition):
+    """Starts each node again that has ended, as a service manager does. Returns the exit statuses of each."""
+    ends = {node: [] for node in cluster.nodes}
+
+    def step():
+        for node in cluster.nodes:
+            if node.died():
+                ends[node].append(node.process.returncode)
+                node.start()
+        return condition(ends)
+    until(what, step, 120)
+    return ends
+
+
+def recover(cluster, folder, *more):
+    nodes = ",".join(str(node.number) for node in cluster.nodes)
+    command = [PROGRAM, "recover", *(node.data for node in cluster.nodes), "--former-nodes", nodes, "--data", folder]
+    done = subprocess.run([*command, *more], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return done.returncode, done.stdout
+
+
+def kills_do_not_count(cluster):
+    """One node is killed three times within the same entry."""
+    victim = cluster.nodes[-1]
+    victim.kill()
+    with connect(cluster.nodes[0].port) as client:
+        until("the others write", lambda: works(cluster.nodes[0].port))
+        client.set("unlucky", "killer")
+    os.environ["LOCKSTEP_PLANTED_KILL"] = "killer"
+    for _ in range(3):
+        victim.start()
+        assert victim.process.wait(60) == -signal.SIGKILL, victim.last_words()
+    del os.environ["LOCKSTEP_PLANTED_KILL"]
+    victim.start()
+    cluster.wait_whole("after the kills")
+    assert "(set unlucky); crashes among these ends: 0" in Path(victim.log).read_text()
+
+
+def crashes_are_named(cluster):
+    """Two groups deliver in the same turn, so threads may execute them. Returns the entry's name."""
+    send(cluster.nodes[0], "SET far:bad poison", "SET beside 1")
+    ends = restart_until(cluster, "a node gives up", lambda ends: any(1 in statuses for statuses in ends.values()))
+    node = next(node for node in cluster.nodes if 1 in ends[node])
+    assert ends[node][:3] == [-signal.SIGSEGV, -signal.SIGSEGV, 1], ends[node]
+    entry = NAMED.search(Path(node.log).read_text())[1]
+    assert entry.startswith("far:"), entry
+
+    cluster.end()
+    for each in cluster.nodes:
+        each.more = ["--retry-entry", entry]
+        each.start()
+    restart_until(cluster, "it tries again when it is told to", lambda ends: -signal.SIGSEGV in ends[node])
+    cluster.end()
+    return entry
+
+
+def recovery_skips(cluster, entry):
+    status, said = recover(cluster, f"{cluster.folder}/unskipped")
+    assert status == -signal.SIGSEGV and "--skip would leave that out" in said, said
+    numbered = re.search(r"add --skip-entry (\d+:\d+)", said)[1]
+    status, said = recover(cluster, f"{cluster.folder}/numbered", "--skip-entry", numbered)
+    assert status == 0 and f"entry {entry} (set far:bad) is skipped" in said, said
+    status, said = recover(cluster, f"{cluster.folder}/malformed", "--skip-entry", "far")
+    assert status == 1 and "such as default:1234" in said, said
+    status, said = recover(cluster, f"{cluster.folder}/new", "--skip")
+    assert status == 0 and f"entry {entry} (set far:bad) is skipped" in said and "Stop the client" in said, said
+
+    for node in cluster.nodes:
+        node.data, node.more = f"{cluster.folder}/new/node-{node.number}", []
+        node.start()
+    for node in cluster.nodes:
+        until("the new cluster serves", lambda: works(node.port) and works(node.port, "far:new"))
+        with connect(node.port) as client:
+            assert [client.get(key) for key in ("far:bad", "far:good", "unlucky")] == [None, b"1", b"killer"]
+    cluster.end()
+    status, said = recover(cluster, f"{cluster.folder}/needless", "--skip")
+    assert status == 1 and "none of these nodes has crashed twice" in said, said
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("--protocol", default="raft")
+    protocol = parser.parse_args().protocol
+    os.environ.update(LOCKSTEP_PLANTED_CRASH="poison", LOCKSTEP_LOG_SIZE="32mb",
+                      LOCKSTEP_THREADS="1" if protocol == "paxos" else "2")
+    with tempfile.TemporaryDirectory() as folder:
+        cluster = Cluster(folder, protocol)
+        try:
+            cluster.start()
+            with connect(cluster.nodes[0].port) as client:
+                client.execute_command("GROUP.CREATE", "far", "PROTOCOL", protocol, "PREFIX", "far:")
+                for node in cluster.nodes:
+                    until("the group serves", lambda: works(node.port, "far:works"))
+                client.set("far:good", 1)
+            kills_do_not_count(cluster)
+            recovery_skips(cluster, crashes_are_named(cluster))
+        finally:
+            cluster.end()
+
+
+if __name__ == "__main__":
+    main()
