@@ -12,6 +12,7 @@ import sys
 import tempfile
 import threading
 import time
+from unittest import mock
 
 import redis
 
@@ -411,12 +412,35 @@ def failure(client, key):
         return str(error)
 
 
+def voter_of(root, port):
+    """The gateway of the three nodes that have the ports above it."""
+    peers = ",".join(f"{n}=127.0.0.1:{port + n + 10000}" for n in (1, 2, 3))
+    return Process(os.path.join(root, "voter.log"), "gateway", "--id", "101", "--vote", "3", "--peers", peers,
+                   "--data", os.path.join(root, "voter"), "--listen", f"127.0.0.1:{port}")
+
+
+def a_lone_client_of_a_voter_waits_for_no_heartbeat(root):
+    """Heartbeats are so rare here that the test would never end if each write waited for one."""
+    port = free_ports(4)
+    with mock.patch.dict(os.environ, LOCKSTEP_HEARTBEAT="1s", LOCKSTEP_ELECTION_TIMEOUT="2s"):
+        cluster = Up(root, port + 1)
+    gateway = voter_of(root, port)
+    try:
+        with connect(port + 1) as node:
+            node.execute_command("GROUP.ENROL", "101")
+        gateway.start()
+        until("a voter serves", lambda: works(port))
+        with connect(port) as client:
+            assert [client.incr("alone") for _ in range(600)] == list(range(1, 601))
+    finally:
+        gateway.kill()
+        cluster.stop()
+
+
 def a_voter_of_a_cluster_that_masks_crashes(root):
     port = free_ports(4)
     cluster = Up(root, port + 1)
-    peers = ",".join(f"{n}=127.0.0.1:{port + n + 10000}" for n in (1, 2, 3))
-    gateway = Process(os.path.join(root, "voter.log"), "gateway", "--id", "101", "--vote", "3", "--peers", peers,
-                      "--data", os.path.join(root, "voter"), "--listen", f"127.0.0.1:{port}")
+    gateway = voter_of(root, port)
     try:
         with connect(port + 1) as client:
             assert client.execute_command("GROUP.ENROL", "101") in (b"OK", True)
@@ -424,10 +448,7 @@ def a_voter_of_a_cluster_that_masks_crashes(root):
         until("a voter serves", lambda: works(port))
         what_clients_do(port)
         with connect(port) as client, connect(port + 1) as node:
-            begin = time.time()
-            for number in range(60):
-                client.set("alone", number)
-            assert time.time() - begin < 2, "a lone client waits for a heartbeat (50 ms) at each write"
+            client.set("alone", 1)
             assert client.execute_command("WAIT", 0, 100) == 1
             assert node.execute_command("GROUP.CREATE", "solo", "PROTOCOL", "raft", "MEMBERS", "1", "PREFIX", "solo:")
             until("what cannot be compared is refused", lambda: "compares the answers of 3" in failure(client, "solo:1"), 5)
@@ -484,6 +505,9 @@ def check(root):
     third = os.path.join(root, "few")
     os.mkdir(third)
     a_gateway_that_reaches_too_few_says_so(third)
+    fourth = os.path.join(root, "lone")
+    os.mkdir(fourth)
+    a_lone_client_of_a_voter_waits_for_no_heartbeat(fourth)
 
 
 def main():

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test: long unsanitized alone
+# test: long unsanitized online
 # The page of --html in a headless chromium, with more than a hundred thousand events, and with a broken property.
 #
 # playwright-core (tests/viewer/package.json and its lock file) is installed into the build directory at the first run.
@@ -42,12 +42,12 @@ for line in open(sys.argv[1], encoding="utf-8"):
         lines.add(item["node"])
         sent += sum(len(effect.get("to", [])) for effect in item.get("effects", []))
 print(json.dumps({"items": items, "arrows": sent, "lines": len(lines), "violations": violations,
-                  "fast": sys.argv[2] == "fast"}))
+                  "large": sys.argv[2] == "large"}))
 END
 }
 
 "$program" sim raft --nodes 5 --seed 7 --time 200s --html "$work/large.html" --trace "$work/large.jsonl" >/dev/null
-count "$work/large.jsonl" fast >"$work/large.json"
+count "$work/large.jsonl" large >"$work/large.json"
 python3 -c 'import json, sys; sys.exit(json.load(open(sys.argv[1]))["items"] < 100000)' "$work/large.json" ||
     { echo "viewer_test: the run has fewer than 100,000 events: $(cat "$work/large.json")"; exit 1; }
 node "$here/viewer_test.mjs" "$work/large.html" "$work/large.json" "$work/large.png"
@@ -58,6 +58,6 @@ while "$program" sim raft --nodes 3 --seed $seed --break vote-not-stored --html 
     seed=$((seed + 1))
     [ $seed -lt 60 ] || { echo "viewer_test: no seed of 1..59 finds the ablation"; exit 1; }
 done
-count "$work/broken.jsonl" slow >"$work/broken.json"
+count "$work/broken.jsonl" small >"$work/broken.json"
 node "$here/viewer_test.mjs" "$work/broken.html" "$work/broken.json" "$work/broken.png" "$work/broken.svg"
 rm -f "$work/large.jsonl" "$work/broken.jsonl"

@@ -79,6 +79,7 @@ struct node {
     struct node_saving saving;
     struct span answering; /* the command that is being answered */
     enum answer_kind refuse_kind;
+    bool refuses_reads; /* `refuse` is the answer to reads too */
 };
 
 static inline struct node *fake_node_create(struct heap *heap)
@@ -271,7 +272,7 @@ static inline void fake_answer_one(struct node *node, bool read, const struct fa
         node->executed_updates++;
     struct answer answer = {
         .kind = ANSWER_VALUE, .index = node->index, .taken_ns = node->taken_ns, .now_ns = node->now_ns};
-    if (node->refuse != NULL && !read) {
+    if (node->refuse != NULL && (!read || node->refuses_reads)) {
         answer.kind = node->refuse_kind;
         answer.bytes = span_string(node->refuse);
     } else {

@@ -76,6 +76,18 @@ static void test_a_client_leaves_during_an_errand(void **state)
     assert_int_equal(world.node->executed_updates, 0);
 }
 
+/* At a gateway, the question for a group's level may have to be ordered, and can then time out like an update. */
+static void test_a_question_that_is_not_answered_leaves_no_command_in_doubt(void **state)
+{
+    (void)state;
+    world.node->level = LEVEL_OLDEST;
+    world.node->refuse = "INDETERMINATE no answer in time";
+    world.node->refuse_kind = ANSWER_INDETERMINATE;
+    world.node->refuses_reads = true;
+    ASK("LPUSH a b", "-CLUSTERDOWN no answer in time; it has not been executed\r\n");
+    assert_int_equal(world.node->executed_updates, 0);
+}
+
 static void test_settings_that_the_group_refuses_change_nothing_here(void **state)
 {
     (void)state;
@@ -96,6 +108,7 @@ int main(void)
         TEST(test_below_the_level),
         TEST(test_who_is_behind_asks_once),
         TEST(test_a_client_leaves_during_an_errand),
+        TEST(test_a_question_that_is_not_answered_leaves_no_command_in_doubt),
         TEST(test_settings_that_the_group_refuses_change_nothing_here),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -56,6 +56,7 @@ static struct {
     uint32_t newest;         /* the user that the administrator is at */
     const struct line *busy; /* where it does so; NULL: nowhere */
     uint32_t revoked_below;  /* the revocations of all who were made, up to here, are acknowledged */
+    bool deleted_listener_taken_over;
     struct guest guests[SITES_MAX][SITE_LINES];
 } run;
 
@@ -239,12 +240,24 @@ static void serve(struct world *world, struct line *line)
 
 /* ---- runs ---- */
 
+/* Before a site starts: is there a listener in its parcel whose user has been deleted meanwhile? */
+static void look_into_parcel(struct site *site, struct front_options *options)
+{
+    (void)options;
+    for (uint32_t number = 0; number < SITE_LINES && site->parcel.size > 0; number++) {
+        const struct guest *guest = &run.guests[site->process->place][number];
+        if (site->lines[number].parked && guest->listens && guest->user->revoked_ns != 0)
+            run.deleted_listener_taken_over |= strcmp(guest->user->way->before, "DELUSER") == 0;
+    }
+}
+
 static struct world_result run_with(struct world_options options, struct sites_plot plot, unsigned judged)
 {
     memset(&run, 0, sizeof run);
     run.judged = judged;
     run.users[0] = (struct user){.name = "default", .way = ways, .made = true};
     plot.serve = serve;
+    plot.equip = look_into_parcel;
     plot.whole = true;
     return sites_run(options, plot);
 }
@@ -271,7 +284,13 @@ static void who_was_revoked_is_not_served(void **state)
 static void a_subscriber_whose_user_is_deleted_during_a_restart_is_closed(void **state)
 {
     (void)state;
-    run_seed(26);
+    /* What a seed draws changes with the program, so later ones are tried until it has happened. */
+    uint64_t seed = 26;
+    do {
+        assert_true(seed < 300);
+        run_seed(seed++);
+    } while (!run.deleted_listener_taken_over);
+    print_message("it happens at seed %llu\n", (unsigned long long)seed - 1);
 }
 
 static void a_gateway_follows_within_a_second(void **state)

@@ -29,6 +29,9 @@
 enum { DISK_BYTES = 64 << 20 };
 static const int64_t FAULTS_NS = 7 * NS_PER_S, PATIENCE_NS = 20 * NS_PER_S; /* from then on */
 
+/* Situations that once showed a bug. Each has a test that looks for a seed in which it occurs. */
+enum situation { USERS_UNKNOWN = 1, READ_BEFORE_DEFERRED = 2, NODE_LEAVES = 4 };
+
 static struct {
     const char *protocols[GROUPS];
     int64_t think_ms;
@@ -37,6 +40,7 @@ static struct {
     bool begun;         /* the groups are there */
     int64_t looked_ns;
     uint32_t seen; /* a bit for each sight */
+    uint32_t situations;
     struct {
         uint64_t adoptions;
         uint32_t instances[GROUPS];
@@ -373,6 +377,28 @@ static void attend(struct world *world)
     try_to_end(world);
 }
 
+static bool begins_with(const struct request *request, const char *words)
+{
+    return strncmp(request->text, words, strlen(words)) == 0;
+}
+
+/* Before the line's answers are taken. */
+static void note_situations(const struct program *program, const struct line *line)
+{
+    const struct front *front = line->site->front;
+    if (program->answered == program->sent)
+        return;
+    const struct request *first = &program->requests[program->answered];
+    bool begins = begins_with(first, "TX.BEGIN") && line->received.size > 0;
+    bool reads = begins_with(first, "GET ") || begins_with(first, "LRANGE ");
+    if (begins && !front->rights.confirmed)
+        run.situations |= USERS_UNKNOWN;
+    if (begins && front_leaves(front))
+        run.situations |= NODE_LEAVES;
+    if (reads && line->received.size == 0 && line->connection != NULL && line->connection->deferred > 0)
+        run.situations |= READ_BEFORE_DEFERRED;
+}
+
 static void serve(struct world *world, struct line *line)
 {
     struct process *process = line->site->process;
@@ -380,6 +406,7 @@ static void serve(struct world *world, struct line *line)
     uint32_t groups = node_directory(process->node)->count + 1;
     run.begun |= groups == GROUPS;
     program->may_wait = !process_is_gateway(process);
+    note_situations(program, line);
     program_hear(program, line);
     if (line_connects(line))
         program_begin(program);
@@ -549,28 +576,37 @@ static void a_new_cluster_must_forget_the_former(void **state)
     }
 }
 
+/* What a seed draws changes with the program. So later seeds with the same protocol and the same kind of run are tried
+ * until the situation has occurred, and all of them must be sound. */
+static void expect_sound_in(enum situation situation, unsigned long long seed)
+{
+    enum { KINDS = 16, TRIES_MAX = 60 };
+    for (uint32_t tries = 0; tries < TRIES_MAX; tries++, seed += KINDS) {
+        sites_expect_sound("world_transactions_test", seed, run_seed(seed, 0));
+        if ((run.situations & situation) != 0) {
+            print_message("the situation occurs at seed %llu\n", seed);
+            return;
+        }
+    }
+    fail_msg("the situation has not occurred");
+}
+
 static void a_node_that_does_not_know_its_users_yet_begins_transactions(void **state)
 {
     (void)state;
-    sites_expect_sound("world_transactions_test", 74, run_seed(74, 0));
+    expect_sound_in(USERS_UNKNOWN, 74);
 }
 
 static void a_read_is_not_repeated_for_what_is_deferred_behind_it(void **state)
 {
     (void)state;
-    sites_expect_sound("world_transactions_test", 274, run_seed(274, 0));
+    expect_sound_in(READ_BEFORE_DEFERRED, 274);
 }
 
 static void a_node_that_leaves_its_cluster_begins_transactions(void **state)
 {
     (void)state;
-    sites_expect_sound("world_transactions_test", 1210, run_seed(1210, 0));
-}
-
-static void a_gateway_whose_question_is_not_answered_leaves_no_command_in_doubt(void **state)
-{
-    (void)state;
-    sites_expect_sound("world_transactions_test", 247, run_seed(247, 0));
+    expect_sound_in(NODE_LEAVES, 1210);
 }
 
 int main(int argc, char **argv)
@@ -587,7 +623,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_node_that_does_not_know_its_users_yet_begins_transactions),
         cmocka_unit_test(a_read_is_not_repeated_for_what_is_deferred_behind_it),
         cmocka_unit_test(a_node_that_leaves_its_cluster_begins_transactions),
-        cmocka_unit_test(a_gateway_whose_question_is_not_answered_leaves_no_command_in_doubt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
