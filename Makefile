@@ -1,26 +1,34 @@
 # A thin front for CMake: what people and CI type. CMakePresets.json has the details.
 #
 #   make up ARGS="--nodes 5"     extra arguments for `lockstep up`; FRESH=1 begins with empty data
+#   make test-long ARGS="-R cut" extra arguments for ctest
 #   make install PREFIX=/usr DESTDIR=/tmp/package
 
 PREFIX ?= /usr/local
 DESTDIR ?=
 ARGS ?=
+# One test more than there are processors, because tests of real servers mostly wait.
+JOBS ?= $(shell echo $$(($$(nproc) + 1)))
+CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 
 .DELETE_ON_ERROR:
-.PHONY: all help setup-build setup-test setup-lint setup-bench setup-deb build up test lint bench install deb clean
+.PHONY: all help setup-build setup-test setup-lint setup-bench setup-deb build release up
+.PHONY: quick test test-long lint bench install deb clean
 
 all: build
 
 help:
-	@echo 'make          build build/lockstep'
-	@echo 'make up       build, then run a local cluster (ARGS=..., FRESH=1 for empty data)'
-	@echo 'make test     build with tests in build-dev and run them'
-	@echo 'make lint     check the format and the scripts of what has changed (ARGS=--fix formats)'
-	@echo 'make bench    build and run the benchmarks (ARGS=...)'
-	@echo 'make install  install (PREFIX, DESTDIR)'
-	@echo 'make deb      make Debian packages in build-deb (ARGS="--pack build" takes what make has built)'
-	@echo 'make clean    remove all build directories'
+	@echo 'make            build build/lockstep'
+	@echo 'make up         build, then run a local cluster (ARGS=..., FRESH=1 for empty data)'
+	@echo 'make quick      build in build-dev, check the layout, and run the unit tests that a change affects'
+	@echo 'make test       all unit tests, static checks, short campaigns, the README and real failures'
+	@echo 'make test-long  all other tests: real clusters, campaigns, sanitizers, fuzzing, packages, upgrades'
+	@echo 'make lint       check the format and the scripts of what has changed (ARGS=--fix formats)'
+	@echo 'make release    build build-release/lockstep, with link-time optimisation'
+	@echo 'make bench      build the release and run the benchmarks (ARGS=...)'
+	@echo 'make install    build the release and install it (PREFIX, DESTDIR)'
+	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
+	@echo 'make clean      remove all build directories'
 	@echo 'Missing Debian packages are installed when run by root, and named otherwise.'
 
 setup-build:
@@ -39,27 +47,40 @@ setup-deb:
 	@tools/setup build deb
 
 build: setup-build
+	@cmake --preset plain >/dev/null
+	@cmake --build --preset plain
+
+release: setup-build
 	@cmake --preset release >/dev/null
 	@cmake --build --preset release
 
 up: build
 	@exec build/lockstep up $(if $(filter-out 0,$(FRESH)),--fresh) $(ARGS)
 
-test: setup-test
-	@cmake --preset dev >/dev/null
+# Ninja configures again by itself after any other change.
+build-dev/build.ninja: CMakePresets.json | setup-test
+	@cmake --preset dev >/dev/null && touch $@
+
+quick: build-dev/build.ninja
+	@tools/quick build-dev
+
+test: build-dev/build.ninja
 	@cmake --build --preset dev
-	@ctest --preset dev -j 2 -LE 'scripts|host_real'
-	@ctest --preset dev -L host_real
-	@ctest --preset dev -j 2 -L scripts
+	@$(CTEST) -LE long $(ARGS)
+	@$(if $(ARGS),,tools/quick --all-passed build-dev)
+
+test-long: build-dev/build.ninja
+	@cmake --build --preset dev
+	@$(CTEST) -L long $(ARGS)
 
 lint: setup-lint
 	@tools/lint $(ARGS)
 
-bench: setup-bench build
+bench: setup-bench release
 	@exec bench/run $(ARGS)
 
-install: build
-	@DESTDIR='$(DESTDIR)' cmake --install build --prefix '$(PREFIX)'
+install: release
+	@DESTDIR='$(DESTDIR)' cmake --install build-release --prefix '$(PREFIX)'
 
 deb: setup-deb
 	@tools/deb $(ARGS)

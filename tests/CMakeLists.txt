@@ -1,7 +1,7 @@
 # Tests that are scripts need no line here: ctest finds them each time that it starts (cmake/script_tests.cmake).
 
 set(targets)
-foreach(target lockstep lockstep_mpi lockstep_postgresql)
+foreach(target lockstep_mpi lockstep_postgresql)
   if(TARGET ${target})
     list(APPEND targets ${target})
   endif()

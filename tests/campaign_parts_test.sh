@@ -40,7 +40,7 @@ case $error in *"other options"*) ;; *) fail "a journal of other options is not 
 
 # The seeds dealt out over ranks: the report of one process.
 if ! command -v mpirun >/dev/null; then
-    echo "campaign: mpirun is not installed, so the ranks of an MPI job were not tried"
+    echo "skipped: mpirun is not installed, so the ranks of an MPI job were not tried"
     exit 0
 fi
 rule='--break sessions-not-kept --seeds 1..40 --hash'

@@ -1,10 +1,22 @@
 #!/bin/sh
-# test: long computes unsanitized timeout=2400
+# test: quick computes unsanitized timeout=900 --short
+# test: long computes unsanitized with=release timeout=2400
 # The campaigns that the README and the cards promise: no violation under the faults that each protocol claims.
 # CAMPAIGN_SEEDS bounds Raft's and Paxos' (500); longer ones are run by hand.
+#
+# usage: campaign_test.sh [--short]    a few seeds of each protocol, workload and service
 set -eu
 program=${LOCKSTEP_PROGRAM:-build/lockstep}
 jobs=$(nproc)
+if [ "${1-}" = --short ]; then
+    for protocol in raft paxos; do
+        "$program" sim "$protocol" --nodes 5 --seeds 1001..1030 --faults all --jobs "$jobs"
+        "$program" sim "$protocol" --nodes 5 --founders 3 --gateways 1 --seeds 1001..1006 --jobs "$jobs"
+    done
+    "$program" sim pbft --nodes 4 --seeds 1001..1006 --jobs "$jobs"
+    "$program" sim raft --workload all --seeds 1001..1004 --jobs "$jobs"
+    exec "$program" sim raft --service desk --seeds 1001..1010 --jobs "$jobs"
+fi
 "$program" sim raft --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-500}" --faults all --jobs "$jobs"
 "$program" sim raft --nodes 3 --seeds 1..200 --faults all --jobs "$jobs"
 "$program" sim paxos --nodes 5 --seeds "1..${CAMPAIGN_SEEDS:-500}" --faults all --jobs "$jobs"
@@ -13,9 +25,6 @@ jobs=$(nproc)
 "$program" sim raft --nodes 5 --seeds 1..50 --faults none --jobs "$jobs"
 "$program" sim raft --service desk --seeds 1..150 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --service desk --seeds 1..100 --jobs "$jobs"
-"$program" sim raft --service desk --seed 846            # the orderer's node is stuck in the group that it calls
-"$program" sim paxos --nodes 3 --service desk --seed 143 # a node without room never sees what it has said
-"$program" sim paxos --nodes 3 --service desk --seed 574 # the leader takes one request at a time
 "$program" sim pbft --nodes 4 --service desk --seeds 1..20 --jobs "$jobs"
 "$program" sim raft --workload all --seeds 1..30 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --workload all --seeds 51..80 --jobs "$jobs"

@@ -65,6 +65,9 @@ def in_zsh(lines):
 
 
 def main():
+    for shell in ("zsh", "fish"):
+        if not shutil.which(shell):
+            print(f"skipped: completion in {shell}, which is not installed")
     if shutil.which("zsh"):
         found = in_zsh([line for line, _ in COMPLETED])
         assert found == [wanted for _, wanted in COMPLETED], f"zsh makes {found}"

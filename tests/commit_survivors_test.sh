@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes timeout=900
 # Three-phase commit and Paxos Commit from outside: survivors decide within each one's bounds, and not one fault beyond.
 # Campaigns and missing rules are in mutants_test.sh.
 set -eu

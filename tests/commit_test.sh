@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes timeout=900
 # The commit protocols from outside: a transaction costs what the literature says, the states of two-phase commit are
 # those of its model, and missing rules and one fault too many are found. Campaigns are in mutants_test.sh.
 set -eu

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long unsanitized
+# test: long unsanitized online
 """The dashboard of `lockstep up` in a headless chromium (dashboard/dashboard_test.mjs), and ESLint on its script.
 
 Leaves screenshots in the build directory. Exit status 77: it cannot run here, and why.

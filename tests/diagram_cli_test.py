@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long unsanitized
+# test: long computes unsanitized timeout=900
 """Traces and pictures from outside: --trace, --diagram, --html, --shiviz and `lockstep diagram`.
 
 What a picture shows is counted again here from the stored trace, by other code than the program's.

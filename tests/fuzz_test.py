@@ -1,10 +1,9 @@
 #!/usr/bin/python3
-# test: long computes unsanitized timeout=2400 --build
-# test: long unsanitized after=fuzz_test_build timeout=900
-"""Runs each fuzz target for FUZZ_SECONDS (60) on its checked-in corpus, two at a time, and the canary, which must be
-found. The targets are built by clang into a folder of their own; new inputs are kept there, not in the source.
+# test: long alone unsanitized with=fuzz timeout=900
+"""Runs each fuzz target of fuzz/ on its checked-in corpus, and the canary, which must be found.
 
-usage: fuzz_test.py [--build]    only builds
+The large targets get FUZZ_SECONDS (30) each, and the others a tenth of that. New inputs are kept in the build folder,
+which is that of the preset `fuzz`.
 """
 
 import concurrent.futures
@@ -14,26 +13,16 @@ import subprocess
 import sys
 
 SOURCE = pathlib.Path(os.environ.get("LOCKSTEP_SOURCE") or pathlib.Path(__file__).resolve().parent.parent)
-BUILD = pathlib.Path(os.environ.get("LOCKSTEP_BUILD") or SOURCE / "build-fuzz") / "fuzz-build"
-SECONDS = int(os.environ.get("FUZZ_SECONDS", "60"))
-TARGETS = ["resp", "peer", "peer_paxos", "peer_pbft", "wal", "kv"]
-# Little code of their own: a twentieth of the time.
-SMALL_TARGETS = ["archive", "calls", "handover", "peer_part", "station", "succession"]
+BUILD = pathlib.Path(os.environ.get("LOCKSTEP_BUILD") or SOURCE / "build-fuzz")
+SECONDS = int(os.environ.get("FUZZ_SECONDS", "30"))
+LARGE_TARGETS = ["resp", "peer", "peer_paxos", "peer_pbft", "wal", "kv"]
+SMALL_TARGETS = sorted({path.name.removesuffix("_fuzz.c") for path in SOURCE.glob("fuzz/*_fuzz.c")}
+                       - {*LARGE_TARGETS, "canary"})
 CANARY_SECONDS = 60
 
 
 def run(command, **options):
     return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
-
-
-def build():
-    configure = run(["cmake", "--preset", "fuzz", "-B", str(BUILD)], cwd=SOURCE)
-    if configure.returncode != 0:
-        sys.exit(configure.stdout)
-    names = [name + "_fuzz" for name in TARGETS + SMALL_TARGETS + ["canary"]]
-    made = run(["cmake", "--build", str(BUILD), "--target", *names])
-    if made.returncode != 0:
-        sys.exit(made.stdout[-8000:])
 
 
 def fuzz(name, seconds):
@@ -53,13 +42,10 @@ def fuzz(name, seconds):
 
 
 def main():
-    build()
-    if sys.argv[1:] == ["--build"]:
-        return 0
     failed = False
-    with concurrent.futures.ThreadPoolExecutor(max_workers=2) as pool:
-        results = list(pool.map(lambda name: fuzz(name, SECONDS), TARGETS))
-        results += pool.map(lambda name: fuzz(name, max(1, SECONDS // 20)), SMALL_TARGETS)
+    with concurrent.futures.ThreadPoolExecutor(max_workers=os.cpu_count()) as pool:
+        results = list(pool.map(lambda name: fuzz(name, SECONDS), LARGE_TARGETS))
+        results += pool.map(lambda name: fuzz(name, max(1, SECONDS // 10)), SMALL_TARGETS)
     for name, status, runs, output in results:
         print(f"{name}: {runs} inputs: {'ok' if status == 0 else 'FAILED'}")
         if status != 0:

@@ -35,6 +35,8 @@ def headers_below(folder):
 def languages_here(languages):
     """Without a C++ compiler, which building lockstep does not need, only C is checked."""
     probe = subprocess.run([COMPILER, "-x", "c++", "-fsyntax-only", "-"], input="", capture_output=True, text=True)
+    if probe.returncode != 0:
+        print("skipped: the public headers as C++, because there is no C++ compiler")
     return [flags for flags in languages if probe.returncode == 0 or "c++" not in flags]
 
 

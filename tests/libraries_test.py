@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: long online
 """Real client libraries, and what people build on them, spread over three nodes.
 
 usage: libraries_test.py [Libraries.test_NAME]...

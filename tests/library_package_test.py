@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long unsanitized
+# test: long unsanitized with=release timeout=900
 """Uses the library as people do who have no source tree: installed, and fetched by their own project.
 
 A program outside is built from what pkg-config and CMake's find_package say of an installation in a folder, and with

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-# test: long unsanitized timeout=900
-# test: long unsanitized --self-test
+# test: quick unsanitized timeout=900 --readme
+# test: quick unsanitized --self-test
+# test: long unsanitized timeout=900 --docs
 """Runs the commands of README.md and docs/ as they stand. CONTRIBUTING.md, "Write a page", says how they are written.
 
-usage: manual_commands_test.py [--self-test | PAGE...]
+usage: manual_commands_test.py [--self-test | --readme | --docs | PAGE...]
 
 Each page gets a temporary directory that looks like a built checkout. The pages name fixed ports and addresses, so the
 test has a network namespace of its own; where it cannot have one, sections with servers are left out and it exits with
@@ -34,7 +35,7 @@ KEEPS_RUNNING = re.compile(r" &$| #.*until Ctrl-C.*")
 # end waits for its server.
 PRELUDE = """set -e -o pipefail
 redis-cli() { command redis-cli --no-raw -e "$@"; }
-make() { command make -o build "$@"; }
+make() { command make -o build -o release "$@"; }
 trap : TERM
 """
 
@@ -180,7 +181,8 @@ def check_page(text, run=True):
         for part in ("bench", "docs", "examples", "scenarios"):
             shutil.copytree(SOURCE / part, folder / part)
         shutil.copy(SOURCE / "Makefile", folder)
-        (folder / "build").symlink_to(PROGRAM.parent)
+        for build in ("build", "build-release"):
+            (folder / build).symlink_to(PROGRAM.parent)
         return sum(run_section(section, folder) for section in text.split("\n## "))
 
 
@@ -204,7 +206,8 @@ def main():
         enter_own_network()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     failed = False
-    for page in [Path(name).resolve() for name in sys.argv[1:]] or [*SOURCE.glob("*.md"), *SOURCE.glob("docs/*.md")]:
+    sets = {"--readme": [*SOURCE.glob("*.md")], "--docs": [*SOURCE.glob("docs/*.md")]}
+    for page in [page for name in sys.argv[1:] or sets for page in sets.get(name, [Path(name).resolve()])]:
         began = time.monotonic()
         try:
             count = check_page(page.read_text(encoding="utf-8"), page.parent != SOURCE or page.name == "README.md")

@@ -1,4 +1,5 @@
 #!/bin/sh
+# test: long computes timeout=900
 # Small groups of each failure detector do what theory says: `lockstep measure` ends with 1 otherwise.
 set -eu
 plot=$(mktemp)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test: long unsanitized
+# test: long computes unsanitized timeout=900
 # The reliable multicasts from outside: their feedback agrees with theory, explorations are complete, and what each
 # claims to mask is tight. Campaigns and missing rules are in mutants_test.sh.
 set -eu

@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: long computes timeout=900
 """Checks `lockstep plan` from outside: its answers, as text and as JSON, its errors, that every scenario it names
 exists, and that the Monte Carlo run agrees with the exact model."""
 

@@ -278,7 +278,7 @@ def chosen(only: str) -> list[str]:
         if kind not in KINDS:
             sys.exit(f"recovery_test: there is no kind '{kind}'; there are {', '.join(KINDS)}")
     if "full-disk" in kinds and os.geteuid() != 0:
-        print("left out: full-disk, which needs root to mount a small disk")
+        print("skipped: full-disk, which needs root to mount a small disk")
         kinds.remove("full-disk")
     return kinds
 

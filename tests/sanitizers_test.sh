@@ -1,32 +1,26 @@
 #!/bin/sh
-# test: long computes unsanitized timeout=2400 --build
-# test: long unsanitized after=sanitizers_test_build timeout=1500
-# The unit tests once more, and a short campaign, under the address and undefined-behaviour sanitizers: a build of its
-# own, without the tests that are scripts.
+# test: long computes unsanitized with=asan timeout=2400
+# test: long unsanitized with=asan timeout=900 --real
+# The unit tests once more, and a short campaign, under the address and undefined-behaviour sanitizers.
 #
-# usage: sanitizers_test.sh [--build]    compiles only; linking writes so much that it would delay others' disk
+# usage: sanitizers_test.sh [--real]    only the tests of the real host, which use ports and the clock
 set -eu
 
-build=$LOCKSTEP_BUILD/sanitized
+build=$LOCKSTEP_BUILD
+plain=$build/../.. # the build that runs this test
 cd "$LOCKSTEP_SOURCE"
-cmake --preset asan -B "$build" >/dev/null
-targets=all
-if [ "${1-}" = --build ]; then
-    targets=$(ninja -C "$build" -t targets all | sed -n 's/\(\.c\.o\): C_COMPILER.*/\1/p')
+if [ "${1-}" = --real ]; then
+    # Another ctest may be at work in that folder, so this one keeps its notes elsewhere.
+    mkdir -p "$build/real"
+    echo "subdirs(\"$build\")" >"$build/real/CTestTestfile.cmake"
+    exec ctest --test-dir "$build/real" --output-on-failure --no-tests=error -L host_real
 fi
-# shellcheck disable=SC2086
-ninja -C "$build" -j "$(nproc)" $targets >"$build/build.log" 2>&1 || {
-    tail -40 "$build/build.log"
-    exit 1
-}
-[ "$targets" = all ] || exit 0
-ctest --test-dir "$build" --output-on-failure -LE 'scripts|host_real' -j "$(nproc)"
-ctest --test-dir "$build" --output-on-failure -L host_real # one at a time: they use ports and the clock
+ctest --test-dir "$build" --output-on-failure --no-tests=error -LE 'scripts|host_real' -j "$(nproc)"
 # with_threads FILE...: a test under the thread sanitizer, which sees these files and all copying; the rest is linked.
 with_threads() {
     # shellcheck disable=SC2046
     gcc -std=c17 -D_DEFAULT_SOURCE -g1 -fsanitize=thread -Isrc "$@" \
-        $(for module in front node storage service protocol contract base; do echo "$LOCKSTEP_BUILD/liblockstep_$module.a"; done) \
+        $(for module in front node storage service protocol contract base; do echo "$plain/liblockstep_$module.a"; done) \
         $(pkg-config --libs cmocka libisal liblzf) -lm -o "$build/with_threads"
     if setarch -R true 2>/dev/null; then # some kernels scatter a program over the addresses that this sanitizer needs
         setarch -R "$build/with_threads"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long unsanitized
+# test: long computes unsanitized timeout=900
 """Scenarios from outside: all agree, some disagree without the rule that they show, errors say where they are, the
 folder of scenarios is found in the build tree and where the program is installed, and the documentation's example is
 real."""

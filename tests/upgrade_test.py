@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 # test: long computes timeout=2400 --build
-# test: long after=upgrade_test_build timeout=900 --protocol raft
-# test: long after=upgrade_test_build timeout=900 --protocol paxos
-# test: long after=upgrade_test_build timeout=900 --protocol pbft
-"""A cluster is upgraded node by node, under load, from the first release to this program.
+# test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol raft
+# test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol paxos
+# test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol pbft
+# test: long after=upgrade_test_build timeout=900 --release a851c8a --protocol raft
+# test: long after=upgrade_test_build timeout=900 --release a851c8a --protocol paxos
+# test: long after=upgrade_test_build timeout=900 --release a851c8a --protocol pbft
+"""A cluster is upgraded node by node, under load, from a release to this program.
 
 The release is built from the repository's own history, into the build folder, where it stays for the next run. A
 gateway, where there is one, is exchanged in the middle too. While both programs run together one node is killed, one
@@ -11,7 +14,7 @@ goes back to the old program, and one loses its disk and is filled by others. On
 another can go back even when all were upgraded, until it is raised. What the clients saw is judged at the end
 (failure_clients.py).
 
-usage: upgrade_test.py [--protocol NAME] [--rounds N] [--seed N] [--keep] [--build]
+usage: upgrade_test.py [--release COMMIT] [--protocol NAME] [--rounds N] [--seed N] [--keep] [--build]
 
 The seed decides which nodes are taken and the clients' choices. In a checkout without the release's commit the test is
 skipped.
@@ -33,28 +36,30 @@ from failure_clients import Load
 from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
 from gateway_cluster import PROGRAM, SOURCE, refused, run, status, until
 
-RELEASE = "90cee35"
-BUILD = os.path.join(os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build"), f"release-{RELEASE}")
+LEVELS = {"90cee35": 1, "a851c8a": 6}  # of each release, by its commit
+BUILD = os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build")
 FILLED_S = 120.0
 SKIPPED = 77
 
 
-def build_release() -> str:
+def build_release(release: str) -> str:
     """The released program's path. Builds it, or what is missing of it."""
     git = ["git", "-C", SOURCE]
-    known = subprocess.run([*git, "cat-file", "-e", f"{RELEASE}^{{commit}}"], check=False, text=True,
+    known = subprocess.run([*git, "cat-file", "-e", f"{release}^{{commit}}"], check=False, text=True,
                            stderr=subprocess.PIPE)
     if known.returncode != 0:
-        print(f"upgrade_test: skipped, the release's commit {RELEASE} is not in this checkout: {known.stderr.strip()}")
+        print(f"upgrade_test: skipped, the release's commit {release} is not in this checkout: {known.stderr.strip()}")
         sys.exit(SKIPPED)
-    source, build = os.path.join(BUILD, "source"), os.path.join(BUILD, "build")
+    folder = os.path.join(BUILD, f"release-{release}")
+    source, build = os.path.join(folder, "source"), os.path.join(folder, "build")
     os.makedirs(source, exist_ok=True)
-    with open(os.path.join(BUILD, "lock"), "w", encoding="utf-8") as lock:
+    with open(os.path.join(folder, "lock"), "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(os.path.join(build, "build.ninja")):
-            archive = subprocess.run([*git, "archive", RELEASE], check=True, stdout=subprocess.PIPE).stdout
+            archive = subprocess.run([*git, "archive", release], check=True, stdout=subprocess.PIPE).stdout
             subprocess.run(["tar", "-xC", source], input=archive, check=True)
-            options = ["-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_C_FLAGS_RELEASE=-O2", "-DLOCKSTEP_TESTS=OFF"]
+            # Its speed does not matter here, and without optimisation it compiles in a third of the time.
+            options = ["-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_C_FLAGS_RELEASE=-O0", "-DLOCKSTEP_TESTS=OFF"]
             subprocess.run(["cmake", "-S", source, "-B", build, "-G", "Ninja", *options], check=True,
                            stdout=subprocess.DEVNULL)
         subprocess.run(["cmake", "--build", build, "--target", "lockstep"], check=True, stdout=subprocess.DEVNULL)
@@ -64,8 +69,8 @@ def build_release() -> str:
 class Upgrade:
     """The cluster's way from the old program to the new one. After each step all nodes must serve and vote."""
 
-    def __init__(self, cluster: Cluster, old: str, chooser: random.Random, disks: bool) -> None:
-        self.cluster, self.old, self.random, self.disks = cluster, old, chooser, disks
+    def __init__(self, cluster: Cluster, old: str, level: int, chooser: random.Random, disks: bool) -> None:
+        self.cluster, self.old, self.level, self.random, self.disks = cluster, old, level, chooser, disks
         self.begin = time.monotonic()
 
     def say(self, text: str) -> None:
@@ -114,9 +119,9 @@ class Upgrade:
         time.sleep(1.5)  # a leader looks once a second whether the level can rise
         until("the holder is known", lambda: other.status().get("level_held_by") == holder.number)
         seen = status(other.port)[other.number]
-        assert seen["level"] == 1, f"the level is not held: {seen}"
+        assert seen["level"] == self.level < seen["level_newest"], f"the level is not held: {seen}"
         self.exchange(other, self.old)
-        assert f"stays 1: node {other.number}" in refused("level", "raise", "-p", str(holder.port))
+        assert f"stays {self.level}: node {other.number}" in refused("level", "raise", "-p", str(holder.port))
         self.exchange(other, PROGRAM)
         until("all are connected", lambda: all(peer["connected"] for peer in other.status()["peers"]))
         assert run("level", "raise", "-p", str(other.port)) == f"the cluster is at level {seen['level_newest']}"
@@ -137,8 +142,9 @@ class Upgrade:
         if self.cluster.gateway is not None:
             self.exchange(self.cluster.gateway, PROGRAM)
         door = self.cluster.gateway or second
-        assert not self.takes(door, 0, "SADD", "early", "x"), "a set, of which old nodes know nothing"
-        assert not self.takes(door, 3, "SET", "early", "x"), "a database, of which old nodes know nothing"
+        if self.level == 1:
+            assert not self.takes(door, 0, "SADD", "early", "x"), "a set, of which old nodes know nothing"
+            assert not self.takes(door, 3, "SET", "early", "x"), "a database, of which old nodes know nothing"
         self.cluster.make_checkpoints()
         self.lose_disk(rest[0])  # new ones help to fill it
         for node in rest:
@@ -154,7 +160,7 @@ class Upgrade:
         assert not self.takes(door, 0, "EXISTS", "early", "late")
 
 
-def run_test(folder: str, old: str, protocol: str, seed: int, disks: bool) -> list[str]:
+def run_test(folder: str, old: str, level: int, protocol: str, seed: int, disks: bool) -> list[str]:
     """Returns the complaints."""
     cluster = Cluster(folder, protocol)
     for process in cluster.processes:
@@ -163,7 +169,7 @@ def run_test(folder: str, old: str, protocol: str, seed: int, disks: bool) -> li
     try:
         cluster.start()
         load.start()
-        Upgrade(cluster, old, random.Random(seed), disks).run()
+        Upgrade(cluster, old, level, random.Random(seed), disks).run()
         return load.judge()
     finally:
         cluster.end()
@@ -172,12 +178,15 @@ def run_test(folder: str, old: str, protocol: str, seed: int, disks: bool) -> li
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--rounds", type=int, default=1, help="upgrades, each of a new cluster (1)")
-    parser.add_argument("--build", action="store_true", help="only build the release")
+    parser.add_argument("--build", action="store_true", help="only build the releases")
+    parser.add_argument("--release", choices=LEVELS, default=list(LEVELS)[-1], help="to begin with (the newest)")
     add_options(parser)
     options = parser.parse_args()
-    old = build_release()
     if options.build:
+        for release in LEVELS:
+            build_release(release)
         return
+    old = build_release(options.release)
     seed = chosen_seed(options)
 
     # An old member of PBFT that lost its disk takes up to a minute until it votes again: too long for every run.
@@ -187,7 +196,7 @@ def main() -> None:
         for number in range(options.rounds):
             inner = os.path.join(folder, f"round-{number}")
             os.mkdir(inner)
-            complaints = run_test(inner, old, options.protocol, seed + number, disks)
+            complaints = run_test(inner, old, LEVELS[options.release], options.protocol, seed + number, disks)
             if complaints:
                 return [f"seed {seed + number}: {complaint}" for complaint in complaints]
         return []

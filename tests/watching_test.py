@@ -59,7 +59,7 @@ def check_metrics(node):
 
 def check_with_promtool(folder, node):
     if shutil.which("promtool") is None:
-        print("watching_test: there is no promtool, so rules and format are not checked")
+        print("skipped: there is no promtool, so rules and format are not checked")
         return
     panels = json.loads((MONITORING / "grafana.json").read_text().replace("$__rate_interval", "1m"))["panels"]
     rules = [{"record": f"panel{panel['id']}{target['refId']}", "expr": target["expr"]}
@@ -164,7 +164,7 @@ def a_directory_fills(folder):
     node = Node(folder)
     within = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=32m none "$0" && exec "$@"', node.data]
     if subprocess.run([*within, "true"], check=False).returncode != 0:
-        print("watching_test: no file system can be mounted here, so none is filled")
+        print("skipped: no file system can be mounted here, so none is filled")
         return
     with node.running(within=within):
         node.wait_ready()

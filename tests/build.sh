@@ -1,0 +1,26 @@
+#!/bin/sh
+# test: long computes unsanitized timeout=2400 --preset release
+# test: long computes unsanitized timeout=2400 --preset asan
+# test: long computes unsanitized timeout=2400 --preset fuzz
+# test: long computes unsanitized timeout=2400 --preset o0
+# Makes one of the other builds that the long tests share, in $LOCKSTEP_BUILD/presets/NAME. A test asks for one with
+# `with=NAME` or `after=build_NAME`.
+#
+# usage: build.sh --preset NAME
+set -eu
+
+preset=$2
+build=$LOCKSTEP_BUILD/presets/$preset
+target=all
+case $preset in
+release) set -- -DLOCKSTEP_DEBUG_INFO=-g1 ;; # the same machine code as with -g, and quicker to make
+o0) set -- -DCMAKE_C_COMPILER=clang -DCMAKE_C_FLAGS_DEBUG=-g0 && target=lockstep ;;
+*) set -- ;;
+esac
+mkdir -p "$build"
+cd "$LOCKSTEP_SOURCE"
+cmake --preset "$preset" -B "$build" "$@" >/dev/null
+ninja -C "$build" -j "$(nproc)" "$target" >"$build/build.log" 2>&1 || {
+    grep -v '^\[' "$build/build.log" | tail -60
+    exit 1
+}
