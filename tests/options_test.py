@@ -54,6 +54,7 @@ VERDICTS = {
     "init": Verdict("yes", safe="no"),
     "init-without": Verdict(safe="{others}"),
     "accept-loss": Verdict(safe="12345678"),
+    "retry-entry": Verdict(safe="default:1"),
     "take-over": Verdict(safe="yes"),
     "hold-level": Verdict("yes", safe="no"),
     "lab": Verdict("yes", safe="no"),
