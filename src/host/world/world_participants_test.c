@@ -418,36 +418,36 @@ static void a_row_and_a_key_change_together(void **state)
     assert_true(unconfirmed > 0 && failovers > 0 && switchovers > 0);
 }
 
-static void a_participant_that_breaks_its_word_is_found(void **state)
-{
-    (void)state;
-    assert_string_equal(run_with(sites_calm(), TWIN_ALWAYS_PREPARED).property, "TOGETHER");
-    assert_string_equal(run_with(sites_calm(), TWIN_FORGETS).property, "TOGETHER");
-    assert_string_equal(run_with(sites_calm(), TWIN_LISTS_NOTHING).property, "PREPARED");
-}
-
-static void expect_found(enum twin_flaw flaw)
+/* A flaw shows only when the database's own faults give it a chance, so several seeds are tried. */
+static void expect_found(enum twin_flaw flaw, const char *property)
 {
     for (uint64_t seed = 1; seed <= FLAW_SEEDS; seed++) {
         struct world_options options = sites_calm();
         options.seed = seed;
         struct world_result result = run_with(options, flaw);
-        if (!result.violated)
-            continue;
-        print_message("seed %llu: %s\n", (unsigned long long)seed, result.sentence);
-        assert_true(strcmp(result.property, "TOGETHER") == 0 || strcmp(result.property, "PREPARED") == 0);
-        return;
+        if (result.violated && strcmp(result.property, property) == 0) {
+            print_message("seed %llu: %s\n", (unsigned long long)seed, result.sentence);
+            return;
+        }
     }
     fail_msg("no run has found flaw %d", flaw);
+}
+
+static void a_participant_that_breaks_its_word_is_found(void **state)
+{
+    (void)state;
+    expect_found(TWIN_ALWAYS_PREPARED, "TOGETHER");
+    expect_found(TWIN_FORGETS, "TOGETHER");
+    expect_found(TWIN_LISTS_NOTHING, "PREPARED");
 }
 
 static void a_participant_that_forgets_its_standby_is_found(void **state)
 {
     (void)state;
-    expect_found(TWIN_VOTES_UNREPLICATED);
-    expect_found(TWIN_TRUSTS_CANCELLED_WAIT);
-    expect_found(TWIN_TRUSTS_ABSENCE);
-    expect_found(TWIN_STAYS_WITH_FORMER);
+    expect_found(TWIN_VOTES_UNREPLICATED, "TOGETHER");
+    expect_found(TWIN_TRUSTS_CANCELLED_WAIT, "TOGETHER");
+    expect_found(TWIN_TRUSTS_ABSENCE, "TOGETHER");
+    expect_found(TWIN_STAYS_WITH_FORMER, "TOGETHER");
 }
 
 int main(int argc, char **argv)
