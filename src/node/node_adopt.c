@@ -16,6 +16,7 @@
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
 enum { WINDOW_ROUND_TRIP_MS = 10 }; /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
+enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole, and is opened at retry_at_ns */
 
 #define CHUNK_REQUEST_FIELDS(FIELD, S) FIELD(S, U64, index) FIELD(S, U64, offset)
 #define CHUNK_FIELDS(FIELD, S)                                                                               \
@@ -88,6 +89,8 @@ bool member_adopt_busy(const struct member *member)
     if (state->phase == ADOPT_LEAVE) return !checkpoint_busy(state->writer);
     if (state->phase == ADOPT_FETCH) return state->staged.size > 0 && checkpoint_ready(state->writer);
     if (state->phase != ADOPT_SEAL) return false;
+    if (state->sealed == SEALED_AWAITS_DESCRIPTOR)
+        return state->retry_at_ns <= member->node->now_ns;
     if (state->sealed != 0) return true;
     if (state->finish_called) return checkpoint_wants_step(state->writer);
     return wal_stored_position(member->node->wal, member->spec->group) >= state->sealed_after;
@@ -102,7 +105,8 @@ static bool awaits_chunk(const struct adopting *state)
 int64_t member_adopt_next_ns(const struct member *member)
 {
     const struct adopting *state = &member->adopting;
-    return awaits_chunk(state) || state->phase == ADOPT_REST ? state->retry_at_ns : INT64_MAX;
+    bool awaits_descriptor = state->phase == ADOPT_SEAL && state->sealed == SEALED_AWAITS_DESCRIPTOR;
+    return awaits_chunk(state) || awaits_descriptor || state->phase == ADOPT_REST ? state->retry_at_ns : INT64_MAX;
 }
 
 static void drop_files(struct adopting *state)
@@ -311,6 +315,40 @@ void member_adopt_message(struct member *member, struct peer *peer, uint16_t typ
 
 /* ---- sealing and loading ---- */
 
+/* The file may have got its name although the directory could not be synced. A restart would then begin from it, so
+ * the member must not go on as if it had adopted nothing. */
+static bool has_its_name(const struct member *member)
+{
+    struct checkpoint_reader *reader;
+    struct checkpoint_head head;
+    if (checkpoint_open(&reader, member->node->heap, member->node->disk, member->spec->group, member->adopting.index,
+                        &head) != OK)
+        return false;
+    checkpoint_reader_free(reader);
+    return head.origin == PART_ADOPTED && head.keep_from == member->adopting.keep_from;
+}
+
+static void open_sealed(struct member *member)
+{
+    struct adopting *state = &member->adopting;
+    struct checkpoint_head head;
+    int error = checkpoint_open(&state->reader, member->node->heap, member->node->disk, member->spec->group,
+                                state->index, &head);
+    if (error == ERROR_BUSY) {
+        state->sealed = SEALED_AWAITS_DESCRIPTOR;
+        state->retry_at_ns = member->node->now_ns + RETRY_MS * NS_PER_MS;
+        return;
+    }
+    checkpoint_writer_free(state->writer);
+    state->writer = NULL;
+    if (error < 0) {
+        node_fail(member->node, "the adopted checkpoint cannot be opened: %s (%s)", "checkpoint", error);
+        return;
+    }
+    state->head = head;
+    state->phase = ADOPT_LOAD;
+}
+
 static void seal_file(struct member *member)
 {
     struct adopting *state = &member->adopting;
@@ -326,21 +364,13 @@ static void seal_file(struct member *member)
         next_holder(member); /* this one lied, or its messages were damaged */
         return;
     }
-    if (state->sealed < 0) {
+    if (state->sealed == ERROR_IO && has_its_name(member))
+        node_fail(member->node, "the name of an adopted checkpoint cannot be synced: %s (%s); check the disk",
+                  "data directory", state->sealed);
+    else if (state->sealed < 0)
         give_up(member, state->sealed);
-        return;
-    }
-    state->head = *checkpoint_written(state->writer);
-    checkpoint_writer_free(state->writer);
-    state->writer = NULL;
-    int error = checkpoint_open(&state->reader, member->node->heap, member->node->disk, member->spec->group,
-                                state->index, &state->head);
-    if (error < 0) {
-        state->reader = NULL;
-        node_fail(member->node, "the adopted checkpoint cannot be opened: %s (%s)", "checkpoint", error);
-        return;
-    }
-    state->phase = ADOPT_LOAD;
+    else
+        open_sealed(member);
 }
 
 int member_load_piece(struct member *member, struct checkpoint_reader *reader, const struct checkpoint_head *head)

@@ -386,6 +386,49 @@ static void adopts_and_keeps_it(void **state)
 }
 
 /* A member may have accepted something above the checkpoint that it adopts. */
+static struct disk sound_disk;
+
+static int open_no_checkpoint(struct disk *disk, const char *name, bool create, uint32_t *handle)
+{
+    return !create && strncmp(name, "checkpoint-", 11) == 0 ? ERROR_BUSY : sound_disk.open(disk, name, create, handle);
+}
+
+static void an_adoption_waits_for_a_descriptor(void **state)
+{
+    struct bench *bench = *state;
+    holders(bench, false);
+    struct machine *machine = bench_machine(bench, 1);
+    sound_disk = machine->disk.door;
+    machine->disk.door.open = open_no_checkpoint;
+    give_order(machine, ADOPT_FROM_2);
+    bench_advance(bench, NS_PER_S);
+    assert_null(node_failure(machine->node));
+    assert_int_not_equal(machine_tally(machine)->total, 42);
+    machine->disk.door = sound_disk;
+    bench_advance(bench, NS_PER_S);
+    has_adopted(bench);
+}
+
+static int rename_without_sync(struct disk *disk, const struct disk_request *request)
+{
+    if (request->op != DISK_RENAME || strncmp(request->name, "checkpoint-", 11) != 0)
+        return sound_disk.submit(disk, request);
+    assert_int_equal(sound_disk.now(disk, request), OK);
+    return ERROR_IO;
+}
+
+static void an_adopted_name_that_cannot_be_synced_stops_the_node(void **state)
+{
+    struct bench *bench = *state;
+    holders(bench, false);
+    struct machine *machine = bench_machine(bench, 1);
+    sound_disk = machine->disk.door;
+    machine->disk.door.submit = rename_without_sync;
+    give_order(machine, ADOPT_FROM_2);
+    bench_advance(bench, NS_PER_S);
+    assert_non_null(strstr(node_failure(machine->node), "cannot be synced"));
+}
+
 static void adopts_and_keeps_older_records(void **state)
 {
     struct bench *bench = *state;
@@ -723,6 +766,8 @@ int main(void)
         TEST(a_gap_before_the_last),
         TEST(adopts_and_keeps_it),
         TEST(adopts_and_keeps_older_records),
+        TEST(an_adoption_waits_for_a_descriptor),
+        TEST(an_adopted_name_that_cannot_be_synced_stops_the_node),
         TEST(lost_chunks_are_asked_for_again),
         TEST(a_slow_disk_does_not_lose_chunks),
         TEST(who_no_longer_has_it_is_passed_over),
