@@ -453,8 +453,12 @@ def a_voter_of_a_cluster_that_masks_crashes(root):
             assert node.execute_command("GROUP.CREATE", "solo", "PROTOCOL", "raft", "MEMBERS", "1", "PREFIX", "solo:")
             until("what cannot be compared is refused", lambda: "compares the answers of 3" in failure(client, "solo:1"), 5)
             node.execute_command("GROUP.DROP", "solo")
+        run("leader", "transfer", str(cluster.primary() % 3 + 1), "--port", str(port + 1))
+        until("a voter serves after a transfer of the lead", lambda: works(port))
         os.kill(cluster.pids()[cluster.primary()], signal.SIGKILL)
         until("a voter serves without the leader", lambda: works(port))
+        with connect(port) as client:
+            assert client.info("lockstep")["clock_error_ms"] == 0, "all processes share one clock"
         other = subprocess.run([PROGRAM, "gateway", "--id", "102", "--vote", "3", "--peers", peers.replace("1=", "4=", 1),
                                 "--data", os.path.join(root, "other"), "--listen", f"127.0.0.1:{port}"],
                                capture_output=True, text=True, check=False, timeout=20)

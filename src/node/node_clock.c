@@ -141,7 +141,8 @@ static void look_at_clocks(struct member *member)
     agreed->clocks_seen = member->node->clocks_changed;
     agreed->reached_ns = INT64_MIN;
     agreed->behind_ns = INT64_MAX;
-    for (uint32_t i = 0; i < member->spec->member_count; i++) {
+    /* A gateway, or a member that decides alone, has no quorum whose clocks could bound its time. */
+    for (uint32_t i = 0; quorum > 0 && i < member->spec->member_count; i++) {
         int64_t clock_ns, other_ns;
         uint32_t later = 0, earlier = 0;
         bool tells = clock_of(member, i, &clock_ns);
@@ -178,6 +179,8 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
                    agreed->behind_ns - agreed->reached_ns <= NS_PER_S;
     if (id != node->options->id && (peer == NULL || !tells_time(node, peer) || peer->card.level < LEVEL_LIVES))
         return 0;
+    if (peer != NULL && (peer->clock_new || peer->clock_ahead_ns == 0))
+        return 0; /* it has connected, and its clock has not been compared yet */
     int64_t clock_ns = peer != NULL ? peer->clock_ahead_ns : node->clock_ahead_ns;
     int64_t error_ns = clock_ns - (decided ? agreed->reached_ns : node->clock_ahead_ns);
     return error_ns > NS_PER_S || error_ns < -NS_PER_S ? error_ns : 0;

@@ -64,6 +64,15 @@ static void a_client_counts_on_from_what_members_know(void **state)
     assert_int_equal(total(bench, 1), 7);
 }
 
+static void a_client_does_not_doubt_its_clock_when_a_member_goes(void **state)
+{
+    struct bench *bench = *state;
+    node_peer_lost(client_of(bench)->node, 2);
+    machine_request(client_of(bench), false, TALLY_ADD, 5, 1);
+    machine_settle(client_of(bench));
+    assert_int_equal(node_clock_error_ns(client_of(bench)->node, CLIENT), 0);
+}
+
 static void its_reads_may_ask_for_the_order(void **state)
 {
     struct bench *bench = *state;
