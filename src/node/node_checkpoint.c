@@ -16,7 +16,8 @@
 
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/node_internal.h"
+#include "contract/safeguard.h"
+#include "node/node_crowd.h"
 #include "node/succession/succession.h"
 
 enum {
@@ -29,7 +30,8 @@ enum {
     SPACING_SEGMENTS_MAX = 128, /* each is an open file */
     CROWDED_OPEN_MAX = 4,
     HURRY_BYTES_A_NUMBER = 4096,
-    CUT_AGAIN_MS = 10000, /* the same in any case; or when the log could not be cut as far as was wished */
+    CUT_BYTES_A_GROUP = 16 * 1024, /* of log that a PBFT member writes for a checkpoint of its own */
+    CUT_AGAIN_MS = 10000,          /* the same in any case; or when the log could not be cut as far as was wished */
 };
 
 static bool can_go_on(const struct checkpointing *state)
@@ -94,6 +96,10 @@ static bool may_be_long(struct member *member)
         return false;
     state->segments = segments;
     state->look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
+    /* On a tight disk the first checkpoint that finds no room may be one too late: nothing could cut the log then. */
+    uint64_t wanted = member->service->bytes_used(member->service_self) + CHECKPOINT_OVERHEAD +
+                      node->options->log_bytes;
+    member->node->leaves_room |= spec_proven(member->spec) && node->disk->room(node->disk) < wanted;
     return true;
 }
 
@@ -110,13 +116,15 @@ static uint64_t gap_cut(struct member *member)
     return status.voter || member_learns(member) ? member->mended_from : 0;
 }
 
-/* Members that agree on checkpoints get to the next by empty requests. Were the log shorter than what those of all
- * groups take, they would drive each other on for ever. */
+/* A PBFT member writes to the log in order to cut it: a few records, or below LEVEL_BOUNDS empty requests up to its
+ * next regular checkpoint. If the log were shorter than what all groups write for that, they would never stop. */
 static bool is_worth_hurry(const struct member *member)
 {
     const struct node *node = member->node;
-    uint64_t bytes = (uint64_t)node->member_count * member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
-    return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, bytes, 0) != 0;
+    bool alone = member_level(member) >= LEVEL_BOUNDS && !safeguard_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
+    uint64_t each = alone ? CUT_BYTES_A_GROUP
+                          : (uint64_t)member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
+    return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, node->member_count * each, 0) != 0;
 }
 
 void node_checkpoint_ask(struct node *node, uint32_t group)
@@ -142,6 +150,8 @@ static uint64_t cut_due(struct member *member)
         member->cutting.asked = false;
         return member->cutting.told > 0 ? member->cutting.told : 1; /* no more of the log need go for it */
     }
+    if (node->now_ns - member->cutting.told_ns >= LOOK_MS * NS_PER_MS && member_carries_too_much(member))
+        return tell_cut(member, member->cutting.told > 0 ? member->cutting.told : 1);
     uint64_t gap = gap_cut(member);
     if (gap > 0 && may_tell(member, gap))
         return tell_cut(member, gap);

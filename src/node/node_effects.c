@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "node/companion/companion.h"
 #include "node/node_ahead.h"
+#include "node/node_crowd.h"
 #include "node/succession/succession.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
@@ -141,6 +142,8 @@ static void send_alike(struct member *member, const struct effect_send *send)
 /* Once for all receivers, unless they may be told different things. */
 static void interpret_send(struct member *member, const struct effect_send *send)
 {
+    if (send->repeated && !member_may_repeat(member, send))
+        return;
     if (member->node->tamper.sends_to == NULL) {
         send_alike(member, send);
         return;

@@ -387,7 +387,8 @@ struct peer {
     uint8_t *assembling; /* a fragmented message coming in */
     uint64_t assembling_stream, assembling_have, assembling_size;
     uint64_t dropped;
-    uint64_t unproven; /* messages whose proof is not its */
+    int64_t repeats_paid_ns; /* when the repeated messages that it was sent will have had their time (node_crowd.c) */
+    uint64_t unproven;       /* messages whose proof is not its */
     struct node_contact contact;
     struct distance distance;
     uint32_t suspicion;
@@ -429,8 +430,10 @@ struct node {
     bool lives_anew;        /* some peer is `anew` */
     uint64_t lives_digest;  /* of the lives that this node knows */
     bool begins_anew, removed, began_torn;
-    bool torn;        /* the log's last write could not be read, and no member has started since */
-    bool leaves_room; /* a checkpoint found none, and the log leaves some for the next */
+    bool torn;                    /* the log's last write could not be read, and no member has started since */
+    bool leaves_room;             /* a checkpoint found none, and the log leaves some for the next */
+    uint64_t carried_records_max; /* a PBFT group with more behind its checkpoint takes the next (node_crowd.c) */
+    int64_t carried_look_ns;      /* when that is computed again */
     uint32_t checkpoints_open, checkpoints_urged; /* that are being written; that members were asked for in this turn,
                                                    */
     uint64_t urged_turn;                          /* which is this one */

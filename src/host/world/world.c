@@ -247,8 +247,6 @@ static void draw_disks(struct world *world)
     /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger
      * ones. */
     bool small = !world->options.calm && world->options.protocol->order == ORDER_TOTAL && random_chance(&random, 1, 4);
-    /* Where members agree on checkpoints, a group that stands still keeps the log of the other. */
-    small &= !desk_is_shown(&world->options) || world->options.protocol->masks != MASKS_ARBITRARY;
     for (uint32_t i = 0; i < world->node_count && small; i++)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES;
 }

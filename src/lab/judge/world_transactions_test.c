@@ -26,7 +26,6 @@
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
-enum { DISK_BYTES = 64 << 20 };
 static const int64_t FAULTS_NS = 7 * NS_PER_S, PATIENCE_NS = 20 * NS_PER_S; /* from then on */
 
 /* Situations that once showed a bug. Each has a test that looks for a seed in which it occurs. */
@@ -352,8 +351,6 @@ static void begin_anew(struct world *world)
 static void attend(struct world *world)
 {
     for (struct process *at = world->processes; at < world->processes + world->node_count; at++) {
-        /* None is small: three groups under PBFT fill it before they agree on checkpoints (docs/server.md). */
-        at->disk.capacity_bytes = DISK_BYTES;
         if (!at->up)
             continue;
         look_at(at);

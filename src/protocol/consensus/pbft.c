@@ -69,6 +69,10 @@ uint64_t pbft_store(struct pbft *self, uint16_t type, const void *body, struct e
                                                     : effect_store(out, &pbft_records, PBFT_SLOT, type, body);
     invariant(position > self->last_position, "positions rise");
     self->last_position = position;
+    if (type == PBFT_RECORD_REQUEST) {
+        size_t size = ((const struct pbft_record_request *)body)->bundle.size;
+        self->room_bytes -= size < self->room_bytes ? size : self->room_bytes;
+    }
     return position;
 }
 
@@ -161,15 +165,16 @@ static void on_message(struct pbft *self, const struct event *event, struct effe
         return;
     }
     self->peers[spec_member_place(self->spec, message->from.node)].silent = 0;
+    if (message->type != PBFT_STATUS && message->type != PBFT_CHECKPOINT)
+        pbft_busy(self, out);
     handlers[message->type](self, event, out);
 }
 
 static void on_stored(struct pbft *self, const struct event *event, struct effects *out)
 {
-    self->disk_full = event->stored.room_bytes == 0;
-    /* Checkpoints come by numbers alone, so an idle group would keep the log of all others on its node. */
+    self->room_bytes = event->stored.room_bytes;
     if (event->stored.cut != 0)
-        self->hurry_to = (self->executed / self->interval + 1) * self->interval;
+        pbft_cut_asked(self, event->stored.cut);
     if (event->stored.position <= self->stored_position)
         return;
     self->stored_position = event->stored.position;
@@ -191,6 +196,7 @@ static void on_turn(struct pbft *self, const struct event *event, struct effects
     pbft_fetch_offered(self, out);
     pbft_propose(self, event, out);
     pbft_deliver(self, out);
+    pbft_cut_turn(self, out);
     pbft_catch_up(self, out);
     pbft_recover_turn(self, out);
     pbft_reads(self, event, out);
@@ -203,6 +209,9 @@ static void step(void *member, const struct event *event, struct effects *out)
     struct pbft *self = member;
     self->now_ns = event->now_ns;
     self->wall_ns = event->wall_ns;
+    self->late_ns = event->late_ns + self->overload_ns;
+    self->level_cuts_alone = (event->level == 0 || event->level >= LEVEL_BOUNDS) &&
+                             !safeguard_is_off(self->spec, SAFEGUARD_CUTS_ALONE);
     self->tells_reach = event->level == 0 || event->level >= LEVEL_LIVES;
     switch (event->kind) {
     case EVENT_RESTORE:
@@ -222,6 +231,7 @@ static void step(void *member, const struct event *event, struct effects *out)
         on_message(self, event, out);
         return;
     case EVENT_REQUEST:
+        pbft_busy(self, out);
         pbft_on_client(self, event, out);
         return;
     case EVENT_TIMEOUT:
@@ -271,10 +281,12 @@ static size_t part_max(const struct group_spec *spec)
            ((size_t)spec->member_count + clients_max(spec)) * PBFT_CLIENT_SIZE;
 }
 
+/* As many as one origin can have requests. More would cost each of hundreds of groups megabytes, to be cleared at its
+ * start. */
 static uint32_t bucket_count(const struct group_spec *spec)
 {
     uint32_t count = 1;
-    while (count < rooms(spec) * known_each(spec))
+    while (count < known_each(spec))
         count *= 2;
     return count;
 }
@@ -360,6 +372,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->view = 1;
     self->active = true;
     self->next = 1;
+    self->room_bytes = UINT64_MAX;
     self->mark_count = 1; /* the state before all commands, which everybody has */
     self->deadline_ns = INT64_MAX;
     make_peers(self, heap);

@@ -41,12 +41,14 @@ void pbft_send_commit(struct pbft *self, const struct pbft_slot *slot, uint32_t 
     pbft_send(self, to, PBFT_COMMIT, &vote, out)->after = pbft_after(self, slot->prepared_position);
 }
 
-/* A PRE-PREPARE is accepted once the request that it names is here. */
+/* A PRE-PREPARE is accepted once the request that it names is here. What a new view chose at a number that is executed
+ * is the request that was executed, which a cut of the log may have dropped. */
 static void accept(struct pbft *self, struct pbft_slot *slot, struct effects *out)
 {
     if (slot->offer.view != self->view || slot->accepted.view == self->view || !pbft_votes(self))
         return;
-    if (!pbft_value_null(&slot->offer.value) && pbft_known_find(self, slot->offer.value.digest) == NULL)
+    bool executed = slot->offer_vouched && slot->number <= self->executed;
+    if (!executed && !pbft_value_null(&slot->offer.value) && pbft_known_find(self, slot->offer.value.digest) == NULL)
         return;
     slot->accepted = slot->offer;
     pbft_slot_accept_note(slot, slot->accepted.view, &slot->accepted.value);
@@ -131,7 +133,7 @@ void pbft_slot_advance(struct pbft *self, struct pbft_slot *slot, struct effects
 static bool settled(const struct pbft *self, uint64_t number)
 {
     const struct pbft_slot *slot = pbft_slot_known(self, number);
-    if (slot == NULL || !slot->committed)
+    if (slot == NULL || (!slot->committed && number > self->executed))
         return false;
     /* Without an offer there is nothing to vote for; one that comes is looked at when it does. */
     return slot->prepared.view == self->view || !pbft_votes(self) || slot->offer.view != self->view ||
@@ -168,6 +170,13 @@ static bool time_sound(const struct pbft *self, const struct pbft_value *value)
     return value->time >= 0 && (value->time <= self->wall_ns || value->time - self->wall_ns <= ahead_ns);
 }
 
+/* Only a NEW-VIEW can replace what prepared at a number that it covers. A member may have no offer there, because the
+ * number lies before the view's start or because it was restarted; a lying primary must not fill that gap (PBFT-2). */
+static bool contradicts(const struct pbft *self, const struct pbft_slot *slot, const struct pbft_value *value)
+{
+    return slot->number <= self->decided && slot->prepared.view != 0 && !pbft_value_equal(&slot->prepared.value, value);
+}
+
 static void hear(struct pbft_say *say, uint64_t view, const struct pbft_value *value)
 {
     if (view > say->view)
@@ -196,7 +205,7 @@ void pbft_fetch_offered(struct pbft *self, struct effects *out)
         if (pbft_slot_known(self, n) == NULL || !slot->offer_fresh)
             continue;
         slot->offer_fresh = false;
-        if (lacks(self, &slot->offer.value))
+        if (n > self->cut.released_to && lacks(self, &slot->offer.value))
             pbft_fetch(self, slot->offer.value.digest, 0, out);
     }
     self->fresh_from = 0;
@@ -230,7 +239,8 @@ void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *
     bool primary = voted && vote->view != 0 && pbft_primary_place(self, vote->view) == from;
     switch (event->message.type) {
     case PBFT_PRE_PREPARE:
-        if (primary && vote->view == self->view && self->active && time_sound(self, &value)) {
+        if (primary && vote->view == self->view && self->active && time_sound(self, &value) &&
+            !contradicts(self, slot, &value)) {
             if (slot->offer.view != self->view)
                 note_fresh(self, slot);
             pbft_offer(self, vote->number, &value, false, out);
@@ -280,6 +290,8 @@ void pbft_deliver(struct pbft *self, struct effects *out)
             pbft_client_executed(self, known);
         if (number % self->interval == 0)
             pbft_checkpoint_take(self, out);
+        else
+            pbft_rescue_executed(self, out);
     }
     effect_again(out);
 }

@@ -5,9 +5,10 @@
  *
  * Left out, and why. Times: the explorer lets at least an election timeout pass between two events of a member, so a
  * STATUS is always answered, and every timer that runs out is due; the agreed time follows from the wall clock, which
- * stands still there. How often views were changed: it lengthens patience, which is time. Scratch. Nonces, which nobody
- * draws without an amnesia. Where an empty place for a request is looked for first. Ordinals of arrival: the requests
- * are written in their order. Incarnations of sessions: digests tell them apart. */
+ * stands still there. How often views were changed: it lengthens patience, which is time. Wishes to cut the log, which
+ * the explorer never has. Scratch. Nonces, which nobody draws without an amnesia. Where an empty place for a request is
+ * looked for first. Ordinals of arrival: the requests are written in their order. Incarnations of sessions: digests
+ * tell them apart. */
 #include "protocol/consensus/pbft_internal.h"
 
 static void canon_digest(struct canon *out, const uint64_t digest[4])
@@ -119,6 +120,9 @@ static void canon_peer(struct canon *out, const struct pbft *self, const struct 
     canon_u64(out, peer->shown);
     canon_u8(out, peer->anew);
     canon_u64(out, peer->silent);
+    canon_u64(out, peer->stable);
+    canon_u64(out, peer->statuses);
+    canon_u64(out, peer->lags);
 }
 
 static void canon_view(struct canon *out, const struct pbft *self)
@@ -133,6 +137,9 @@ static void canon_view(struct canon *out, const struct pbft *self)
     canon_u64(out, self->vote_from);
     canon_u64(out, self->next);
     canon_u64(out, self->agreed);
+    canon_u64(out, self->decided);
+    canon_u64(out, self->patiences);
+    canon_u8(out, self->start_doubted);
     canon_u64(out, (self->awaited & PBFT_AWAITS_NUMBER) != 0 ? self->awaited : self->awaited != 0);
     canon_u8(out, self->deadline_ns != INT64_MAX);
     canon_u64(out, self->relays_skipped < PBFT_STAND_RESENDS ? self->relays_skipped : PBFT_STAND_RESENDS);
@@ -161,6 +168,9 @@ static void canon_checkpoints(struct canon *out, const struct pbft *self)
     canon_u8(out, self->checkpoint_pending);
     canon_u8(out, self->checkpoint_failed);
     canon_u64(out, self->pending_number);
+    canon_u64(out, self->cut.released_to);
+    canon_u8(out, self->rescue.wanted);
+    canon_u64(out, self->rescue.still);
     canon_u8(out, self->adopt_pending);
     canon_mark(out, &self->adopt_mark);
     canon_u8(out, self->executed == self->executed_at_status);
@@ -201,7 +211,7 @@ void pbft_canonical(const void *member, struct canon *out)
     canon_u64(out, self->index);
     canon_position(out, self->last_position, self->stored_position);
     canon_position(out, self->state_position, self->stored_position);
-    canon_u8(out, self->disk_full);
+    canon_u8(out, pbft_disk_full(self));
     canon_checkpoints(out, self);
     for (uint64_t n = self->stable.number + 1; n <= self->stable.number + self->window; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);

@@ -39,7 +39,7 @@ bool pbft_part_read(struct pbft *self, struct span part, uint64_t index)
 
 /* The first record that is still needed after the checkpoint: the state, or a request that it refers to. The checkpoint
  * may be on disk before the latest record of the state is, so that one does not count. */
-static uint64_t keep_from(const struct pbft *self)
+uint64_t pbft_keep_from(const struct pbft *self)
 {
     uint64_t keep = self->state_position <= self->stored_position ? self->state_position : self->state_stored;
     for (const struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
@@ -47,18 +47,26 @@ static uint64_t keep_from(const struct pbft *self)
     return keep > self->stored_position + 1 ? self->stored_position + 1 : keep;
 }
 
+void pbft_checkpoint_write(struct pbft *self, struct effects *out)
+{
+    self->checkpoint_pending = true;
+    self->checkpoint_failed = false;
+    self->checkpoint_began_ns = self->now_ns;
+    self->pending_number = self->executed;
+    effect_checkpoint(out, pbft_keep_from(self), part_write(self, out));
+}
+
 void pbft_checkpoint_take(struct pbft *self, struct effects *out)
 {
     pbft_known_forget_old(self);
     pbft_store_state(self, out);
-    self->checkpoint_pending = true;
-    self->checkpoint_failed = false;
-    self->pending_number = self->executed;
-    effect_checkpoint(out, keep_from(self), part_write(self, out));
+    pbft_checkpoint_write(self, out);
 }
 
 static void mark_add(struct pbft *self, const struct pbft_mark *mark)
 {
+    if (mark->number == self->stable.number)
+        self->stable = self->marks[0] = *mark; /* the low water mark may have had no digest yet */
     if (self->mark_count > 0 && self->marks[self->mark_count - 1].number >= mark->number)
         return;
     if (self->mark_count == PBFT_MARKS_MAX) { /* the oldest behind the stable one goes: votes are counted from that */
@@ -92,23 +100,45 @@ void pbft_stable_set(struct pbft *self, const struct pbft_mark *mark, struct eff
     pbft_store_state(self, out);
 }
 
+static bool has_claimed(const struct pbft_peer *peer, const struct pbft_mark *mark)
+{
+    for (uint32_t i = 0; i < PBFT_CHECKPOINT_CLAIMS; i++)
+        if (pbft_mark_equal(&peer->claims[i], mark))
+            return true;
+    return false;
+}
+
+uint64_t pbft_newest_claim(const struct pbft *self, uint32_t place)
+{
+    const struct pbft_mark *claims = self->peers[place].claims;
+    uint64_t newest = 0;
+    for (uint32_t i = 0; i < PBFT_CHECKPOINT_CLAIMS; i++)
+        newest = claims[i].number > newest ? claims[i].number : newest;
+    return newest;
+}
+
 static uint32_t claims_of(const struct pbft *self, const struct pbft_mark *mark)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < self->member_count; i++)
-        count += pbft_mark_equal(&self->peers[i].claims[mark->number / self->interval % PBFT_CHECKPOINT_CLAIMS], mark);
+        count += has_claimed(&self->peers[i], mark);
     return count;
 }
 
 static void claim(struct pbft *self, uint32_t place, const struct pbft_mark *mark, struct effects *out)
 {
-    struct pbft_mark *at = &self->peers[place].claims[mark->number / self->interval % PBFT_CHECKPOINT_CLAIMS];
-    if (mark->number < at->number || (mark->number == at->number && mark->number != 0))
+    bool regular = pbft_is_regular(self, mark->number);
+    uint64_t slot = regular ? mark->number / self->interval % PBFT_REGULAR_CLAIMS : PBFT_CHECKPOINT_CLAIMS - 1;
+    struct pbft_mark *at = &self->peers[place].claims[slot];
+    if (mark->number <= at->number)
         return;
+    if (!regular)
+        at[-1] = *at;
     *at = *mark;
     uint32_t needed = pbft_ablated(self, PBFT_ABLATION_CHECKPOINT_ALONE) ? 1 : self->quorum;
-    if (mark->number <= self->executed && claims_of(self, mark) >= needed)
+    if (mark->number <= self->executed && claims_of(self, mark) >= needed && (regular || pbft_cuts_alone(self)))
         pbft_stable_set(self, mark, out);
+    pbft_stable_by_numbers(self, out);
 }
 
 /* To one node, or to all others (0). */
@@ -117,8 +147,8 @@ void pbft_send_checkpoint(struct pbft *self, uint32_t to, struct effects *out)
     for (uint32_t i = 0; i < self->mark_count; i++) {
         const struct pbft_mark *mark = &self->marks[i];
         const struct pbft_checkpoint message = message_of(mark);
-        if (mark->number == 0)
-            continue;
+        if (mark->index == 0)
+            continue; /* the state before all commands, or a low water mark that is no checkpoint */
         if (to == 0)
             pbft_to_others(self, PBFT_CHECKPOINT, &message, out);
         else
@@ -133,7 +163,7 @@ void pbft_on_checkpoint(struct pbft *self, const struct event *event, struct eff
         message->number,
         message->index,
         {message->size, {message->digest0, message->digest1, message->digest2, message->digest3}}};
-    if (mark.number == 0 || mark.number % self->interval != 0)
+    if (mark.number == 0)
         return;
     claim(self, (uint32_t)spec_member_place(self->spec, event->message.from.node), &mark, out);
 }
@@ -149,21 +179,22 @@ void pbft_adopt_if_behind(struct pbft *self, struct effects *out)
     for (uint32_t i = 0; i < self->member_count; i++)
         for (uint32_t j = 0; j < PBFT_CHECKPOINT_CLAIMS; j++) {
             const struct pbft_mark *mark = &self->peers[i].claims[j];
-            if (mark->number > self->executed && (best == NULL || mark->number > best->number) &&
-                claims_of(self, mark) >= needed)
+            if (mark->number > self->executed && mark->number >= self->stable.number &&
+                (best == NULL || mark->number > best->number) && claims_of(self, mark) >= needed)
                 best = mark;
         }
     if (best == NULL)
         return;
     uint32_t count = 0;
     for (uint32_t i = 0; i < self->member_count; i++)
-        if (i != self->self_place &&
-            pbft_mark_equal(&self->peers[i].claims[best->number / self->interval % PBFT_CHECKPOINT_CLAIMS], best))
+        if (i != self->self_place && has_claimed(&self->peers[i], best))
             self->holders[count++] = self->peers[i].node;
     self->adopt_mark = *best;
     self->adopt_pending = true;
-    /* What must not be forgotten lies right before the checkpoint's place in the log (contract/effect.h). */
-    pbft_store_state(self, out);
+    /* What must not be forgotten lies right before the checkpoint's place in the log (contract/effect.h). An attempt
+     * that failed has left it there, and must not take more of a disk that may be full. */
+    if (out->next_position != self->state_position + 1)
+        pbft_store_state(self, out);
     effect_note(out, "adopts the state after", best->number);
     effect_adopt(out, self->holders, count, best->index, 0)->seal = best->seal;
 }
@@ -180,6 +211,8 @@ static void on_durable(struct pbft *self, const struct event_state *state, struc
 {
     const struct pbft_mark mark = {self->pending_number, state->index, state->seal};
     self->checkpoint_pending = false;
+    self->checkpoint_took_ns = self->now_ns - self->checkpoint_began_ns;
+    self->cut.kept_from = state->position;
     pbft_mark_hold(self, &mark, out);
 }
 
@@ -190,6 +223,7 @@ static void on_adopted(struct pbft *self, const struct event_state *state, struc
               "PBFT-3 a state that k+1 members vouch for is one");
     /* Records of requests before this position are gone; who needs one asks for it again. */
     pbft_known_forget_before(self, state->position);
+    self->cut.kept_from = state->position;
     pbft_mark_hold(self, &self->adopt_mark, out);
     if (self->barrier_out && self->clients[self->self_place].barrier_incarnation == self->incarnation &&
         self->clients[self->self_place].barrier >= self->barrier)
@@ -207,7 +241,7 @@ void pbft_on_state(struct pbft *self, const struct event *event, struct effects 
         return;
     case STATE_FAILED:
         /* The next one will do, or the same once more if nothing was executed since (pbft_status_due). */
-        self->checkpoint_failed = self->checkpoint_pending;
+        self->checkpoint_failed = self->checkpoint_pending && pbft_is_regular(self, self->pending_number);
         self->checkpoint_pending = self->adopt_pending = false;
         return;
     }

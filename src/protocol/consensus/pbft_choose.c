@@ -258,3 +258,53 @@ enum pbft_choice pbft_choose(const struct pbft_set *set, uint64_t number, struct
         return PBFT_DECIDED;
     return PBFT_UNDECIDED;
 }
+
+bool pbft_choose_all(const struct pbft_set *set, uint64_t start, uint64_t window)
+{
+    struct pbft_value value;
+    uint64_t end = pbft_choose_end(set, start, window);
+    for (uint64_t n = start + 1; n <= end; n++)
+        if (pbft_choose(set, n, &value) == PBFT_UNDECIDED)
+            return false;
+    return true;
+}
+
+static struct pbft_mark newest_mark(const struct pbft_change *change)
+{
+    return pbft_mark_read(change->marks + (size_t)(change->mark_count - 1) * PBFT_MARK_SIZE);
+}
+
+/* One of the k+1 is correct, so everything up to that number is committed. */
+static bool may_start_at(const struct pbft_set *set, uint64_t number)
+{
+    uint32_t not_beyond = 0, reached = 0;
+    for (uint32_t i = 0; i < set->count; i++) {
+        not_beyond += set->changes[i].stable <= number;
+        reached += newest_mark(&set->changes[i]).number >= number;
+    }
+    return not_beyond >= set->quorum && reached >= (set->unchecked ? 1 : set->k + 1);
+}
+
+bool pbft_choose_low_start(const struct pbft_set *set, uint64_t window, uint64_t *start)
+{
+    bool found = false;
+    for (uint32_t i = 0; i < set->count; i++) {
+        uint64_t number = set->changes[i].stable;
+        if ((found && number >= *start) || !may_start_at(set, number) || !pbft_choose_all(set, number, window))
+            continue;
+        *start = number;
+        found = true;
+    }
+    return found;
+}
+
+bool pbft_choose_is_firm(const struct pbft_set *set, uint64_t start)
+{
+    uint32_t stable = 0, holders = 0;
+    for (uint32_t i = 0; i < set->count; i++) {
+        struct pbft_mark newest = newest_mark(&set->changes[i]);
+        stable += set->changes[i].stable >= start;
+        holders += newest.number >= start && newest.index != 0;
+    }
+    return stable >= set->k + 1 || holders >= set->quorum;
+}

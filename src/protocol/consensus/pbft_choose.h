@@ -69,4 +69,14 @@ uint64_t pbft_choose_end(const struct pbft_set *set, uint64_t start, uint64_t wi
 enum pbft_choice { PBFT_UNDECIDED, PBFT_DECIDED }; /* a null request is decided as the value zero */
 enum pbft_choice pbft_choose(const struct pbft_set *set, uint64_t number, struct pbft_value *out);
 
+/* True when every number from behind `start` to the end is decided. */
+bool pbft_choose_all(const struct pbft_set *set, uint64_t start, uint64_t window);
+
+/* The start where members take checkpoints at different numbers (pbft_cut.c): the lowest low water mark that a quorum
+ * is not beyond, that k+1 have reached with a checkpoint, and behind which all is decided. False: there is none. */
+bool pbft_choose_low_start(const struct pbft_set *set, uint64_t window, uint64_t *start);
+/* True when the set shows that k+1 correct members have checkpoints from `start` on. Otherwise the view is still safe,
+ * but a liar may have moved its start beyond numbers that too few can tell the others of. */
+bool pbft_choose_is_firm(const struct pbft_set *set, uint64_t start);
+
 #endif

@@ -9,6 +9,7 @@
 #include "contract/command.h"
 #include "contract/event.h"
 #include "contract/level.h"
+#include "contract/safeguard.h"
 #include "protocol/consensus/pbft.h"
 #include "protocol/consensus/pbft_choose.h"
 
@@ -30,14 +31,21 @@ enum {
     PBFT_VIEW_RESENDS = 4,     /* STATUSes of one who waits for the same view, for one VIEW-CHANGE that is sent again */
     PBFT_STAND_RESENDS = 4, /* STATUSes in which nothing is new, for one HAVE, FETCH or answer that says it all again */
     PBFT_ACK_RESENDS = 16,  /* the same, for ACKs to one who is not the new primary */
-    PBFT_DOUBLINGS_MAX = 3, /* of patience: delays must fall below 16 election timeouts in the end */
+    PBFT_DOUBLINGS_SILENT = 3, /* of patience for a primary that is not heard; for one that is, it goes on doubling */
+    PBFT_ROUND_TRIPS = 4,      /* that patience allows for: a request may have to be fetched before the three phases */
+    PBFT_QUIET_AFTER = 16,     /* heartbeats in which nothing happened: from then on a member is quiet, */
+    PBFT_QUIET_HEARTBEATS = 8, /* and says STATUS only once in so many */
+    PBFT_OVERLOAD_TIMES = 8,   /* STATUSes are so many times as far apart as their timer is late, */
+    PBFT_OVERLOAD_HEARTBEATS_MAX = 40, /* up to this */
+    PBFT_MARK_RESENDS = 32, /* STATUSes of a member, for one repetition of checkpoints that may never be stable */
     PBFT_READ_RANGES_MAX = 64,
     PBFT_DIGEST_SIZE = 32,
     PBFT_LONG_PATIENCES = 4, /* of the shortest: so long a request waits that fewer than 2k+1 hold */
     PBFT_HAVE_MAX = 64,      /* digests in one HAVE */
     PBFT_HAS_MAX = 128,      /* the latest of each member that are remembered */
     PBFT_LOOKS_MAX = 256,    /* bundles of looks that wait at once */
-    PBFT_CHECKPOINT_CLAIMS = 4,
+    PBFT_REGULAR_CLAIMS = 4, /* CHECKPOINTs of a member that are remembered: of those at multiples of K, */
+    PBFT_CHECKPOINT_CLAIMS = PBFT_REGULAR_CLAIMS + 2, /* and with its last two extra ones, whose files it keeps */
 };
 
 #define PBFT_AWAITS_NUMBER (UINT64_C(1) << 63) /* in `awaited`: a number rather than a request */
@@ -131,7 +139,7 @@ struct pbft_peer {
     uint32_t node;
     struct pbft_heard_change change;
     struct pbft_heard_ack *acks; /* of this member's VIEW-CHANGE, by place of who acknowledges */
-    struct pbft_mark claims[PBFT_CHECKPOINT_CLAIMS]; /* its CHECKPOINTs, by number / K */
+    struct pbft_mark claims[PBFT_CHECKPOINT_CLAIMS]; /* its CHECKPOINTs: regular by number / K, then extra, ascending */
     struct pbft_has has[PBFT_HAS_MAX]; /* requests that it holds and that wait there: the latest, at ordinal % MAX */
     uint64_t has_next;
     struct pbft_answer answer;   /* to the own RECOVER */
@@ -144,6 +152,9 @@ struct pbft_peer {
     uint64_t shown;              /* up to this one it was */
     bool anew;                   /* from the beginning, once that may be */
     int64_t anew_ns, view_ns;    /* from when on; and when it may be sent once more what it needs to enter the view */
+    uint64_t stable;             /* of its latest STATUS */
+    uint32_t statuses;           /* that were answered, modulo PBFT_MARK_RESENDS */
+    uint32_t lags;               /* own STATUSes for which it has been behind this member without moving */
     uint32_t silent;             /* own STATUSes since it was heard, PBFT_SILENT_STATUSES at most */
 };
 
@@ -162,6 +173,24 @@ struct pbft_look {
     uint32_t count;
 };
 
+/* The node's wish that the log be cut (pbft_cut.c). */
+struct pbft_cut {
+    uint64_t before;      /* records before this position should go; 0: there is no wish */
+    bool begun;           /* the record of the state that the checkpoint keeps has been appended */
+    int64_t wait_ns;      /* until when the checkpoint waits for that record */
+    bool pinned;          /* the last wish could not be met: requests that are not executed lie before its position */
+    uint64_t kept_from;   /* the first record that the latest durable checkpoint keeps */
+    uint64_t released_to; /* the requests of numbers up to this one may have been dropped */
+};
+
+/* Extra checkpoints for a member that is stuck behind this one (pbft_cut.c). */
+struct pbft_rescue {
+    bool wanted;
+    uint32_t doublings; /* of the distance between two of them */
+    uint32_t still;     /* own STATUSes since something was executed here */
+    int64_t halved_ns;  /* when the distance was last halved */
+};
+
 struct pbft_shadow {
     uint64_t view, executed, stable, index;
 };
@@ -173,7 +202,7 @@ struct pbft {
     uint32_t self_node, first_place, self_place, member_count, k, quorum;
     uint64_t interval, window; /* K, L */
     uint64_t incarnation;
-    int64_t now_ns, wall_ns;
+    int64_t now_ns, wall_ns, late_ns;
     bool started;
     bool forgot;             /* promises that it may have made: pbft_recover.c */
     bool part_lost;          /* restored from a checkpoint that is none of this protocol's */
@@ -182,6 +211,7 @@ struct pbft {
     uint64_t recovery_reach; /* or the last number that it has to have executed; UINT64_MAX: not known */
     bool filled;             /* it has, and asks once more; up to `recovery_reach` it will say what prepared */
     bool tells_reach;        /* the group's level has RECOVERY_REACH */
+    bool level_cuts_alone;   /* it has extra checkpoints */
     uint64_t vote_from;      /* first view in which it may */
 
     uint64_t view;
@@ -193,6 +223,7 @@ struct pbft {
     struct pbft_saying *sayings; /* of all slots */
     uint64_t top;       /* no number above it has a slot */
     uint64_t agreed;    /* when this view began a quorum had executed everything up to here: it needs no votes of it */
+    uint64_t decided;   /* the NEW-VIEW decided all numbers up to here; UINT64_MAX after a restart, which forgets it */
     uint64_t unsettled; /* below it, numbers of the window wait for nothing in this view (pbft_agree.c) */
     uint64_t fresh_from; /* the lowest number with a fresh offer; 0: there is none */
     struct pbft_known *known;
@@ -212,7 +243,7 @@ struct pbft {
     int64_t time_ns; /* agreed, of the last execution */
     uint64_t last_position, stored_position, state_position;
     uint64_t state_stored; /* the last record of the state that was on disk when the next one was written */
-    bool disk_full;
+    uint64_t room_bytes;   /* that the log can still take for requests */
 
     /* checkpoints */
     struct pbft_mark stable;                /* h, with a proof */
@@ -221,6 +252,9 @@ struct pbft {
     bool checkpoint_pending, adopt_pending, checkpoint_failed;
     uint64_t hurry_to; /* the number of a checkpoint that the log waits for: barriers fill those up to it */
     uint64_t pending_number;
+    int64_t checkpoint_began_ns, checkpoint_took_ns;
+    struct pbft_cut cut;
+    struct pbft_rescue rescue;
     struct pbft_mark adopt_mark;
     uint32_t *holders;
     uint64_t executed_at_status, executed_before; /* when the last STATUS was due; the one before that */
@@ -237,8 +271,13 @@ struct pbft {
     uint64_t new_view_of;
     struct pbft_set set; /* scratch */
     uint32_t changes_tried; /* view changes since something was executed in time */
+    uint64_t patiences;     /* times that the timer has run out for what is awaited now */
+    bool start_doubted;     /* new primary: the VIEW-CHANGEs decide, but it waits a little for more of them */
     int64_t deadline_ns, status_at_ns;
-    bool alone;       /* it heard too few others to blame a primary for anything */
+    int64_t status_late_ns; /* by how much the last STATUS was late */
+    int64_t overload_ns;    /* by how much both of the last two were: a single pause is no overload */
+    int64_t busy_ns;        /* when there was last a reason to say STATUS at every heartbeat */
+    bool alone;             /* it heard too few others to blame a primary for anything */
     uint64_t awaited; /* what the timer runs for: a request by its arrival, or a number; 0: nothing */
     uint64_t executed_awaited; /* when it was started */
     uint64_t resumed;          /* the last number that was known when the member started: up to there it catches up */
@@ -281,6 +320,15 @@ static inline bool pbft_value_null(const struct pbft_value *value)
 {
     return (value->digest[0] | value->digest[1] | value->digest[2] | value->digest[3]) == 0;
 }
+static inline bool pbft_disk_full(const struct pbft *self)
+{
+    return self->room_bytes == 0;
+}
+/* All members take a checkpoint at such a number; those at other numbers are extra (pbft_cut.c). */
+static inline bool pbft_is_regular(const struct pbft *self, uint64_t number)
+{
+    return number % self->interval == 0;
+}
 static inline uint64_t pbft_after(const struct pbft *self, uint64_t position)
 {
     return position > self->stored_position && !pbft_ablated(self, PBFT_ABLATION_NOT_STORED) ? position : 0;
@@ -314,6 +362,8 @@ void pbft_known_unpark(struct pbft_known *known);
 void pbft_known_drop(struct pbft *self, struct pbft_known *known);
 bool pbft_known_done(const struct pbft *self, const struct pbft_known *known);
 void pbft_known_forget_old(struct pbft *self);
+/* The position of the oldest request that a number which is not executed names; UINT64_MAX: there is none. */
+uint64_t pbft_known_needed_from(struct pbft *self);
 /* Those whose records lie before this position. */
 void pbft_known_forget_before(struct pbft *self, uint64_t position);
 /* Opens and checks a request; whether its origin sent it is another question. */
@@ -359,6 +409,8 @@ void pbft_fetch(struct pbft *self, const uint64_t digest[4], uint32_t from, stru
 void pbft_reads(struct pbft *self, const struct event *event, struct effects *out);
 
 /* pbft_order.c */
+/* The highest value that so many members have reached. */
+uint64_t pbft_reached_by(const struct pbft *self, uint32_t members, uint64_t (*value)(const struct pbft *, uint32_t));
 /* The highest number that so many members, this one among them, have executed, by their own word. */
 uint64_t pbft_executed_by(const struct pbft *self, uint32_t members);
 /* So many numbers k + 1 others have executed beyond the last one here: a correct one among them. */
@@ -386,7 +438,13 @@ void pbft_send_commit(struct pbft *self, const struct pbft_slot *slot, uint32_t 
 void pbft_slot_accept_note(struct pbft_slot *slot, uint64_t view, const struct pbft_value *value);
 
 /* pbft_checkpoint.c */
+/* The first record that a checkpoint which is taken now keeps. */
+uint64_t pbft_keep_from(const struct pbft *self);
+/* A regular checkpoint; or any, without forgetting or storing anything first. */
 void pbft_checkpoint_take(struct pbft *self, struct effects *out);
+void pbft_checkpoint_write(struct pbft *self, struct effects *out);
+/* The number of the newest checkpoint that the member at this place has told of. */
+uint64_t pbft_newest_claim(const struct pbft *self, uint32_t place);
 void pbft_on_checkpoint(struct pbft *self, const struct event *event, struct effects *out);
 void pbft_on_state(struct pbft *self, const struct event *event, struct effects *out);
 void pbft_send_checkpoint(struct pbft *self, uint32_t to, struct effects *out);
@@ -396,6 +454,20 @@ void pbft_adopt_if_behind(struct pbft *self, struct effects *out);
 void pbft_stable_set(struct pbft *self, const struct pbft_mark *mark, struct effects *out);
 /* This member holds it: says so to all. */
 void pbft_mark_hold(struct pbft *self, const struct pbft_mark *mark, struct effects *out);
+
+/* pbft_cut.c */
+/* True when the group has extra checkpoints: by its level, or because k+1 members have told of some. */
+bool pbft_cuts_alone(const struct pbft *self);
+/* True when a request of this size is stored now. `named`: a sequence number waits for it. */
+bool pbft_has_room(const struct pbft *self, size_t size, bool named);
+void pbft_cut_asked(struct pbft *self, uint64_t before);
+void pbft_cut_turn(struct pbft *self, struct effects *out);
+/* Take an extra checkpoint if a member that is stuck needs one: with each STATUS, and after each execution. */
+void pbft_rescue_due(struct pbft *self, struct effects *out);
+void pbft_rescue_executed(struct pbft *self, struct effects *out);
+/* Move the low water mark: to what a quorum has checkpoints of; to what k+1 others have forgotten. */
+void pbft_stable_by_numbers(struct pbft *self, struct effects *out);
+void pbft_stable_of_others(struct pbft *self, struct effects *out);
 
 /* pbft_view.c */
 void pbft_view_change(struct pbft *self, uint64_t view, struct effects *out);
@@ -409,6 +481,8 @@ void pbft_follow_primary(struct pbft *self, uint32_t place, uint64_t view, struc
 /* Starts the timer of a view that is not active here, once it makes sense to. */
 void pbft_view_wanted(struct pbft *self, struct effects *out);
 void pbft_view_timeout(struct pbft *self, struct effects *out);
+/* The new primary begins its view if the VIEW-CHANGEs that it has are enough. */
+void pbft_try_new_view(struct pbft *self, struct effects *out);
 /* What a member that is not yet in this view, or not active in it, needs. */
 void pbft_send_view(struct pbft *self, uint32_t to, bool acks, struct effects *out);
 /* K, of the specification. */
@@ -420,6 +494,8 @@ int64_t pbft_patience_ns(const struct pbft *self);
 
 /* pbft_status.c */
 void pbft_status_arm(struct pbft *self, struct effects *out);
+/* Something is going on, so the next STATUS is due within a heartbeat. */
+void pbft_busy(struct pbft *self, struct effects *out);
 void pbft_status_due(struct pbft *self, struct effects *out);
 void pbft_on_status(struct pbft *self, const struct event *event, struct effects *out);
 void pbft_on_peer(struct pbft *self, const struct event *event, struct effects *out);

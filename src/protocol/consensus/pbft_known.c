@@ -126,12 +126,12 @@ static void refer(const struct pbft *self, const struct pbft_value *value)
         known->referenced = true;
 }
 
-/* Which of them does a number of the window name? */
-static void mark_referenced(const struct pbft *self)
+/* Which of them does a number of the window above `after` name? */
+static void mark_referenced(const struct pbft *self, uint64_t after)
 {
     for (struct pbft_known *known = pbft_known_first(self); known != NULL; known = pbft_known_next(self, known))
         known->referenced = false;
-    for (uint64_t n = self->stable.number + 1; n <= self->stable.number + self->window && n <= self->top; n++) {
+    for (uint64_t n = after + 1; n <= self->stable.number + self->window && n <= self->top; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
         if (slot == NULL)
             continue;
@@ -149,7 +149,7 @@ static void mark_referenced(const struct pbft *self)
 /* The oldest of a room that nothing refers to goes. */
 static void make_room(struct pbft *self, uint32_t room)
 {
-    mark_referenced(self);
+    mark_referenced(self, self->stable.number);
     for (struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
         if (pbft_known_room(self, at) == room && !at->referenced) {
             pbft_known_drop(self, at);
@@ -177,7 +177,7 @@ static struct pbft_known *place_for(struct pbft *self, uint32_t origin)
 void pbft_known_forget_old(struct pbft *self)
 {
     struct pbft_known *next;
-    mark_referenced(self);
+    mark_referenced(self, self->stable.number);
     for (struct pbft_known *known = pbft_known_first(self); known != NULL; known = next) {
         next = pbft_known_next(self, known);
         if (known->referenced)
@@ -185,6 +185,15 @@ void pbft_known_forget_old(struct pbft *self)
         if (pbft_known_done(self, known) || known->parked || ++known->checkpoints > 2)
             pbft_known_drop(self, known);
     }
+}
+
+uint64_t pbft_known_needed_from(struct pbft *self)
+{
+    uint64_t position = UINT64_MAX;
+    mark_referenced(self, self->executed > self->stable.number ? self->executed : self->stable.number);
+    for (const struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
+        position = at->referenced && at->position < position ? at->position : position;
+    return position;
 }
 
 void pbft_known_forget_before(struct pbft *self, uint64_t position)

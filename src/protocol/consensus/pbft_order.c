@@ -32,7 +32,7 @@ static struct pbft_known *next_request(struct pbft *self)
 
 void pbft_propose(struct pbft *self, const struct event *event, struct effects *out)
 {
-    if (!pbft_leads(self) || self->disk_full)
+    if (!pbft_leads(self) || pbft_disk_full(self))
         return;
     for (uint32_t i = 0; i < PBFT_PROPOSALS_MAX; i++) {
         bool room = self->next <= self->stable.number + self->window;
@@ -57,17 +57,22 @@ static uint64_t executed_at(const struct pbft *self, uint32_t place)
     return place == self->self_place ? self->executed : self->peers[place].executed;
 }
 
-uint64_t pbft_executed_by(const struct pbft *self, uint32_t members)
+uint64_t pbft_reached_by(const struct pbft *self, uint32_t members, uint64_t (*value)(const struct pbft *, uint32_t))
 {
     uint64_t most = 0;
     for (uint32_t i = 0; i < self->member_count; i++) {
         uint32_t reached = 0;
         for (uint32_t j = 0; j < self->member_count; j++)
-            reached += executed_at(self, j) >= executed_at(self, i);
-        if (reached >= members && executed_at(self, i) > most)
-            most = executed_at(self, i);
+            reached += value(self, j) >= value(self, i);
+        if (reached >= members && value(self, i) > most)
+            most = value(self, i);
     }
     return most;
+}
+
+uint64_t pbft_executed_by(const struct pbft *self, uint32_t members)
+{
+    return pbft_reached_by(self, members, executed_at);
 }
 
 uint64_t pbft_behind(const struct pbft *self)
@@ -79,6 +84,7 @@ uint64_t pbft_behind(const struct pbft *self)
 void pbft_wait(struct pbft *self, int64_t duration_ns, struct effects *out)
 {
     self->executed_awaited = self->executed;
+    self->patiences = 0;
     self->deadline_ns = self->now_ns + duration_ns;
     effect_arm(out, PBFT_SLOT, PBFT_TIMER_VIEW, 0, self->deadline_ns);
 }
@@ -87,7 +93,8 @@ void pbft_wait(struct pbft *self, int64_t duration_ns, struct effects *out)
  * nobody can show, and then all wait for it. */
 static uint64_t offered(const struct pbft *self)
 {
-    for (uint64_t n = self->executed + 1; n <= self->top; n++) {
+    uint64_t done = self->executed > self->stable.number ? self->executed : self->stable.number;
+    for (uint64_t n = done + 1; n <= self->top; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
         if (slot != NULL && slot->offer.view == self->view)
             return n;

@@ -36,6 +36,6 @@ void pbft_print(const void *member, struct text *out)
         text_add(out, " checkpoint=pending");
     if (self->adopt_pending)
         text_add(out, " adopts=yes");
-    if (self->disk_full)
+    if (pbft_disk_full(self))
         text_add(out, " disk=full");
 }

@@ -21,7 +21,7 @@
 static bool has(const struct pbft_peer *peer, const uint64_t digest[4])
 {
     for (uint32_t i = 0; i < PBFT_HAS_MAX && i < peer->has_next; i++)
-        if (memcmp(peer->has[i].words, digest, sizeof peer->has[i].words) == 0)
+        if (peer->has[i].words[0] == digest[0] && memcmp(peer->has[i].words, digest, sizeof peer->has[i].words) == 0)
             return true;
     return false;
 }
@@ -153,6 +153,8 @@ void pbft_relay_due(struct pbft *self, struct effects *out)
     bool news = wait_on_all(self);
     tell_oldest(self, &telling);
     bool passed = tell_next(self, &telling, &last);
+    if (telling.count > 0)
+        self->busy_ns = self->now_ns;
     if (telling.count > 0 && !news)
         return;
     self->told_arrival = passed ? last : 0;

@@ -10,6 +10,12 @@
  * (pbft_look.c). */
 #include "protocol/consensus/pbft_internal.h"
 
+/* Keeps a request that no number is known to wait for, if there is room. */
+static bool take(struct pbft *self, uint32_t origin, struct span bytes, bool vouched, struct effects *out)
+{
+    return pbft_has_room(self, bytes.size, false) && pbft_known_add(self, origin, bytes, 0, vouched, out) != NULL;
+}
+
 /* ---- own clients ---- */
 
 static void again(bool read, uint64_t first_number, uint32_t count, struct effects *out)
@@ -22,7 +28,7 @@ static void on_foreign_update(struct pbft *self, const struct event_request *req
 {
     if (spec_member_place(self->spec, request->origin) >= 0)
         pbft_reject(out, "rejected: a client's request in the name of a member", request->origin);
-    else if (!self->disk_full && pbft_known_add(self, request->origin, request->bytes, 0, false, out) != NULL)
+    else if (take(self, request->origin, request->bytes, false, out))
         pbft_window_advance(self, out);
 }
 
@@ -36,7 +42,7 @@ static void on_update(struct pbft *self, const struct event *event, struct effec
         return;
     }
     /* REPLY_AGAIN only for what was not taken: the request leaves this member for all, or not at all. */
-    if (self->disk_full || pbft_known_add(self, self->self_node, request->bytes, 0, false, out) == NULL) {
+    if (!take(self, self->self_node, request->bytes, false, out)) {
         again(false, request->first_number, request->count, out);
         return;
     }
@@ -82,7 +88,7 @@ static void send_barrier(struct pbft *self, struct effects *out)
                                                                                              step */
     const struct pbft_bundle message = {.bundle = bytes};
     self->barrier_at_ns = self->now_ns + self->spec->tuning.election_timeout_ns;
-    if (self->disk_full || pbft_known_add(self, self->self_node, bytes, 0, false, out) == NULL)
+    if (!take(self, self->self_node, bytes, false, out))
         return;
     pbft_to_others(self, PBFT_REQUEST, &message, out);
 }
@@ -126,8 +132,7 @@ void pbft_on_request(struct pbft *self, const struct event *event, struct effect
 {
     const struct pbft_bundle *message = event->message.body;
     bool unproven = pbft_ablated(self, PBFT_ABLATION_REQUEST_UNPROVEN);
-    if (!self->disk_full &&
-        pbft_known_add(self, event->message.from.node, message->bundle, 0, unproven, out) != NULL)
+    if (take(self, event->message.from.node, message->bundle, unproven, out))
         pbft_window_advance(self, out);
 }
 
@@ -184,11 +189,11 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
     struct span rest = message->records;
     struct record_view record;
     struct pbft_record_request request;
-    if (!record_next(&rest, &record) || record.type != PBFT_RECORD_REQUEST || self->disk_full ||
+    if (!record_next(&rest, &record) || record.type != PBFT_RECORD_REQUEST ||
         !message_decode(&pbft_records.types[PBFT_RECORD_REQUEST], record.body, &request))
         return;
     struct bundle bundle;
-    if (!pbft_request_open(self, request.bundle, &bundle))
+    if (!pbft_request_open(self, request.bundle, &bundle) || !pbft_has_room(self, request.bundle.size, true))
         return;
     if (bundle.node == event->message.from.node) {
         /* As good as a REQUEST: its origin says so itself. It is taken even if all of it was executed before, in

@@ -81,6 +81,7 @@ void pbft_restore(struct pbft *self, const struct event *event)
     const struct event_restore *restore = &event->restore;
     switch (restore->kind) {
     case RESTORE_PART:
+        self->cut.kept_from = restore->position;
         self->forgot = restore->origin != PART_GIVEN; /* it holds no promises: a record of the state must follow */
         if (!pbft_part_read(self, restore->part, restore->index))
             self->part_lost = true;
@@ -107,7 +108,9 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
 {
     const struct event_start *start = &event->start;
     self->started = true;
+    self->busy_ns = self->now_ns;
     self->incarnation = start->incarnation;
+    self->decided = self->view > 1 ? UINT64_MAX : 0;
     self->last_position = self->stored_position = start->position;
     bool forgot = self->forgot || self->part_lost || start->kind == START_AMNESIAC;
     self->forgot = false;

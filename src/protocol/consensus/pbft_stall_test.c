@@ -145,10 +145,12 @@ static void what_a_later_view_committed_prepares_no_more_in_this_one(void **stat
     }
 }
 
+/* So it is at the levels that have no extra checkpoints. */
 static void an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for(void **state)
 {
     (void)state;
     begin_short(0);
+    driver->level = LEVEL_BOUNDS - 1;
     driver_request(driver, 2, 1, OP_ADD, span_string("a"));
     assert_true(driver_settle(driver));
     assert_int_equal(pbft_stable(pbft_of(3)), 0);
@@ -160,6 +162,51 @@ static void an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for(void **
     assert_all_have(1);
 }
 
+static bool lose_new_views(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->type == PBFT_NEW_VIEW || message->type == PBFT_PRE_PREPARE;
+}
+
+/* How long member 3 stays in that view, in heartbeats. */
+static uint32_t stay_in(uint64_t view)
+{
+    uint32_t heartbeats = 0;
+    for (uint32_t i = 0; i < 10000 && pbft_view(pbft_of(3)) <= view; i++) {
+        driver_advance(driver, pbft_of(3)->spec->tuning.heartbeat_ns);
+        heartbeats += pbft_view(pbft_of(3)) == view;
+    }
+    return heartbeats;
+}
+
+static void patience_goes_on_doubling_for_primaries_that_are_heard(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_new_views;
+    driver_request(driver, 2, 1, OP_ADD, span_string("a"));
+    uint32_t fourth = stay_in(4), sixth = stay_in(6);
+    assert_in_range(sixth, 4 * fourth - 8, 4 * fourth + 8);
+    assert_int_equal(pbft_view(pbft_of(3)), 7);
+    (void)stay_in(7);
+    driver_crash(driver, 4); /* the primary of view 8 */
+    assert_in_range(stay_in(8), 1, fourth + 8);
+}
+
+static void an_idle_group_says_little_and_fails_over_as_fast(void **state)
+{
+    (void)state;
+    begin();
+    driver_advance(driver, 2 * NS_PER_S);
+    uint32_t before = driver_member(driver, 2)->sends;
+    driver_advance(driver, 4 * NS_PER_S);
+    assert_in_range(driver_member(driver, 2)->sends - before, 9 * 3, 11 * 3);
+    driver_crash(driver, 1);
+    driver_request(driver, 2, 1, OP_ADD, span_string("a"));
+    driver_advance(driver, 700 * NS_PER_MS);
+    assert_int_equal(count_of(3), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +215,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_primary_does_not_order_what_it_alone_holds, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_a_later_view_committed_prepares_no_more_in_this_one, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(patience_goes_on_doubling_for_primaries_that_are_heard, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_idle_group_says_little_and_fails_over_as_fast, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

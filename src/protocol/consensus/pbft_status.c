@@ -7,6 +7,11 @@
  * member has executed; it says how far it is whenever it got through half of these, so the next ones follow at the
  * speed of the network. Requests that it lacks it asks for in the same way, each of one who has it.
  *
+ * A group in which nothing happens says STATUS seldom, so that a node with hundreds of groups has time left for the
+ * ones that work. A request, any other message, or a STATUS that differs from the own one ends that. All repetitions
+ * follow from STATUSes, so these also come more seldom while their timer is late: a node that cannot keep up would
+ * otherwise spend all its time on repeating what waits in its queues.
+ *
  * Nobody's word for its own progress is proven, so there is a bound that no claim moves: a member is shown a number
  * once in an election timeout at most, beside PBFT_RESENDS_MAX numbers a heartbeat, given a request as often, and sent
  * PBFT_VIEW_BYTES of what it needs to enter a view. */
@@ -20,7 +25,8 @@ static const struct pbft_value *needed(const struct pbft *self, const struct pbf
     const struct pbft_value *value = NULL;
     if (slot->committed && slot->number > self->executed)
         value = &slot->committed_value;
-    else if (slot->offer.view == self->view && slot->accepted.view != self->view)
+    else if (slot->offer.view == self->view && slot->accepted.view != self->view &&
+             slot->number > self->cut.released_to)
         value = &slot->offer.value;
     return value == NULL || pbft_value_null(value) || pbft_known_find(self, value->digest) != NULL ? NULL : value;
 }
@@ -36,7 +42,9 @@ static void fetch_missing(struct pbft *self, struct effects *out)
         self->fetched = self->executed;
     uint32_t asked = 0;
     uint64_t last = self->stable.number + self->window;
-    for (uint64_t n = self->stable.number + 1; n <= last && n <= self->top && asked < PBFT_RESENDS_MAX; n++) {
+    uint64_t first = self->unsettled <= self->executed ? self->unsettled : self->executed + 1;
+    first = first > self->stable.number ? first : self->stable.number + 1;
+    for (uint64_t n = first; n <= last && n <= self->top && asked < PBFT_RESENDS_MAX; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
         bool on_its_way = n > self->executed && n <= self->fetched;
         const struct pbft_value *value = slot == NULL || on_its_way ? NULL : needed(self, slot);
@@ -104,14 +112,43 @@ void pbft_catch_up(struct pbft *self, struct effects *out)
         tell_all(self, out);
 }
 
+/* The time between two STATUSes of a member that is not quiet. */
+static int64_t period_ns(const struct pbft *self)
+{
+    int64_t heartbeat_ns = self->spec->tuning.heartbeat_ns, stretched_ns = PBFT_OVERLOAD_TIMES * self->overload_ns;
+    return stretched_ns > heartbeat_ns ? stretched_ns : heartbeat_ns;
+}
+
+static void note_lateness(struct pbft *self)
+{
+    int64_t most_ns = PBFT_OVERLOAD_HEARTBEATS_MAX / PBFT_OVERLOAD_TIMES * self->spec->tuning.heartbeat_ns;
+    int64_t late_ns = self->status_at_ns != 0 && self->now_ns > self->status_at_ns ? self->now_ns - self->status_at_ns
+                                                                                   : 0;
+    late_ns = late_ns < most_ns ? late_ns : most_ns;
+    self->overload_ns = late_ns < self->status_late_ns ? late_ns : self->status_late_ns;
+    self->status_late_ns = late_ns;
+}
+
 void pbft_status_arm(struct pbft *self, struct effects *out)
 {
-    self->status_at_ns = self->now_ns + self->spec->tuning.heartbeat_ns;
+    int64_t heartbeat_ns = self->spec->tuning.heartbeat_ns;
+    if (!self->active || self->forgot || self->awaited != 0 || self->cut.before != 0 || self->checkpoint_failed)
+        self->busy_ns = self->now_ns;
+    bool quiet = self->now_ns - self->busy_ns >= PBFT_QUIET_AFTER * heartbeat_ns;
+    self->status_at_ns = self->now_ns + period_ns(self) + (quiet ? PBFT_QUIET_HEARTBEATS - 1 : 0) * heartbeat_ns;
     effect_arm(out, PBFT_SLOT, PBFT_TIMER_STATUS, 0, self->status_at_ns);
+}
+
+void pbft_busy(struct pbft *self, struct effects *out)
+{
+    self->busy_ns = self->now_ns;
+    if (self->status_at_ns > self->now_ns + period_ns(self))
+        pbft_status_arm(self, out);
 }
 
 void pbft_status_due(struct pbft *self, struct effects *out)
 {
+    note_lateness(self);
     for (uint32_t i = 0; i < self->member_count; i++)
         self->peers[i].silent += self->peers[i].silent < PBFT_SILENT_STATUSES;
     tell_all(self, out);
@@ -122,7 +159,10 @@ void pbft_status_due(struct pbft *self, struct effects *out)
     self->top_before = self->top_at_status;
     self->top_at_status = self->top;
     if (self->checkpoint_failed && self->pending_number == self->executed && !self->adopt_pending)
-        pbft_checkpoint_take(self, out);
+        pbft_checkpoint_write(self, out);
+    pbft_rescue_due(self, out);
+    if (self->start_doubted)
+        pbft_try_new_view(self, out);
     pbft_adopt_if_behind(self, out);
     pbft_status_arm(self, out);
 }
@@ -220,6 +260,16 @@ static void send_view(struct pbft *self, struct pbft_peer *peer, const struct pb
     peer->waits++;
 }
 
+/* An extra checkpoint may stay above everybody's low water mark for long, so that alone is seldom a reason. */
+static void send_checkpoints(struct pbft *self, struct pbft_peer *peer, const struct pbft_status *status,
+                             struct effects *out)
+{
+    uint64_t newest = self->marks[self->mark_count - 1].number, regular = newest - newest % self->interval;
+    peer->statuses = status->stable < newest ? (peer->statuses + 1) % PBFT_MARK_RESENDS : 0;
+    if (status->executed < newest || status->stable < regular || peer->statuses == PBFT_MARK_RESENDS - 1)
+        pbft_send_checkpoint(self, peer->node, out);
+}
+
 void pbft_on_status(struct pbft *self, const struct event *event, struct effects *out)
 {
     const struct pbft_status *status = event->message.body;
@@ -231,6 +281,10 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
     if (peer->view == status->view)
         pbft_join(self, out);
     peer->view = status->view;
+    peer->stable = status->stable;
+    if (status->executed != self->executed || (status->view == self->view && status->active == 0) ||
+        status->view < self->view)
+        pbft_busy(self, out);
     pbft_view_wanted(self, out);
     bool together = self->active && status->active != 0 && status->view == self->view;
     /* It was restarted; or it lacks what was executed here a heartbeat ago, and is shown nothing. */
@@ -243,9 +297,8 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
         return;
     peer->answered_ns = self->now_ns;
     send_view(self, peer, status, out);
-    uint64_t newest = self->marks[self->mark_count - 1].number;
-    if (status->stable < newest || status->executed < newest)
-        pbft_send_checkpoint(self, to, out);
+    send_checkpoints(self, peer, status, out);
+    peer->lags = status->executed == peer->executed ? peer->lags : 0;
     /* Who stands still lacks something at its next number, and most likely nothing at those after it. */
     peer->stands = status->executed == peer->executed ? (peer->stands + 1) % PBFT_STAND_RESENDS : 0;
     peer->executed = status->executed;

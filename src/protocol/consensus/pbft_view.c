@@ -15,8 +15,8 @@ size_t pbft_change_max(const struct group_spec *spec)
 
 int64_t pbft_patience_ns(const struct pbft *self)
 {
-    uint32_t doublings = self->changes_tried < PBFT_DOUBLINGS_MAX ? self->changes_tried : PBFT_DOUBLINGS_MAX;
-    return (2 * self->spec->tuning.election_timeout_ns) << doublings;
+    uint32_t doublings = self->changes_tried < PBFT_DOUBLINGS_SILENT ? self->changes_tried : PBFT_DOUBLINGS_SILENT;
+    return ((2 * self->spec->tuning.election_timeout_ns) << doublings) + PBFT_ROUND_TRIPS * self->late_ns;
 }
 
 static size_t entry_add(uint8_t *out, size_t at, uint64_t number, const struct pbft_say *say)
@@ -33,14 +33,14 @@ uint32_t pbft_change_write(struct pbft *self, uint8_t *out)
     size_t at = PBFT_CHANGE_HEAD_SIZE;
     for (uint32_t i = 0; i < self->mark_count; i++, at += PBFT_MARK_SIZE)
         pbft_mark_write(out + at, &self->marks[i]);
-    for (uint64_t n = self->stable.number + 1; n <= self->stable.number + self->window; n++) {
+    for (uint64_t n = self->stable.number + 1; n <= self->top; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
         if (slot == NULL || slot->prepared.view == 0)
             continue;
         at = entry_add(out, at, n, &slot->prepared);
         prepared++;
     }
-    for (uint64_t n = self->stable.number + 1; n <= self->stable.number + self->window; n++) {
+    for (uint64_t n = self->stable.number + 1; n <= self->top; n++) {
         const struct pbft_slot *slot = pbft_slot_known(self, n);
         for (uint32_t i = 0; slot != NULL && i < slot->accept_count; i++, accepted++)
             at = entry_add(out, at, n, &slot->accepts[i]);
@@ -78,10 +78,18 @@ static void change_keep(struct pbft *self, uint32_t place, uint64_t view, struct
     pbft_digest(body, change->digest);
 }
 
+/* All get a set when it is made. What goes to one member is a repetition, which the node paces. */
+static void send_set(struct pbft *self, uint32_t to, uint16_t type, const void *message, struct effects *out)
+{
+    struct effect_send *send = pbft_send(self, to, type, message, out);
+    send->after = pbft_after(self, self->state_position);
+    send->repeated = to != 0;
+}
+
 static void send_change(struct pbft *self, uint32_t to, struct effects *out)
 {
     const struct pbft_view_change message = {.view = self->view, .body = span_of(self->change_body, self->change_size)};
-    pbft_send(self, to, PBFT_VIEW_CHANGE, &message, out)->after = pbft_after(self, self->state_position);
+    send_set(self, to, PBFT_VIEW_CHANGE, &message, out);
 }
 
 static void send_ack(struct pbft *self, uint32_t place, uint32_t to, struct effects *out)
@@ -98,20 +106,21 @@ static void send_ack(struct pbft *self, uint32_t place, uint32_t to, struct effe
 
 /* ---- entering a view ---- */
 
-/* What the set proves of checkpoints: its members hold them. */
+/* What is known of checkpoints: the members of the set hold the start, if it was chosen by its digest. */
 static void learn_marks(struct pbft *self, const struct pbft_mark *start, struct effects *out)
 {
-    if (start->number > 0 && start->number <= self->executed)
+    if (pbft_cuts_alone(self))
+        pbft_stable_of_others(self, out);
+    else if (start->number > 0 && start->number <= self->executed)
         pbft_stable_set(self, start, out);
 }
 
-static void enter(struct pbft *self, uint64_t view, struct effects *out)
+static void enter(struct pbft *self, uint64_t view, struct pbft_mark start, struct effects *out)
 {
-    struct pbft_mark start;
-    invariant(pbft_choose_start(&self->set, &start), "a new view begins with a checkpoint that was chosen before");
     uint64_t end = pbft_choose_end(&self->set, start.number, self->window);
     self->view = view;
     self->active = true;
+    self->decided = end;
     self->arrivals_before = self->arrivals;
     self->unsettled = 0;
     self->awaited = 0;
@@ -136,17 +145,16 @@ static void enter(struct pbft *self, uint64_t view, struct effects *out)
     pbft_tell_view(self, out);
 }
 
-static bool set_decides(struct pbft *self)
+/* Members that go by different rules while the level is raised may find different starts. That is safe, because what
+ * the set decides for a number does not depend on the start. */
+static bool set_decides(struct pbft *self, struct pbft_mark *start)
 {
-    struct pbft_mark start;
-    struct pbft_value value;
-    if (self->set.count < self->quorum || !pbft_choose_start(&self->set, &start))
+    *start = (struct pbft_mark){0};
+    if (self->set.count < self->quorum)
         return false;
-    uint64_t end = pbft_choose_end(&self->set, start.number, self->window);
-    for (uint64_t n = start.number + 1; n <= end; n++)
-        if (pbft_choose(&self->set, n, &value) == PBFT_UNDECIDED)
-            return false;
-    return true;
+    if (pbft_cuts_alone(self))
+        return pbft_choose_low_start(&self->set, self->window, &start->number);
+    return pbft_choose_start(&self->set, start) && pbft_choose_all(&self->set, start->number, self->window);
 }
 
 static void set_begin(struct pbft *self)
@@ -177,8 +185,18 @@ static bool admitted(const struct pbft *self, uint32_t place)
             acks_for(self, place, self->view, change->digest) + 2 >= self->quorum);
 }
 
-static void try_new_view(struct pbft *self, struct effects *out)
+/* With the VIEW-CHANGEs of all correct members, no liar has a say in the start. They get a quarter of the view's time.
+ */
+static bool waits_for_more(const struct pbft *self, uint64_t start)
 {
+    return pbft_cuts_alone(self) && self->set.count < self->member_count && !pbft_choose_is_firm(&self->set, start) &&
+           self->patiences == 0 && self->deadline_ns != INT64_MAX &&
+           self->deadline_ns - self->now_ns > pbft_patience_ns(self) / 4 * 3;
+}
+
+void pbft_try_new_view(struct pbft *self, struct effects *out)
+{
+    self->start_doubted = false;
     if (self->active || self->forgot || self->view < self->vote_from ||
         pbft_primary_place(self, self->view) != self->self_place)
         return;
@@ -195,11 +213,15 @@ static void try_new_view(struct pbft *self, struct effects *out)
         memcpy(self->new_view + size + 8, change->body, change->size);
         size += 8 + change->size;
     }
-    if (!set_decides(self))
+    struct pbft_mark start;
+    if (!set_decides(self, &start))
+        return;
+    self->start_doubted = waits_for_more(self, start.number);
+    if (self->start_doubted)
         return;
     self->new_view_size = size;
     self->new_view_of = self->view;
-    enter(self, self->view, out);
+    enter(self, self->view, start, out);
     pbft_send_view(self, 0, false, out);
 }
 
@@ -211,7 +233,7 @@ void pbft_send_view(struct pbft *self, uint32_t to, bool acks, struct effects *o
     if (leads) {
         const struct pbft_new_view message = {.view = self->view,
                                               .changes = span_of(self->new_view, self->new_view_size)};
-        pbft_send(self, to, PBFT_NEW_VIEW, &message, out)->after = pbft_after(self, self->state_position);
+        send_set(self, to, PBFT_NEW_VIEW, &message, out);
     }
     for (uint32_t i = 0; acks && i < self->member_count; i++)
         if (i != self->self_place && self->peers[i].change.view == self->view)
@@ -248,7 +270,7 @@ static bool set_from(struct pbft *self, uint32_t sender, uint64_t view, struct s
         self->set.count++;
         bytes = span_of(bytes.data + 8 + size, bytes.size - 8 - size);
     }
-    return set_decides(self);
+    return true;
 }
 
 void pbft_on_new_view(struct pbft *self, const struct event *event, struct effects *out)
@@ -261,11 +283,12 @@ void pbft_on_new_view(struct pbft *self, const struct event *event, struct effec
         pbft_reject(out, "rejected: NEW-VIEW of one who is not the primary", event->message.from.node);
         return;
     }
-    if (!set_from(self, from, message->view, message->changes)) {
+    struct pbft_mark start;
+    if (!set_from(self, from, message->view, message->changes) || !set_decides(self, &start)) {
         pbft_reject(out, "rejected: NEW-VIEW that its VIEW-CHANGEs do not decide", event->message.from.node);
         return;
     }
-    enter(self, message->view, out);
+    enter(self, message->view, start, out);
 }
 
 /* ---- leaving one ---- */
@@ -290,27 +313,43 @@ void pbft_view_change(struct pbft *self, uint64_t view, struct effects *out)
 }
 
 /* It executes what others have executed, or it itself before it was restarted: no primary could make that any
- * faster. */
+ * faster. Or a quorum is ahead of it, so k+1 correct members can give it what it lacks. */
 static bool catches_up(const struct pbft *self)
 {
-    return self->active && self->executed > self->executed_awaited &&
-           (self->executed < self->resumed || pbft_behind(self) > 0);
+    bool moves = self->executed > self->executed_awaited && (self->executed < self->resumed || pbft_behind(self) > 0);
+    return self->active && (moves || pbft_executed_by(self, self->quorum) > self->executed);
+}
+
+/* Patience goes on doubling while the primary is heard: it may only be slow, and then no shorter time would ever do.
+ * The timer still runs out in between, so that a primary that dies meanwhile does not get all that time. */
+static bool deserves_more(const struct pbft *self)
+{
+    uint32_t primary = pbft_primary_place(self, self->view);
+    uint32_t doublings = self->changes_tried > PBFT_DOUBLINGS_SILENT ? self->changes_tried - PBFT_DOUBLINGS_SILENT : 0;
+    bool heard = primary == self->self_place || self->peers[primary].silent < PBFT_SILENT_STATUSES;
+    return heard && (doublings >= 64 || self->patiences + 1 < UINT64_C(1) << doublings);
 }
 
 /* Who is cut off blames no primary: alone it could not change the view, and would be out of this one when the others
- * are back, and more patient in the next than there is reason to be. Then the primary gets all the time anew. */
+ * are back, and more patient in the next than there is reason to be. Then the primary gets all the time anew.
+ * The same holds for a member whose disk is full, which needs what room is left for cutting its log. */
 void pbft_view_timeout(struct pbft *self, struct effects *out)
 {
     if (self->now_ns < self->deadline_ns)
         return;
     bool was_alone = self->alone;
-    self->alone = !pbft_hears_quorum(self);
-    if (self->alone)
+    uint64_t patiences = self->patiences + 1;
+    self->alone = !pbft_hears_quorum(self) || pbft_disk_full(self);
+    if (self->alone) {
         pbft_wait(self, self->spec->tuning.heartbeat_ns, out);
-    else if (was_alone || catches_up(self))
+    } else if (was_alone || catches_up(self)) {
         pbft_wait(self, pbft_patience_ns(self), out);
-    else
+    } else if (deserves_more(self)) {
+        pbft_wait(self, pbft_patience_ns(self), out);
+        self->patiences = patiences;
+    } else {
         pbft_view_change(self, self->view + 1, out);
+    }
 }
 
 void pbft_follow_primary(struct pbft *self, uint32_t place, uint64_t view, struct effects *out)
@@ -375,7 +414,7 @@ void pbft_on_view_change(struct pbft *self, const struct event *event, struct ef
     pbft_follow_primary(self, from, message->view, out);
     pbft_join(self, out);
     pbft_view_wanted(self, out);
-    try_new_view(self, out);
+    pbft_try_new_view(self, out);
 }
 
 void pbft_on_ack(struct pbft *self, const struct event *event, struct effects *out)
@@ -390,5 +429,5 @@ void pbft_on_ack(struct pbft *self, const struct event *event, struct effects *o
         return;
     *ack = (struct pbft_heard_ack){
         message->view, {message->digest0, message->digest1, message->digest2, message->digest3}};
-    try_new_view(self, out);
+    pbft_try_new_view(self, out);
 }
