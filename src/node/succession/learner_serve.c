@@ -2,7 +2,17 @@
  * that has taken its place. */
 #include "node/succession/succession.h"
 
-enum { BATCH_BYTES_MAX = 256 << 10 };
+enum { BATCH_BYTES_MAX = 256 << 10, FAR_BATCH_BYTES_MAX = 2 << 20 };
+
+/* A learner gets one batch in a round trip, so a far one needs larger batches to catch up with the group's writes. A
+ * batch may come to twice this size, and must still fit into a message. */
+static size_t batch_bytes(const struct tuning *tuning, const struct peer *to)
+{
+    size_t near = tuning->append_bytes_max / 2 < BATCH_BYTES_MAX ? tuning->append_bytes_max / 2 + 1 : BATCH_BYTES_MAX;
+    size_t far = tuning->command_bytes_max / 4 < FAR_BATCH_BYTES_MAX ? tuning->command_bytes_max / 4
+                                                                     : FAR_BATCH_BYTES_MAX;
+    return to->distance.round_trip_ns > 0 && far > near ? far : near;
+}
 
 static void offer_checkpoint(struct member *member, const struct fellow *to)
 {
@@ -26,9 +36,7 @@ static void answer(struct member *member, struct fellow *to)
     if (peer == NULL || !peer->connected || peer->large_bytes > 0) /* the last one is still on its way */
         return;
     struct buffer bytes = node_buffer_take(node);
-    size_t most = spec->tuning.append_bytes_max / 2 < BATCH_BYTES_MAX ? spec->tuning.append_bytes_max / 2 + 1
-                                                                      : BATCH_BYTES_MAX;
-    int error = member_trail_read(member, to, to->after, most, &bytes);
+    int error = member_trail_read(member, to, to->after, batch_bytes(&spec->tuning, peer), &bytes);
     const struct fill_batch batch = {member->state_index, spec->instance, member_learns(member) ? 0 : member->orderer,
                                      buffer_span(&bytes)};
     if (error == OK)
