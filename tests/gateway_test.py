@@ -412,9 +412,13 @@ def failure(client, key):
         return str(error)
 
 
+def peers_above(port):
+    return ",".join(f"{n}=127.0.0.1:{port + n + 10000}" for n in (1, 2, 3))
+
+
 def voter_of(root, port):
     """The gateway of the three nodes that have the ports above it."""
-    peers = ",".join(f"{n}=127.0.0.1:{port + n + 10000}" for n in (1, 2, 3))
+    peers = peers_above(port)
     return Process(os.path.join(root, "voter.log"), "gateway", "--id", "101", "--vote", "3", "--peers", peers,
                    "--data", os.path.join(root, "voter"), "--listen", f"127.0.0.1:{port}")
 
@@ -440,7 +444,7 @@ def a_lone_client_of_a_voter_waits_for_no_heartbeat(root):
 def a_voter_of_a_cluster_that_masks_crashes(root):
     port = free_ports(4)
     cluster = Up(root, port + 1)
-    gateway = voter_of(root, port)
+    peers, gateway = peers_above(port), voter_of(root, port)
     try:
         with connect(port + 1) as client:
             assert client.execute_command("GROUP.ENROL", "101") in (b"OK", True)
