@@ -213,6 +213,9 @@ static void send_to_peer(struct node *node, struct peer *peer, struct span messa
     if (!peer->connected) return;
     size_t waiting = peer->out.size - peer->out_sent + peer->large_bytes;
     bool room = waiting == 0 || waiting + message.size <= node->options->peer_output_bytes_max;
+    /* A protocol that hears nothing of a large message sends it again, and each copy takes memory until it has left. */
+    if (message.size > NODE_FRAME_SIZE_MAX && peer->large_bytes > 0 && !peer->client)
+        room = room && peer->large_bytes + message.size <= node->answer_bytes_max;
     bool taken = room && (message.size > NODE_FRAME_SIZE_MAX ? queue_large(node, peer, message, blob)
                                                              : buffer_append(&peer->out, message.data, message.size));
     if (!taken) {

@@ -19,6 +19,7 @@
 enum { COUNT_DEADLINE_S = 2, RETRY_DELAYS_MAX = 8, AGAIN_DELAY_MS = 10, MIB_A_SECOND = 32 /* at least */ };
 enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10 };
 enum { RING_FIRST = 4 };
+enum { TRANSIT_NS_A_MIB = 20 * NS_PER_MS }; /* to be sent, stored, sent on and stored again */
 enum { TICK_DOUBLINGS_MAX = 4 }; /* member.tick_doublings is one more once a full bundle was proposed */
 
 static const char no_leader[] = "CLUSTERDOWN no leader: nobody orders requests now; it has not been executed";
@@ -125,10 +126,31 @@ struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
     return &lane->building;
 }
 
+/* Other nodes reject a bundle that is much larger than the largest command, and would do so again at every try. So the
+ * command that was just laid out, and has made its bundle too large, begins the next one. */
+static void split_bundle(struct member *member, struct lane *lane)
+{
+    struct buffer next = node_buffer_take(member->node), *full = &lane->building;
+    bool room = buffer_reserve(&next, BUNDLE_HEADER_SIZE + full->size - lane->command_at);
+    invariant(room, "a command has room in the node's heap a second time");
+    (void)bundle_begin(&next);
+    (void)buffer_append(&next, full->data + lane->command_at, full->size - lane->command_at);
+    full->size = lane->command_at;
+    full->data = heap_resize(full->heap, full->data, full->size);
+    full->capacity = heap_size_of(full->data);
+    lane_close_bundle(member, lane);
+    lane->building = next;
+    lane->building_first = lane->next_number;
+    lane->command_at = BUNDLE_HEADER_SIZE;
+}
+
 void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t cookie)
 {
     struct member *member = node_member_of(node, group);
     struct lane *lane = &member->lanes[read];
+    const struct tuning *tuning = &member->spec->tuning;
+    if (lane->building.size > tuning->command_bytes_max + tuning->append_bytes_max && lane->building_count > 0)
+        split_bundle(member, lane);
     if (lane->next_number - lane->first_incomplete > lane->mask) {
         invariant(lane->mask + 1 < node->options->window, "a request is committed only when the window has room");
         lane->ring = ring_doubled(node->heap, lane->ring, &lane->mask, lane->first_incomplete, sizeof *lane->ring);
@@ -227,6 +249,8 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
     write_bundle_header(member, lane, outgoing);
     if (outgoing->handed > 0) member->node->counters.resubmitted++;
     outgoing->handed++;
+    if (outgoing->bytes.size >> 20 > 0)
+        lane->in_transit_until_ns = member->node->now_ns + (int64_t)(outgoing->bytes.size >> 20) * TRANSIT_NS_A_MIB;
     outgoing->with_member = true;
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){
@@ -586,6 +610,8 @@ static void retry_lane(struct member *member, struct lane *lane)
         lane->hand_in = true;
         lane->bundles_looked = lane->bundles_head;
     }
+    if (lane->retry_at_ns < lane->in_transit_until_ns)
+        lane->retry_at_ns = lane->in_transit_until_ns;
     if (lane->retry_at_ns > member->node->now_ns) return;
     if (!lane->read)
         for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)

@@ -81,6 +81,20 @@ static void each_request_is_answered_once_in_order(void **state)
     assert_int_equal(machine->answer_count, 5);
 }
 
+/* Other nodes would reject it. */
+static void no_bundle_is_larger_than_its_receivers_take(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    machine->spec.tuning.command_bytes_max = 64;
+    machine->spec.tuning.append_bytes_max = 64;
+    (void)started(state);
+    for (uint64_t cookie = 1; cookie <= 9; cookie++)
+        machine_request(machine, false, TALLY_ADD, 10, cookie);
+    machine_settle(machine);
+    assert_in_range(puppet_count(machine_puppet(machine), EVENT_REQUEST, 0), 2, 5);
+    answers_value(machine, 9, ":90\r\n");
+}
+
 static void abandoned_commands_leave_no_trace(void **state)
 {
     struct machine *machine = started(state);
@@ -645,6 +659,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(each_request_is_answered_once_in_order),
+        TEST(no_bundle_is_larger_than_its_receivers_take),
         TEST(abandoned_commands_leave_no_trace),
         TEST(given_back_is_handed_in_after_ten_ms),
         TEST(time_alone_hands_nothing_in_so_soon),

@@ -61,6 +61,7 @@ struct outgoing {
 };
 
 struct lane {
+    int64_t in_transit_until_ns; /* a large bundle is not repeated before this: every copy takes memory at every node */
     bool read;
     struct buffer building;
     uint64_t building_first;

@@ -94,6 +94,19 @@ void wal_images_trim(struct wal *wal)
     images_keep(wal, WAL_IMAGES_MAX);
 }
 
+/* Of the segments with numbers below `end`. False: one of them keeps its image, since that is not written yet. */
+static bool oversize_images_drop(struct wal *wal, uint32_t end)
+{
+    bool all = true;
+    for (size_t i = 0; i < wal->segment_count && wal->segments[i]->number < end; i++) {
+        struct wal_segment *segment = wal->segments[i];
+        if (is_oversize(wal, segment) && segment_idle(segment))
+            wal_segment_image_drop(wal, segment);
+        all &= !is_oversize(wal, segment) || segment->image == NULL;
+    }
+    return all;
+}
+
 void wal_delivered(struct wal *wal, uint32_t group, uint64_t position)
 {
     const struct wal_group *found = wal_group_find(wal, group);
@@ -106,16 +119,7 @@ void wal_shed(struct wal *wal)
 {
     if (wal->scratch_size > wal->options.segment_bytes && wal->scratch_size > WAL_SCRATCH_KEPT_MAX)
         wal_scratch_free(wal);
-    if (wal->delivered_end == 0)
-        return;
-    bool unwritten = false;
-    for (size_t i = 0; i < wal->segment_count && wal->segments[i]->number < wal->delivered_end; i++) {
-        struct wal_segment *segment = wal->segments[i];
-        if (is_oversize(wal, segment) && segment_idle(segment))
-            wal_segment_image_drop(wal, segment);
-        unwritten |= is_oversize(wal, segment) && segment->image != NULL;
-    }
-    if (!unwritten)
+    if (wal->delivered_end != 0 && oversize_images_drop(wal, wal->delivered_end))
         wal->delivered_end = 0;
 }
 
@@ -249,6 +253,8 @@ int wal_segment_begin(struct wal *wal, uint64_t record_span)
     if (result != OK && !unfiled)
         return result;
     images_keep(wal, WAL_IMAGES_MAX - 1); /* the new one takes the memory of the oldest */
+    if (size > wal->options.segment_bytes)
+        (void)oversize_images_drop(wal, UINT32_MAX); /* their records can be read from the disk */
     struct wal_segment *segment = wal_segment_add(wal, number, handle, size);
     if (segment == NULL || wal_segment_image(wal, segment) != OK) {
         if (segment != NULL) {
