@@ -251,7 +251,7 @@ static void flush_early(struct connection *connection)
             return;
         struct slot early = *slot;
         connection->head++;
-        reserve_release(connection, &early);
+        reserve_release(connection, slot);
         if (early.bytes != NULL) {
             write_output(connection, &early, span_of(early.bytes, early.size), early.resp3);
             heap_free(connection->front->heap, early.bytes);
@@ -305,7 +305,7 @@ void connection_answer(struct connection *connection, uint32_t sequence, struct 
     }
     struct slot mine = *slot;
     connection->head++;
-    reserve_release(connection, &mine);
+    reserve_release(connection, slot);
     if (!mine.silent)
         write_output(connection, &mine, value, mine.resp3);
     if (connection->listener != NULL)

@@ -225,6 +225,7 @@ struct connection {
     struct arrival *arrival; /* NULL unless it comes from another process, and has not gone on yet */
     uint64_t last_write_index;
     uint32_t last_write_group;
+    uint8_t exec_room; /* that its last transaction was deferred for; 0: none */
     bool wants_input;  /* it waits in LIST_MEMORY for a request that is arriving */
     bool unread;       /* the reserve has no space for more of its input while it is stalled */
     char *asked_group; /* by GROUP.INFO; NULL before the first */

@@ -21,6 +21,16 @@ bool front_may_block(const struct front_call *call, uint32_t group)
            front_encoded_size(&call->words, 1) + NODE_TIED_EXTRA_SIZE <= call->front->command_bytes_max;
 }
 
+/* Nothing is set aside for the answer of a command that may wait, since any number of clients may wait for long. What a
+ * pop takes only moves from the data to the output, so it gets the largest room. So does XREAD, whose answer may be
+ * dropped. But many groups of consumers can take the same entries, so XREADGROUP must ask again for a large answer. */
+static unsigned room_of_waiter(const struct front_call *call)
+{
+    enum { CONSUMER_BYTES = 256 << 10 };
+    uint64_t bytes = reserve_answer_max(call->connection);
+    return kv_room_within(call->spec->op == OP_XREADGROUP && bytes > CONSUMER_BYTES ? CONSUMER_BYTES : bytes);
+}
+
 enum front_outcome front_block(struct front_call *call, uint32_t group)
 {
     struct front *front = call->front;
@@ -31,10 +41,7 @@ enum front_outcome front_block(struct front_call *call, uint32_t group)
     buffer_clear(&front->other);
     if (!front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1))
         return front_group_error(call, "OOM no memory left to hold the request");
-    /* Nothing is set aside for the answer, since any number of clients may wait for long. What a waiter takes only
-     * moves from the data to its output, so it gets the largest room; XREAD takes nothing, and its answer may be
-     * dropped. */
-    unsigned room = kv_room_within(reserve_answer_max(connection));
+    unsigned room = room_of_waiter(call);
     front_set_room(front->other.data, room);
     connection->blocks = true;
     (void)buffer_append(&connection->blocking, front->other.data, front->other.size);

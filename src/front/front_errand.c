@@ -150,6 +150,16 @@ void errand_answered(struct connection *connection, uint32_t sequence)
         await_answered(connection->front, &part->patience);
 }
 
+/* The answer, or an error if the reserve has no space for it. */
+static struct span count_in_reserve(struct connection *connection, struct span answer)
+{
+    if (!reserve_allows_output(connection, answer.size))
+        return span_string(SERVICE_UNBUILT);
+    connection->errand->answer_bytes += answer.size;
+    reserve_recount(connection);
+    return answer;
+}
+
 void errand_answer(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
     struct errand_part *part = part_awaiting(connection->errand, sequence);
@@ -159,6 +169,8 @@ void errand_answer(struct connection *connection, uint32_t sequence, const struc
         struct span bytes = only_asked ? span_string("CLUSTERDOWN no answer in time; it has not been executed")
                                        : answer->bytes;
         part->reached = answer->kind == ANSWER_VALUE;
+        if (bytes.size > SERVICE_ANSWER_KEPT_MAX)
+            bytes = count_in_reserve(connection, bytes);
         if (!(part->reached ? reply_append : resp_error_write)(&part->answer, bytes) || part->answer.size == 0)
             connection_break(connection);
         if (part->reached && !connection->errand->read) {

@@ -17,6 +17,7 @@ struct errand_part {
 };
 
 struct errand {
+    uint64_t answer_bytes; /* of the large answers that its parts have got; they count in the reserve */
     struct buffer command;
     bool read, sent;
     front_control *then;

@@ -11,6 +11,7 @@
 #include "front/front_wrapper.h"
 #include "front/resp_writer.h"
 #include "front/tx/tx.h"
+#include "service/kv/kv_room.h"
 
 enum { BUFFER_KEPT_MAX = 4096 };
 
@@ -308,6 +309,10 @@ static enum front_outcome exec_submit(struct front_call *call)
     struct connection *connection = call->connection;
     struct transaction *transaction = connection->transaction;
     uint32_t group = group_of(transaction);
+    /* A transaction that was undone for lack of room has changed the versions of its own watched keys, so its second
+     * try answers null. When the client sends it again, it must get that room at once. */
+    if (transaction->watched.size > 0 && connection->answer_size < kv_room_bytes(connection->exec_room))
+        connection->answer_size = kv_room_bytes(connection->exec_room);
     struct promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, exec_size(transaction), &promise);
     if (verdict == RESERVE_WAIT)
@@ -327,6 +332,7 @@ static enum front_outcome exec_submit(struct front_call *call)
         node_request_abandon(front->node, group, false);
         return no_memory(call);
     }
+    connection->exec_room = 0;
     front_set_room(bundle->data + command_at, promise.room);
     reserve_promise(connection, connection_slot(connection, sequence), promise);
     connection_slot(connection, sequence)->only_reads = only_reads(transaction);

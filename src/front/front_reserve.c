@@ -2,6 +2,7 @@
 #include "front/front_reserve.h"
 
 #include "base/time.h"
+#include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
 #include "service/kv/kv_room.h"
@@ -10,11 +11,12 @@ enum {
     REQUEST_COPIES = 3,     /* in its bundle, in the log, and in the message to the other nodes */
     TINY_BYTES = 4 << 10,   /* a request of this size never waits for space, so that a full node still answers */
     SMALL_BYTES = 64 << 10, /* so much input is read without a claim */
-    SPARED_BYTES = 16 << 10 /* no connection is closed for holding this much */
+    SPARED_BYTES = 16 << 10, /* no connection is closed for holding this much */
+    BESIDE_QUEUE_BYTES = 1 << 20, /* a request that needs no more than this may pass those who wait */
 };
 static const int64_t LOOK_NS = 100 * NS_PER_MS;
 static const int64_t IDLE_NS = 3 * NS_PER_S;      /* then a client that holds memory may be closed for one that waits */
-static const int64_t PATIENCE_NS = 10 * NS_PER_S; /* of a queue that does not move */
+static const int64_t PATIENCE_NS = 10 * NS_PER_S; /* of a queue that does not move, beyond the life of a request */
 
 static uint64_t smaller(uint64_t one, uint64_t other)
 {
@@ -37,11 +39,12 @@ static uint64_t unsent_bytes(const struct connection *connection)
     return connection->output.size - connection->output_sent;
 }
 
-/* Members send a gateway no answer that is larger than a command may be, and drop what passes their limit on unsent
- * messages, which is 256 MiB. A gateway must not ask for more than that, however much memory it has. */
+/* Members send a gateway no answer that is larger than a command may be, and they hold its answers in their own
+ * memory until those are sent. So a gateway asks for little more than one such answer at a time, however much memory it
+ * has. */
 void reserve_init(struct front *front)
 {
-    enum { GATEWAY_PROMISED_BYTES = 128 << 20 };
+    enum { GATEWAY_PROMISED_BYTES = 32 << 20 };
     struct reserve *reserve = &front->reserve;
     uint64_t limit = front->options.reserve_bytes != 0 ? front->options.reserve_bytes : NODE_RESERVE_UNLIMITED;
     *reserve = (struct reserve){.limit = limit,
@@ -116,7 +119,8 @@ static uint64_t input_held(const struct connection *connection)
 
 static uint64_t output_held(const struct connection *connection)
 {
-    return connection->output.capacity + (connection->listener != NULL ? connection->listener->deferred.capacity : 0);
+    return connection->output.capacity + (connection->listener != NULL ? connection->listener->deferred.capacity : 0) +
+           (connection->errand != NULL ? connection->errand->answer_bytes : 0);
 }
 
 void reserve_recount(struct connection *connection)
@@ -251,6 +255,7 @@ static void serve(struct connection *connection, bool refuses)
 {
     struct front *front = connection->front;
     connection_list_remove(connection, LIST_MEMORY);
+    connection->active_ns = front->now_ns; /* it was not read while it waited */
     front->reserve.served = connection;
     front->reserve.refuses = refuses;
     if (connection->deferred > 0)
@@ -283,10 +288,10 @@ void reserve_turn(struct front *front)
     if (first == NULL || front->now_ns < reserve->look_ns)
         return;
     reserve->look_ns = front->now_ns + LOOK_NS;
-    if (front->now_ns - reserve->moved_ns >= PATIENCE_NS)
+    if (front->now_ns - reserve->moved_ns >= PATIENCE_NS + node_request_timeout_ns(front->node))
         refuse_all(front);
     else if (front->now_ns - reserve->moved_ns >= IDLE_NS)
-        close_largest(front, idle_bytes, SPARED_BYTES, first->share.wanted - free_bytes(reserve));
+        close_largest(front, idle_bytes, 2 * SMALL_BYTES, first->share.wanted - free_bytes(reserve));
 }
 
 int64_t reserve_next_ns(const struct front *front)
@@ -341,11 +346,11 @@ static void claim_more(struct connection *connection, uint64_t size, uint64_t cl
 void reserve_check_input(struct connection *connection)
 {
     const struct resp_parser *parser = &connection->parser;
-    uint64_t received = resp_parser_kept(parser) + queued_bytes(connection),
-             size = received + resp_parser_missing(parser);
+    uint64_t received = resp_parser_kept(parser) + queued_bytes(connection);
+    uint64_t size = received + resp_parser_missing(parser);
     /* An announcement alone claims nothing. The input itself is one of the copies, and counts as held. */
-    uint64_t claim = received > SMALL_BYTES && !connection->ending ? smaller((REQUEST_COPIES - 1) * size, UINT32_MAX)
-                                                                   : 0;
+    bool claims = received > SMALL_BYTES && !connection->ending && !connection->shared;
+    uint64_t claim = claims ? smaller((REQUEST_COPIES - 1) * size, UINT32_MAX) : 0;
     if (claim < connection->share.claimed)
         set_claim(connection, claim);
     else if (claim > connection->share.claimed && connection->stall == STALL_NONE)
@@ -400,6 +405,8 @@ struct promise reserve_share(const struct connection *connection)
 enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct promise *out)
 {
     uint64_t free = free_bytes(&connection->front->reserve), copies = REQUEST_COPIES * request_size;
+    if (connection->front->queues[LIST_MEMORY].first != NULL)
+        free = smaller(free, BESIDE_QUEUE_BYTES);
     uint64_t unclaimed = connection->share.claimed > 0 && request_size > SMALL_BYTES ? 0 : copies;
     unsigned room = room_by_share(connection, free), guess = room_by_guess(connection);
     if (unclaimed + kv_room_bytes(guess) <= free &&
@@ -409,7 +416,7 @@ enum reserve_verdict reserve_admit(struct connection *connection, uint64_t reque
         front_stall(connection, STALL_BARRIER);
         return RESERVE_WAIT;
     } else if (unclaimed > free && request_size > TINY_BYTES) {
-        enum reserve_verdict verdict = ask(connection, unclaimed, false);
+        enum reserve_verdict verdict = ask(connection, unclaimed, true);
         if (verdict == RESERVE_WAIT)
             front_stall(connection, STALL_MEMORY);
         if (verdict != RESERVE_GRANTED)
@@ -428,11 +435,12 @@ void reserve_promise(struct connection *connection, struct slot *slot, struct pr
     slot->room = promise.room;
 }
 
-void reserve_release(struct connection *connection, const struct slot *slot)
+void reserve_release(struct connection *connection, struct slot *slot)
 {
     struct reserve *reserve = &connection->front->reserve;
     reserve->promises -= slot->promised != 0;
     reserve->promised -= slot->promised;
+    slot->promised = 0;
 }
 
 void reserve_release_all(struct connection *connection)

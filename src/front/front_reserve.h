@@ -80,8 +80,8 @@ enum reserve_verdict reserve_admit(struct connection *connection, uint64_t reque
 /* The same for a request that must not wait: it gets a small share of what is free. */
 struct promise reserve_share(const struct connection *connection);
 void reserve_promise(struct connection *connection, struct slot *slot, struct promise promise);
-/* The slot has left its connection. */
-void reserve_release(struct connection *connection, const struct slot *slot);
+/* The slot has its answer, or waits for one that may take any time. */
+void reserve_release(struct connection *connection, struct slot *slot);
 void reserve_release_all(struct connection *connection);
 
 /* The size of the largest answer that this connection can ever get. */

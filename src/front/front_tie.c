@@ -33,6 +33,8 @@ void front_tied(void *context, uint64_t tie, enum tie_news news, struct span byt
     case TIE_NEWS_HELD:
         connection->held = true;
         connection->held_ns = front_clock_ns(connection->front, connection->front->now_ns);
+        if (connection->blocks)
+            reserve_release(connection, connection_slot(connection, connection->tail - 1));
         listener_release(connection);
         connection_list_add(connection, LIST_RESUMED);
         if (connection->over || connection->ending)

@@ -33,9 +33,11 @@ static uint64_t bytes_of(const struct connection *connection)
            (listener != NULL ? listener->deferred.capacity + items_bytes(&listener->names) : 0);
 }
 
+/* Its output may hold the only copy of what its commands have removed. */
 static bool may_close(const struct connection *connection)
 {
-    return bytes_of(connection) > UNTOUCHED_BYTES && !connection->no_evict && !connection->shared;
+    return bytes_of(connection) > UNTOUCHED_BYTES && !connection->no_evict && !connection->shared &&
+           connection->share.owed == 0;
 }
 
 static void evict(struct connection *connection, uint64_t limit)

@@ -83,6 +83,9 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     }
     if (needed > 0) {
         slot->room_needed = (uint8_t)kv_room_holding(needed);
+        connection->answer_size = needed;
+        if (slot->meaning == MEANING_EXEC)
+            connection->exec_room = slot->room_needed;
         connection->patience = (struct patience){0};
     }
     if (!keep_command(connection, sequence)) {

@@ -144,6 +144,8 @@ static void execute_again(struct kv *kv, const struct waiter *waiter)
     kv->waiting.serving = true;
     kv_execute(&call, &command);
     kv->waiting.serving = false;
+    if (command.op == OP_XREADGROUP) /* it waits with little room, and its node asks again with more */
+        (void)kv_answer_defer(&call);
     kv_answer_end_held(&call, &waiter->ticket);
     if (reply.size > 0)
         kv_waiter_remove(kv, waiter);
