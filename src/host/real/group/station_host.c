@@ -52,7 +52,7 @@ struct station_host {
     pthread_mutex_t lock;
     pthread_t thread;
     bool threaded, working, closing, failed;
-    unsigned forks; /* that had led to this process when the thread was started */
+    unsigned thread_generation; /* of the process that started the thread; 0: there is none */
     struct stand_in stand_in;
     struct report report;
     struct late_line {
@@ -239,11 +239,11 @@ static void on_release(void *context)
     stand_in_release(&((struct station_host *)context)->stand_in);
 }
 
-static unsigned forks; /* that have led to this process, since any station's thread was first started */
+static unsigned generation = 1; /* of this process: one more in the child of each fork */
 
 static void count_fork(void)
 {
-    forks++;
+    generation++;
 }
 
 static void watch_forks(void)
@@ -255,7 +255,7 @@ static void watch_forks(void)
 /* The station's thread has stayed behind in the parent, and may have held the lock. */
 static bool is_orphaned(const struct station_host *host)
 {
-    return host->threaded && host->forks != forks;
+    return host->thread_generation != 0 && host->thread_generation != generation;
 }
 
 static void fail_orphan(struct station_host *host)
@@ -480,8 +480,10 @@ int lockstep_station_start(struct lockstep_station *station)
     if (!host->threaded && !host->working) {
         static pthread_once_t once = PTHREAD_ONCE_INIT;
         pthread_once(&once, watch_forks);
-        host->forks = forks;
+        host->thread_generation = generation; /* before the thread, which reads it without the lock */
         host->threaded = thread_start_deaf(&host->thread, run, host);
+        if (!host->threaded)
+            host->thread_generation = 0;
         status = host->threaded ? OK : ERROR_NO_MEMORY;
     }
     on_unlock(host);
