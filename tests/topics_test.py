@@ -281,7 +281,8 @@ def test_commands(root):
         assert leaders.heard[-1]["number"] > leaders.heard[0]["number"]
         patient(one, "PUBLISH", "news:a", "m")
         assert patient(one, "GROUP.DROP", "news") == b"OK"
-        assert one.pipeline().publish("news:a", "m").execute() == [0]
+        # The subscribers of a killed node count until the log says that it has started again, or has given it up.
+        until("nobody is subscribed", lambda: one.pipeline().publish("news:a", "m").execute() == [0])
 
 
 def test_many(root):
