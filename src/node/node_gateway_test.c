@@ -159,6 +159,7 @@ int main(void)
         TEST(a_client_takes_answers_alone),
         TEST(a_client_holds_no_state),
         TEST(a_client_counts_on_from_what_members_know),
+        TEST(a_client_does_not_doubt_its_clock_when_a_member_goes),
         TEST(its_reads_may_ask_for_the_order),
         TEST(a_bundle_waits_for_those_who_were_answered),
     };
