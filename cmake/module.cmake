@@ -30,6 +30,9 @@ function(lockstep_tests module tests)
       add_test(NAME ${name} COMMAND nice -n 19 $<TARGET_FILE:${name}>)
     endif()
     set_tests_properties(${name} PROPERTIES LABELS ${module} TIMEOUT 900)
+    if(module MATCHES "^(lab|host_world)$")
+      set_tests_properties(${name} PROPERTIES COST 100) # they take longest, so they start first
+    endif()
     list(APPEND names ${name})
   endforeach()
   add_custom_target(test_${module}
