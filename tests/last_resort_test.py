@@ -70,6 +70,17 @@ def kills_do_not_count(cluster):
     assert "(set unlucky); crashes among these ends: 0" in Path(victim.log).read_text()
 
 
+def a_file_that_cannot_be_written_stops_nobody(cluster):
+    """A write to a mapping beyond its file's end raises the same signal as one on a full disk."""
+    node = cluster.nodes[0]
+    os.truncate(f"{node.data}/crashes", 0)
+    cluster.wait_whole("the file is cut")
+    node.kill()
+    node.start()
+    cluster.wait_whole("the node has a new file")
+    until("its other group serves", lambda: works(node.port, "far:works"))
+
+
 def crashes_are_named(cluster):
     """Two groups deliver in the same turn, so threads may execute them. Returns the entry's name."""
     send(cluster.nodes[0], "SET far:bad poison", "SET beside 1")
@@ -127,6 +138,7 @@ def main():
                     until("the group serves", lambda: works(node.port, "far:works"))
                 client.set("far:good", 1)
             kills_do_not_count(cluster)
+            a_file_that_cannot_be_written_stops_nobody(cluster)
             recovery_skips(cluster, crashes_are_named(cluster))
         finally:
             cluster.end()
