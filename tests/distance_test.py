@@ -5,6 +5,7 @@
 usage: distance_test.py [PROTOCOL:LAYOUT...]    LAYOUT is `all` (every link is long) or `one` (the last node is far)
 """
 import concurrent.futures
+import json
 import os
 import subprocess
 import sys
@@ -130,6 +131,15 @@ def serve(cluster):
     backup_is_made(cluster)
 
 
+def rest(cluster):
+    """Answers to heartbeats are always on their way here, and must not keep idle groups awake."""
+    def all_rest():
+        return all(group["rests"] for node in cluster.nodes.values()
+                   for group in json.loads(ask(node.port, "LOCKSTEP", "STATUS"))["groups"] if group["name"] in GROUPS)
+    if cluster.protocol != "pbft":
+        until("idle groups rest", all_rest)
+
+
 def survive(cluster):
     leader = cluster.group()["leader"]
     cluster.nodes[leader].kill()
@@ -151,8 +161,8 @@ def try_cluster(protocol, layout, first_port, first_relay):
         cluster.first_port = first_port
         try:
             found(cluster, layout, first_relay)
-            for scene in (serve, survive, grow):
-                print(f"{protocol}, {layout}: {scene.__name__}", time.strftime("%X"), flush=True)
+            for scene in (serve, rest, survive, grow):
+                print(f"{protocol}, {layout}: {scene.__name__}", flush=True)
                 scene(cluster)
         except BaseException:
             for process in cluster.processes:
