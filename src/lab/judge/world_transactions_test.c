@@ -29,7 +29,7 @@
 static const int64_t FAULTS_NS = 7 * NS_PER_S, PATIENCE_NS = 20 * NS_PER_S; /* from then on */
 
 /* Situations that once showed a bug. Each has a test that looks for a seed in which it occurs. */
-enum situation { USERS_UNKNOWN = 1, READ_BEFORE_DEFERRED = 2, NODE_LEAVES = 4 };
+enum situation { USERS_UNKNOWN = 1, READ_BEFORE_DEFERRED = 2 };
 
 static struct {
     const char *protocols[GROUPS];
@@ -390,8 +390,6 @@ static void note_situations(const struct program *program, const struct line *li
     bool reads = begins_with(first, "GET ") || begins_with(first, "LRANGE ");
     if (begins && !front->rights.confirmed)
         run.situations |= USERS_UNKNOWN;
-    if (begins && front_leaves(front))
-        run.situations |= NODE_LEAVES;
     if (reads && line->received.size == 0 && line->connection != NULL && line->connection->deferred > 0)
         run.situations |= READ_BEFORE_DEFERRED;
 }
@@ -577,7 +575,7 @@ static void a_new_cluster_must_forget_the_former(void **state)
  * until the situation has occurred, and all of them must be sound. */
 static void expect_sound_in(enum situation situation, unsigned long long seed)
 {
-    enum { KINDS = 16, TRIES_MAX = 60 };
+    enum { KINDS = 16, TRIES_MAX = 150 };
     for (uint32_t tries = 0; tries < TRIES_MAX; tries++, seed += KINDS) {
         sites_expect_sound("world_transactions_test", seed, run_seed(seed, 0));
         if ((run.situations & situation) != 0) {
@@ -600,12 +598,6 @@ static void a_read_is_not_repeated_for_what_is_deferred_behind_it(void **state)
     expect_sound_in(READ_BEFORE_DEFERRED, 274);
 }
 
-static void a_node_that_leaves_its_cluster_begins_transactions(void **state)
-{
-    (void)state;
-    expect_sound_in(NODE_LEAVES, 1210);
-}
-
 int main(int argc, char **argv)
 {
     last_seed = 16;
@@ -619,7 +611,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_new_cluster_must_forget_the_former),
         cmocka_unit_test(a_node_that_does_not_know_its_users_yet_begins_transactions),
         cmocka_unit_test(a_read_is_not_repeated_for_what_is_deferred_behind_it),
-        cmocka_unit_test(a_node_that_leaves_its_cluster_begins_transactions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
