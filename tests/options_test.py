@@ -89,6 +89,7 @@ VERDICTS = {
     "log-size": Verdict("32mb", safe="16mb"),
     "max-value-size": Verdict("1mb", safe=["1kb", "512mb"]),
     "maxmemory": Verdict("256mb", safe="1gb", apart="1kb"),
+    "memory-limit": Verdict("1gb", safe="256mb"),
     "maxmemory-policy": Verdict("noeviction", safe="volatile-lru"),
     "max-connections": Verdict("100", safe="10"),
     "threads": Verdict("2", safe="3"),

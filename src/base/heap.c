@@ -15,7 +15,8 @@
  * so memory is touched only as it is used; freed blocks form a list inside the run. A run with a free block is in its
  * class's list, a full one is in none, and an empty one goes back to the chunks at once.
  *
- * Limits: 8 bytes of header for each block; a block never moves, so a run lives as long as its last block. */
+ * Limits: 8 bytes of header for each block. A run lives as long as its last block, unless its owner moves that one
+ * (heap_compact). */
 #include "base/heap.h"
 
 #include "base/heap_chunk.h"
@@ -314,6 +315,27 @@ void *heap_resize(struct heap *heap, void *block, size_t size)
     return moved;
 }
 
+/* The first run of the class's list fills up, and the others empty: so a pass over all blocks leaves few runs
+ * that are less than three quarters full. */
+void *heap_compact(struct heap *heap, void *block)
+{
+    uint64_t offset = live_word(heap, block), word = heap_word(heap, offset);
+    if ((word & WORD_IN_RUN) == 0)
+        return block;
+    uint64_t own = offset - block_distance(word), first = heap->classes[block_class(word)].partial;
+    const struct run *run = run_at(heap, own);
+    if (4 * run->live > 3 * run->count || first == own)
+        return block;
+    void *moved = memcpy(block_take(heap, first), block, run->stride - WORD_SIZE);
+    block_give(heap, offset);
+    return moved;
+}
+
+size_t heap_scattered(const struct heap *heap)
+{
+    return heap->top - heap->first - heap->free - heap->used;
+}
+
 size_t heap_size_of(const void *block)
 {
     uint64_t word;
@@ -412,7 +434,7 @@ void heap_check(const struct heap *heap)
 {
     uint64_t live[CLASS_COUNT] = {0};
     uint64_t used = 0;
-    uint64_t free_count = 0;
+    uint64_t free_count = 0, free = 0;
     bool previous_in_use = true;
     uint64_t chunk = heap->first;
     while (chunk < heap->top) {
@@ -426,6 +448,7 @@ void heap_check(const struct heap *heap)
         if (!in_use) {
             invariant(heap_word(heap, chunk + size - 8) == size, "a free chunk ends with its size");
             free_count++;
+            free += size;
         } else if ((word & WORD_RUN) != 0) {
             used += check_run(heap, chunk + WORD_SIZE, live);
         } else {
@@ -435,7 +458,7 @@ void heap_check(const struct heap *heap)
         chunk += size;
     }
     invariant(chunk == heap->top && previous_in_use, "the last chunk is in use");
-    invariant(used == heap->used, "the heap counts its live blocks");
+    invariant(used == heap->used && free == heap->free, "the heap counts its live blocks and its free chunks");
     check_bins(heap, free_count);
     check_classes(heap, live);
 }

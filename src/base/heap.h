@@ -59,6 +59,22 @@ size_t heap_size(const struct heap *heap);
  * nothing now. To copy the used part of a region is to copy this many bytes. It falls when the last blocks go. */
 size_t heap_extent(const struct heap *heap);
 
+/* Free memory goes back to the system only from heaps that came from there (heap_system.h); on others these do nothing.
+ * None of them changes where a block lies. heap_idle tells about how many free bytes still take memory. */
+size_t heap_idle(const struct heap *heap);
+/* Gives them back now. */
+void heap_trim(struct heap *heap);
+/* To be called every second or so. Gives them back if more than `kept` bytes were not needed since the last call. */
+void heap_trim_unused(struct heap *heap, size_t kept);
+/* The heap gives them back by itself whenever they are more than this; at first 64 MiB. */
+void heap_trim_above(struct heap *heap, size_t bytes);
+
+/* Few blocks in a run keep all of it from being given back. Moves a block out of such a run, into a fuller one, and
+ * returns its new place; or returns it as it is. */
+void *heap_compact(struct heap *heap, void *block);
+/* Bytes that are free inside runs, which only heap_compact can win back. */
+size_t heap_scattered(const struct heap *heap);
+
 /* Checks every header, link and count of the heap and stops the process when one is wrong. Takes time proportional to
  * the number of blocks: for tests and for check(). */
 void heap_check(const struct heap *heap);

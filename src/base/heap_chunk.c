@@ -16,6 +16,9 @@
 /* How many chunks of the wanted size's own list are looked at. */
 #define PROBES_MAX 8
 
+/* Where a large free chunk keeps its idle bytes; what lies behind that, but for its last word, may be given back. */
+#define IDLE_AT 24
+
 static unsigned log2_floor(uint64_t value)
 {
     return 63 - (unsigned)__builtin_clzll(value);
@@ -49,8 +52,9 @@ static void previous_set(struct heap *heap, uint64_t chunk, uint64_t previous)
     heap_word_set(heap, chunk + 16, previous);
 }
 
-/* Turns [chunk, chunk + size) into a free chunk whose neighbours are in use, and lists it. */
-static void list_add(struct heap *heap, uint64_t chunk, uint64_t size)
+/* Turns [chunk, chunk + size) into a free chunk whose neighbours are in use, and lists it. At most `idle` of its
+ * bytes take memory. */
+static void list_add(struct heap *heap, uint64_t chunk, uint64_t size, uint64_t idle)
 {
     unsigned bin = chunk_bin(size);
     unsigned log = bin / BIN_PARTS;
@@ -59,6 +63,11 @@ static void list_add(struct heap *heap, uint64_t chunk, uint64_t size)
 
     heap_word_set(heap, chunk, WORD_MARK | size | WORD_PREVIOUS_IN_USE);
     heap_word_set(heap, chunk + size - 8, size);
+    heap->free += size;
+    if (size >= CHUNK_LARGE) {
+        heap_word_set(heap, chunk + IDLE_AT, idle < size ? idle : size);
+        heap->idle += idle < size ? idle : size;
+    }
     next_set(heap, chunk, head);
     previous_set(heap, chunk, 0);
     if (head != 0)
@@ -68,7 +77,7 @@ static void list_add(struct heap *heap, uint64_t chunk, uint64_t size)
     heap->bin_logs |= UINT64_C(1) << log;
 }
 
-static void list_remove(struct heap *heap, uint64_t chunk)
+static void list_unlink(struct heap *heap, uint64_t chunk)
 {
     unsigned bin = chunk_bin(chunk_size(heap_word(heap, chunk)));
     unsigned log = bin / BIN_PARTS;
@@ -90,6 +99,73 @@ static void list_remove(struct heap *heap, uint64_t chunk)
             heap->bin_logs &= ~(UINT64_C(1) << log);
     }
 }
+
+/* Returns how many of its bytes may take memory. */
+static uint64_t list_remove(struct heap *heap, uint64_t chunk)
+{
+    uint64_t size = chunk_size(heap_word(heap, chunk));
+    list_unlink(heap, chunk);
+    heap->free -= size;
+    if (size < CHUNK_LARGE)
+        return size;
+    heap->idle -= heap_word(heap, chunk + IDLE_AT);
+    return heap_word(heap, chunk + IDLE_AT);
+}
+
+/* ---- giving back ---- */
+
+size_t heap_idle(const struct heap *heap)
+{
+    return heap->idle + (heap->touched > heap->top ? heap->touched - heap->top : 0);
+}
+
+void heap_trim(struct heap *heap)
+{
+    if (heap->release == NULL)
+        return;
+    for (unsigned bin = chunk_bin(CHUNK_LARGE); heap->idle > 0 && bin < BIN_LOG_COUNT * BIN_PARTS; bin++) {
+        for (uint64_t chunk = heap->bins[bin / BIN_PARTS][bin % BIN_PARTS]; chunk != 0; chunk = next_of(heap, chunk)) {
+            uint64_t idle = heap_word(heap, chunk + IDLE_AT);
+            if (idle == 0)
+                continue;
+            heap->release(heap, chunk + IDLE_AT + 8, chunk + chunk_size(heap_word(heap, chunk)) - 8);
+            heap_word_set(heap, chunk + IDLE_AT, 0);
+            heap->idle -= idle;
+        }
+    }
+    if (heap->touched > heap->top)
+        heap->release(heap, heap->top, heap->ready);
+    heap->touched = heap->top;
+    heap->idle_low = 0;
+}
+
+void heap_trim_unused(struct heap *heap, size_t kept)
+{
+    if (heap->idle_low > kept)
+        heap_trim(heap);
+    heap->idle_low = heap_idle(heap);
+}
+
+void heap_trim_above(struct heap *heap, size_t bytes)
+{
+    heap->idle_max = bytes;
+}
+
+static void note_taken(struct heap *heap)
+{
+    if (heap->top > heap->touched)
+        heap->touched = heap->top;
+    if (heap_idle(heap) < heap->idle_low)
+        heap->idle_low = heap_idle(heap);
+}
+
+static void note_given(struct heap *heap)
+{
+    if (heap->release != NULL && heap_idle(heap) > heap->idle_max)
+        heap_trim(heap);
+}
+
+/* ---- taking and giving ---- */
 
 /* The first free chunk in a list above `bin`; each of them is larger than any size of that bin. */
 static uint64_t find_above(const struct heap *heap, unsigned bin)
@@ -129,11 +205,11 @@ static void tell_next(struct heap *heap, uint64_t next, bool in_use)
 
 /* Marks `size` bytes at `chunk` in use and frees what is left of `available`, if that makes a chunk. The chunk after
  * the available bytes is in use. */
-static void carve(struct heap *heap, uint64_t chunk, uint64_t size, uint64_t available, uint64_t flags)
+static void carve(struct heap *heap, uint64_t chunk, uint64_t size, uint64_t available, uint64_t flags, uint64_t idle)
 {
     uint64_t end = chunk + available;
     if (available - size >= CHUNK_SIZE_MIN) {
-        list_add(heap, chunk + size, available - size);
+        list_add(heap, chunk + size, available - size, idle);
         tell_next(heap, end, false);
     } else {
         size = available;
@@ -144,24 +220,23 @@ static void carve(struct heap *heap, uint64_t chunk, uint64_t size, uint64_t ava
 
 void chunk_init(struct heap *heap)
 {
-    /* The first word lies 8 bytes before the first 16-aligned place after struct heap. */
-    heap->first = ((sizeof *heap + WORD_SIZE + HEAP_ALIGNMENT - 1) & ~(uint64_t)(HEAP_ALIGNMENT - 1)) - WORD_SIZE;
-    heap->top = heap->first;
+    heap->top = heap->first = HEAP_FIRST_CHUNK;
 }
 
 uint64_t chunk_take(struct heap *heap, uint64_t size)
 {
-    uint64_t chunk = find(heap, size);
+    uint64_t chunk = size < heap->size ? find(heap, size) : 0;
     if (chunk != 0) {
         uint64_t available = chunk_size(heap_word(heap, chunk));
-        list_remove(heap, chunk);
-        carve(heap, chunk, size, available, WORD_PREVIOUS_IN_USE);
+        carve(heap, chunk, size, available, WORD_PREVIOUS_IN_USE, list_remove(heap, chunk));
+        note_taken(heap);
         return chunk;
     }
     if (size > heap->size - heap->top || !heap_reaches(heap, heap->top + size))
         return 0;
     chunk = heap->top;
     heap->top += size;
+    note_taken(heap);
     heap_word_set(heap, chunk, WORD_MARK | size | WORD_PREVIOUS_IN_USE | WORD_IN_USE);
     return chunk;
 }
@@ -169,25 +244,27 @@ uint64_t chunk_take(struct heap *heap, uint64_t size)
 void chunk_give(struct heap *heap, uint64_t chunk)
 {
     uint64_t word = heap_word(heap, chunk);
-    uint64_t end = chunk + chunk_size(word);
+    uint64_t end = chunk + chunk_size(word), idle = chunk_size(word);
 
     /* Even where the word will end up inside a larger chunk it must no longer look alive. */
     heap_word_set(heap, chunk, word & ~WORD_IN_USE);
     if ((word & WORD_PREVIOUS_IN_USE) == 0) {
         chunk -= heap_word(heap, chunk - 8);
-        list_remove(heap, chunk);
+        idle += list_remove(heap, chunk);
     }
     if (end == heap->top) {
         heap->top = chunk;
+        note_given(heap);
         return;
     }
     word = heap_word(heap, end);
     if ((word & WORD_IN_USE) == 0) {
-        list_remove(heap, end);
+        idle += list_remove(heap, end);
         end += chunk_size(word);
     }
-    list_add(heap, chunk, end - chunk);
+    list_add(heap, chunk, end - chunk, idle);
     tell_next(heap, end, false);
+    note_given(heap);
 }
 
 bool chunk_resize(struct heap *heap, uint64_t chunk, uint64_t size)
@@ -200,6 +277,7 @@ bool chunk_resize(struct heap *heap, uint64_t chunk, uint64_t size)
         if (size > available && (size - available > heap->size - end || !heap_reaches(heap, chunk + size)))
             return false;
         heap->top = chunk + size;
+        note_taken(heap);
         heap_word_set(heap, chunk, WORD_MARK | size | (word & WORD_FLAGS));
         return true;
     }
@@ -209,8 +287,10 @@ bool chunk_resize(struct heap *heap, uint64_t chunk, uint64_t size)
         available += chunk_size(next);
     if (size > available)
         return false;
+    uint64_t idle = size < chunk_size(word) ? chunk_size(word) - size : 0;
     if (next_is_free)
-        list_remove(heap, end);
-    carve(heap, chunk, size, available, word & WORD_FLAGS);
+        idle += list_remove(heap, end);
+    carve(heap, chunk, size, available, word & WORD_FLAGS, idle);
+    note_taken(heap);
     return true;
 }

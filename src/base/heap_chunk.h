@@ -32,9 +32,12 @@
 /* Word, two links and the size at the end. */
 #define CHUNK_SIZE_MIN 32
 
-/* Free chunks are listed by size: eight lists, evenly spaced, for each power of two from 2^5 to 2^46. */
+/* A free chunk of this size or more notes behind its links how many of its bytes may still take memory. */
+#define CHUNK_LARGE 16384
+
+/* Free chunks are listed by size: eight lists, evenly spaced, for each power of two from 2^5 to 2^45. */
 #define BIN_LOG_MIN 5
-#define BIN_LOG_COUNT 42
+#define BIN_LOG_COUNT 41
 #define BIN_PARTS 8
 
 /* Block sizes in runs: see heap.c. */
@@ -51,14 +54,26 @@ struct heap {
     uint64_t first; /* word of the first chunk */
     uint64_t top;   /* end of the last chunk, which is never free */
     uint64_t used;  /* what heap_used reports */
+    uint64_t free;  /* bytes of the free chunks */
     uint64_t ready; /* bytes of the region that may be touched */
     bool (*extend)(struct heap *heap, uint64_t end); /* makes it as many, when `ready` is less; false: it cannot */
     uint64_t refused;
+    /* Giving free memory back; NULL: it is kept. `end` is at most `ready`. */
+    void (*release)(struct heap *heap, uint64_t begin, uint64_t end);
+    uint64_t touched;                 /* `top` has been this far since the last trim */
+    uint64_t idle;                    /* bytes of large free chunks that were in use since then */
+    uint64_t idle_low;                /* the least that heap_idle has been since the last heap_trim_unused */
+    uint64_t idle_max;                /* beyond this the heap trims itself */
     uint64_t bin_logs;                /* bit i: a list of bins[i] is not empty */
     uint8_t bin_parts[BIN_LOG_COUNT]; /* bit j of [i]: bins[i][j] is not empty */
     uint64_t bins[BIN_LOG_COUNT][BIN_PARTS];
     struct heap_class classes[CLASS_COUNT];
 };
+
+/* Where the first chunk lies never changes: scripts can see the addresses in their arena, and their logs are replayed.
+ */
+#define HEAP_FIRST_CHUNK 3976
+_Static_assert(sizeof(struct heap) <= HEAP_FIRST_CHUNK, "struct heap lies before the first chunk");
 
 static inline uint8_t *heap_at(const struct heap *heap, uint64_t offset)
 {

@@ -2,11 +2,13 @@
 #include "base/heap_system.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/heap_chunk.h"
 #include "base/panic.h"
 
 static const uint64_t STEP_MIN = UINT64_C(2) << 20, STEP_MAX = UINT64_C(256) << 20; /* a huge page, and many */
+static const uint64_t IDLE_MAX = UINT64_C(64) << 20;
 
 static uint64_t round_up(uint64_t size, uint64_t unit)
 {
@@ -38,6 +40,15 @@ static bool extend(struct heap *heap, uint64_t end)
     return false;
 }
 
+/* Whole pages only. If the system refuses, as for locked memory, they merely stay. */
+static void release(struct heap *heap, uint64_t begin, uint64_t end)
+{
+    uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    begin = round_up(begin, page);
+    if (begin + page <= end)
+        (void)madvise(heap_at(heap, begin), (end - begin) / page * page, MADV_DONTNEED);
+}
+
 struct heap *heap_create_system(size_t reserve)
 {
     if (reserve < HEAP_REGION_SIZE_MIN || reserve > HEAP_REGION_SIZE_MAX)
@@ -61,6 +72,8 @@ struct heap *heap_create_system(size_t reserve)
     struct heap *heap = heap_init(memory, reserve);
     heap->ready = first;
     heap->extend = extend;
+    heap->release = release;
+    heap->idle_max = IDLE_MAX;
     return heap;
 }
 

@@ -143,6 +143,9 @@ const struct option config_options[] = {
     {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, 512 * MIB, .help = "of one argument of a command"},
     {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, 1024 * GIB, .only = "server",
      .help = "of data, after which keys are evicted or writes are refused with OOM; 0: no limit"},
+    {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
+     .help = "that the whole process may use, half of it for data, at least 64mb; 0: the limit of its container, or "
+             "the machine's memory"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
      .help = "which keys give way at that limit, such as allkeys-lru; set for the whole cluster at each start"},
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/error.h"
+#include "base/memory_limit.h"
 #include "cli/up_tls.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
@@ -23,7 +24,7 @@
 enum {
     PATH_SIZE_MAX = 4096,
     PEERS_SIZE_MAX = 512,
-    WORDS_MAX = 38,
+    WORDS_MAX = 40,
     STOP_S = 5,
     LOG_TAIL_SIZE = 2000,
     EARLY_S = 2, /* a node that ends sooner than that after its start did not come up */
@@ -59,6 +60,7 @@ static void log_path(const struct up_cluster *cluster, const struct up_node *nod
 /* The command line of a child. */
 struct command_line {
     char id[16], listen[32], data[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX], client[16], http_port[16];
+    char memory[24];
     struct up_tls_paths tls;
     const char *words[WORDS_MAX + 1];
     int count;
@@ -105,6 +107,10 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
     add(out, "--data", out->data);
     snprintf(out->http_port, sizeof out->http_port, "%d", node->http_port);
     add(out, "--http-port", out->http_port);
+    /* They share this machine, so each gets its part of the memory. */
+    unsigned long long memory = memory_limit() / (uint64_t)up_process_count(cluster);
+    snprintf(out->memory, sizeof out->memory, "%llu", memory > HOST_MEMORY_MIN ? memory : HOST_MEMORY_MIN);
+    add(out, "--memory-limit", out->memory);
     if (cluster->count > 1)
         add(out, "--peers", out->peers);
     if (cluster->init && !gateway)

@@ -14,6 +14,7 @@
 #include "base/heap.h"
 #include "contract/address.h"
 #include "contract/command.h"
+#include "contract/memory.h"
 #include "contract/notice.h"
 #include "contract/protocol.h"
 #include "contract/spec.h"
@@ -185,6 +186,11 @@ struct service {
     /* Appends the command with which this member tells the others of its reads, and asks that all evict down to
      * `bytes_max`. False when `out` is full. */
     bool (*upkeep)(void *self, uint64_t bytes_max, struct buffer *out);
+
+    /* Of a service whose data is bounded by grants (memory.h); else NULL. The result lives as long as the service. */
+    struct service_memory *(*memory)(void *self);
+    /* Appends the command that makes a grant of this node. False when `out` is full. */
+    bool (*grant)(const struct memory_grant *grant, struct buffer *out);
 };
 
 #endif

@@ -25,6 +25,7 @@ struct tuning {
                                    is no limit */
     uint64_t service_heap_bytes;   /* region given to the service */
     uint64_t command_bytes_max;    /* of one command, header included */
+    uint32_t work_factor;          /* each step of a command counts this often, in the simulator; 0 means once */
     uint32_t signatures;           /* 1: messages that bear MACs are signed instead (contract/message.h) */
 };
 

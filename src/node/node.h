@@ -237,6 +237,7 @@ struct node_options {
     /* What the process may use in all: half is for the groups' data, a quarter for clients' requests and answers, and
      * the rest for the program, its scripts and the copies that a checkpoint keeps. 0: there is no limit. */
     uint64_t memory_bytes;
+    uint32_t thread_count;      /* that may execute commands at the same time; 0 means one */
     bool allow_ablations;       /* the laboratory */
     uint32_t succession_ablations;
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */
@@ -245,6 +246,13 @@ struct node_options {
     const struct node_observer *observer; /* NULL: none; hears of the restoring too. Copied. */
     int64_t now_ns, wall_ns;    /* at the start */
 };
+
+/* Free memory that one heap of the process may keep for reuse, before it gives that back to the system. */
+static inline size_t node_idle_bytes_max(const struct node_options *options)
+{
+    enum { MOST = 64 << 20, PARTS = 64 };
+    return options->memory_bytes == 0 || options->memory_bytes / PARTS > MOST ? MOST : options->memory_bytes / PARTS;
+}
 
 void node_options_default(struct node_options *out);
 /* NULL, or why so many nodes whose first group runs that protocol cannot live by that detector. */
@@ -469,6 +477,14 @@ enum node_memory {
     MEMORY_FULL,   /* none can; or it is nearly what there is memory for */
 };
 enum node_memory node_memory(struct node *node, uint64_t bytes_max);
+/* What commands have cost this node: the bytes in its services' heaps now, and the steps of all expensive ones so far.
+ */
+struct node_load {
+    uint64_t heap_bytes, steps;
+};
+struct node_load node_load(const struct node *node);
+/* About once a second: gives memory back to the system that the groups' data has freed and not needed since. */
+void node_trim(struct node *node);
 /* Is there a member of that group here now? Requests may be begun for such groups only. */
 bool node_hosts(const struct node *node, uint32_t group);
 /* The number of the place-th group that is hosted here, ascending; false behind the last. */

@@ -18,6 +18,7 @@
 #include "base/time.h"
 #include "contract/safeguard.h"
 #include "node/node_crowd.h"
+#include "node/node_internal.h"
 #include "node/succession/succession.h"
 
 enum {
@@ -30,26 +31,37 @@ enum {
     SPACING_SEGMENTS_MAX = 128, /* each is an open file */
     CROWDED_OPEN_MAX = 4,
     HURRY_BYTES_A_NUMBER = 4096,
+    REPLAY_STEPS_MAX = 150000000,
     CUT_BYTES_A_GROUP = 16 * 1024, /* of log that a PBFT member writes for a checkpoint of its own */
     CUT_AGAIN_MS = 10000,          /* the same in any case; or when the log could not be cut as far as was wished */
 };
 
-static bool can_go_on(const struct checkpointing *state)
+/* By the service, which had no memory for the old versions. */
+static bool is_given_up(const struct member *member)
 {
-    return state->writer != NULL &&
-           (state->finishing ? checkpoint_wants_step(state->writer) : checkpoint_ready(state->writer));
+    return member->grant.memory != NULL && member->grant.memory->checkpoint_given_up;
+}
+
+static bool can_go_on(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    if (state->writer == NULL)
+        return false;
+    if (is_given_up(member))
+        return !checkpoint_busy(state->writer); /* the disk may still read its buffers */
+    return state->finishing ? checkpoint_wants_step(state->writer) : checkpoint_ready(state->writer);
 }
 
 bool member_checkpoint_busy(const struct member *member)
 {
     const struct checkpointing *state = &member->checkpointing;
-    return can_go_on(state) && state->next_piece_ns <= member->node->now_ns;
+    return can_go_on(member) && state->next_piece_ns <= member->node->now_ns;
 }
 
 int64_t member_checkpoint_next_ns(const struct member *member)
 {
     const struct checkpointing *state = &member->checkpointing;
-    return can_go_on(state) ? state->next_piece_ns : INT64_MAX;
+    return can_go_on(member) ? state->next_piece_ns : INT64_MAX;
 }
 
 /* ---- the log's size ---- */
@@ -138,6 +150,19 @@ void node_checkpoint_ask(struct node *node, uint32_t group)
     member_wake(member);
 }
 
+/* A short log of expensive commands can take long to execute again. A step is some nanoseconds (contract/memory.h), as
+ * is a byte of a checkpoint; so with much data a restart may replay for about as long as it loads. */
+static bool is_long_to_replay(struct member *member)
+{
+    struct service_memory *memory = member->grant.memory;
+    if (memory == NULL || memory->work < REPLAY_STEPS_MAX ||
+        memory->work < member->service->bytes_used(member->service_self) / 2 ||
+        safeguard_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
+        return false;
+    memory->work /= 2; /* if the member does not make one now, it is asked again later */
+    return true;
+}
+
 static uint64_t cut_due(struct member *member)
 {
     const struct node *node = member->node;
@@ -146,7 +171,7 @@ static uint64_t cut_due(struct member *member)
         return 0;
     if (member->spec->ablations & ABLATION_LOG_NOT_CUT)
         return 0;
-    if (member->cutting.asked) {
+    if (member->cutting.asked || is_long_to_replay(member)) {
         member->cutting.asked = false;
         return member->cutting.told > 0 ? member->cutting.told : 1; /* no more of the log need go for it */
     }
@@ -259,6 +284,7 @@ static void finished(struct member *member, int result)
         member_checkpoint_kept(member);
         member->checkpoint_head = *head;
         member_trail_release(member);
+        member_grant_checkpoint_durable(member);
         member->node->counters.checkpoints++;
         member->cutting.failures = 0;
     } else {
@@ -311,6 +337,9 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     }
     node->checkpoints_open++;
     member->service->checkpoint_begin(member->service_self);
+    member_grant_checkpoint_begun(member);
+    if (member->grant.memory != NULL)
+        member->grant.memory->work = 0;
     state->service_open = true;
 }
 
@@ -354,6 +383,8 @@ void member_checkpoint_drive(struct member *member)
     state->next_piece_ns = member->node->now_ns + (is_behind(member) ? 0 : PIECE_INTERVAL_US * NS_PER_US);
     if (state->finishing) {
         result = checkpoint_step(state->writer);
+    } else if (is_given_up(member)) {
+        result = ERROR_NO_MEMORY;
     } else {
         if (state->piece.size == 0 && !state->service_done)
             state->service_done = !member->service->checkpoint_next(member->service_self, &state->piece, PIECE_BYTES);

@@ -182,6 +182,7 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
     measure_records(member);
     member->service_self = spec->service->create(member->service_heap, &member->succession.spec);
     invariant(member->service_self != NULL, "heap_size covers a new member");
+    member_grant_init(member);
     return true;
 }
 
@@ -218,6 +219,7 @@ static void free_buffers(struct member *member)
 void member_free(struct member *member)
 {
     struct heap *heap = member->node->heap;
+    member_grant_free(member);
     free_buffers(member);
     lane_free(member, &member->lanes[0]);
     lane_free(member, &member->lanes[1]);

@@ -37,6 +37,10 @@ static struct member *largest_that_evicts(const struct node *node)
 enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
+    node->grants.maxmemory = bytes_max;
+    /* A cache is to evict before its writes meet the bound. */
+    if (bytes_max > node_data_share(node) / 8 * 7 + 8)
+        bytes_max = node_data_share(node) / 8 * 7;
     uint64_t bytes = node->resting_bytes;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         member->upkeep.evicting = false;
@@ -89,4 +93,22 @@ uint64_t node_data_bytes(const struct node *node)
     for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
         bytes += member->rest.state == REST_RESTS ? 0 : bytes_of(member);
     return bytes;
+}
+
+struct node_load node_load(const struct node *node)
+{
+    struct node_load load = {0};
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
+        load.heap_bytes += heap_used(member->service_heap);
+        load.steps += member->grant.memory != NULL ? member->grant.memory->steps : 0;
+    }
+    return load;
+}
+
+void node_trim(struct node *node)
+{
+    enum { KEPT_BYTES = 256 << 10 };
+    for (uint32_t i = 0; i < node->member_count; i++)
+        heap_trim_unused(node->members[i]->service_heap, KEPT_BYTES);
 }

@@ -9,6 +9,7 @@
 #include "node/backup/marker.h"
 #include "node/ledger.h"
 #include "node/node.h"
+#include "node/node_grant.h"
 #include "node/node_ports.h"
 #include "node/session.h"
 #include "node/succession/succession_state.h"
@@ -284,6 +285,7 @@ struct member {
         uint64_t next_number; /* behind that of the last proposal */
         int64_t proposed_ns;
     } upkeep;
+    struct member_grant grant;
     struct buffer reply;
     struct ahead *ahead; /* NULL unless its service has executed what is delivered next (node_ahead.h) */
     struct random random;
@@ -467,6 +469,7 @@ struct node {
     struct member *awake, **awake_end; /* those that do not rest, the first one first */
     uint32_t resting_count, patrolled;
     uint64_t resting_bytes;
+    struct node_grants grants;
     int64_t patrol_ns;
     struct member *given;       /* the block of the options' members */
     struct directory directory; /* as noted */

@@ -399,6 +399,7 @@ static void step_turn(struct member *member)
 static void after_turn(struct member *member)
 {
     member_succession_turn(member);
+    member_grant_turn(member);
     member_checkpoint_drive(member);
     member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
     member_adopt_drive(member);
@@ -575,7 +576,7 @@ bool member_has_input(const struct member *member)
 {
     if (!member->started || member->again || member->state_queued || member->touched) return true;
     if (member->results.size > 0 || member->calls.size > 0 || member->to_self.size > 0) return true;
-    if (member->peers_changed_count > 0)
+    if (member->peers_changed_count > 0 || member->rest.untidy)
         return true;
     if (wal_stored_position(member->node->wal, member->spec->group) > member->stored_told) return true;
     if (member_hand_in_due(member) || member->counts_due || member->succession.next_ns == 0)
@@ -623,6 +624,7 @@ int64_t member_chores_next_ns(const struct member *member)
     next = earlier(next, member->clients.again_at_ns);
     next = earlier(next, member_level_next_ns(member));
     next = earlier(next, member_upkeep_next_ns(member));
+    next = earlier(next, member->grant.next_ns);
     next = earlier(next, member_adopt_next_ns(member));
     return earlier(next, member_checkpoint_next_ns(member));
 }

@@ -153,6 +153,11 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
                  "the election timeout must be at least twice the heartbeat, or followers depose a healthy leader");
         return ERROR_INVALID;
     }
+    if (options->memory_limit != 0 && options->memory_limit < HOST_MEMORY_MIN) {
+        snprintf(why, why_size, "--memory-limit of %" PRIu64 " bytes is too little for a node; give at least %dmb",
+                 options->memory_limit, HOST_MEMORY_MIN >> 20);
+        return ERROR_INVALID;
+    }
     if (options->log_bytes != 0 && options->log_bytes < HOST_LOG_BYTES_MIN) {
         snprintf(why, why_size,
                  "--log-size %" PRIu64 " is too little: a log takes at least %dmb; or give 0 to let the node "
@@ -294,6 +299,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
         snprintf(why, why_size, "there is no memory for client connections");
         return ERROR_NO_MEMORY;
     }
+    heap_trim_above(host->front_heap, node_idle_bytes_max(&host->node_options));
     char reason[256];
     if (host_has_password(options) &&
         !front_set(host->front, &(struct front_setting){"requirepass", options->password}, reason, sizeof reason)) {

@@ -27,6 +27,8 @@ struct participant_options {
     uint32_t count;
 };
 
+enum { HOST_MEMORY_MIN = 64 << 20 }; /* of memory_limit */
+
 struct host_options {
     bool gateway;             /* no node of the cluster but a client of all its nodes, which `peers` names */
     uint32_t id;
@@ -76,6 +78,7 @@ struct host_options {
     uint64_t log_bytes; /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of
                            the disk where that is less */
     uint64_t value_bytes_max;
+    uint64_t memory_limit;     /* of the whole process; 0: what the system allows it */
     uint64_t memory_bytes_max; /* of data, by the service's own accounting; 0: no limit */
     const char *memory_policy; /* maxmemory-policy; NULL: as the cluster has it */
     uint64_t disk_inline_bytes_max;

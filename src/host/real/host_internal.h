@@ -62,6 +62,7 @@ struct real_host {
     uv_check_t check;     /* after the poll: the turn */
     uv_idle_t idle;       /* active while there is more to do at once: the poll then does not sleep */
     uv_timer_t timer;
+    uv_timer_t trim;  /* gives unused memory back to the system */
     uv_timer_t limit; /* of real_host_run_once, and of the time to stop in */
     uv_signal_t signals[2];
     struct descriptor descriptor;

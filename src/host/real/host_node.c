@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -269,6 +270,16 @@ struct heap *host_make_sparse_heap(size_t size)
     return heap;
 }
 
+/* Of limited address space about half goes to regions that are reserved and never filled. */
+static uint64_t memory_for_node(const struct host_options *options)
+{
+    uint64_t bytes = options->memory_limit != 0 ? options->memory_limit : memory_limit();
+    struct rlimit space;
+    if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY && space.rlim_cur / 2 < bytes)
+        return space.rlim_cur / 2;
+    return bytes == UINT64_MAX ? 0 : bytes;
+}
+
 /* Where address space is limited the node's own heap takes a quarter of it, and leaves the rest to data and clients. */
 static void bound_memory(struct node_options *node)
 {
@@ -361,9 +372,10 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->sparse_region_make = host_make_sparse_heap;
     node->group_spare_bytes = HOST_GROUP_SPARE_BYTES;
     node->region_free = heap_destroy_system;
-    node->memory_bytes = memory_limit();
+    node->memory_bytes = memory_for_node(options);
     bound_memory(node);
     node->crew = host_crew_door(host);
+    node->thread_count = node->crew.run != NULL ? options->threads : 1;
     node->now_ns = host->progress_told_ns = clock_monotone_ns();
     node->wall_ns = clock_wall_ns();
 }
@@ -541,6 +553,7 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
     }
     if (host->options.counts_crashes && !host->options.gateway)
         count_crashes(host);
+    heap_trim_above(host->node_heap, node_idle_bytes_max(&host->node_options));
     status = node_create(&host->node, host->node_heap, &host->node_options, why, why_size);
     if (status != OK)
         crash_file_take_back(&host->crashes, host->options.data);

@@ -195,6 +195,17 @@ static void on_limit(uv_timer_t *limit)
     (void)limit; /* it ends a wait; nothing is to be done */
 }
 
+static void on_trim(uv_timer_t *timer)
+{
+    enum { KEPT_BYTES = 2 << 20 };
+    struct real_host *host = timer->data;
+    if (host->stopped || host->node == NULL)
+        return;
+    node_trim(host->node);
+    heap_trim_unused(host->node_heap, KEPT_BYTES);
+    heap_trim_unused(host->front_heap, KEPT_BYTES);
+}
+
 static void on_signal(uv_signal_t *signal, int number)
 {
     struct real_host *host = signal->data;
@@ -206,6 +217,7 @@ static void on_signal(uv_signal_t *signal, int number)
 
 int loop_open(struct real_host *host)
 {
+    enum { TRIM_MS = 1000 };
     int status = uv_prepare_init(&host->loop, &host->prepare);
     if (status == 0)
         status = uv_check_init(&host->loop, &host->check);
@@ -215,10 +227,14 @@ int loop_open(struct real_host *host)
         status = uv_timer_init(&host->loop, &host->timer);
     if (status == 0)
         status = uv_timer_init(&host->loop, &host->limit);
+    if (status == 0)
+        status = uv_timer_init(&host->loop, &host->trim);
     if (status != 0)
         return status;
     host->handles_open = true;
     host->prepare.data = host->check.data = host->idle.data = host->timer.data = host->limit.data = host;
+    host->trim.data = host;
+    uv_timer_start(&host->trim, on_trim, TRIM_MS, TRIM_MS);
     host->timer_at_ns = INT64_MAX;
     uv_prepare_start(&host->prepare, on_prepare);
     uv_check_start(&host->check, on_check);
@@ -299,6 +315,7 @@ void loop_close(struct real_host *host)
         uv_close((uv_handle_t *)&host->idle, NULL);
         uv_close((uv_handle_t *)&host->timer, NULL);
         uv_close((uv_handle_t *)&host->limit, NULL);
+        uv_close((uv_handle_t *)&host->trim, NULL);
     }
     for (int i = 0; host->signals_open && i < 2; i++)
         uv_close((uv_handle_t *)&host->signals[i], NULL);

@@ -175,6 +175,7 @@ struct world_options {
     uint32_t groups_max;             /* that a test may create, of the same protocol, where the service is kv+groups */
     uint32_t client_count;
     enum world_workload workload;
+    bool greedy;        /* machines are small and slow (world_greed.h), also where that is not drawn */
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
     uint32_t faults;    /* enum world_fault, those that may be drawn */
     uint32_t claims;    /* enum world_fault, those that are inside the contract; 0: those that the card claims */

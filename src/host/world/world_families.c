@@ -3,6 +3,7 @@
 
 #include "base/panic.h"
 #include "contract/text.h"
+#include "host/world/world_greed.h"
 
 enum { CHECKED_DATABASES = 2, DATABASE_UNKNOWN = 99, TEXT_SIZE = 2048, LONG_SIZE = 400, FOR_EVER_ONE_IN = 8 };
 
@@ -122,6 +123,8 @@ void families_ask(struct world *world, struct client *client, uint32_t node)
         poll_queues(world, client, node);
     else if (client->database == DATABASE_UNKNOWN || drawn < (client->database == 0 ? 6 : 15))
         ask(world, client, node, "SELECT 0|0|1|1|2|3");
+    else if (drawn >= 95 && !world->healed && client->failures == 0 && greed_is_drawn(world))
+        greed_ask(world, client, node);
     else if (drawn >= 90)
         ask(world, client, node, draw_control(world, client));
     else

@@ -14,6 +14,7 @@
 #include "contract/safeguard.h"
 #include "host/world/world_desk.h"
 #include "host/world/world_fatal_entry.h"
+#include "host/world/world_greed.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
 #include "node/node_members.h"
@@ -240,6 +241,7 @@ static void options_fill(struct process *process)
     process->options.allow_ablations = true;
     process->options.succession_ablations = world->options.succession_ablations;
     world_proof_door(process, &process->options.proofs);
+    greed_equip(process);
     if (desk_is_shown(&world->options))
         add_callees(process);
 }
@@ -445,6 +447,7 @@ void process_boot(struct process *process)
     process->forgot = false;
     process->begun = false;
     process->life++;
+    process->steps_seen = 0;
     process->orderer_seen = 0;
     process->digest_index = 0;
     process->wake_at_ns = process->timer_at_ns = INT64_MAX;
@@ -538,6 +541,10 @@ static bool turn(struct process *process)
     if (process->doom_turns > 0 && --process->doom_turns == 0) {
         die_in_turn(process);
         return false;
+    }
+    if (process->options.memory_bytes != 0) {
+        greed_turned(process);
+        at_ns = turn_time(process);
     }
     link_send(process, at_ns, NULL);
     bool again = false;

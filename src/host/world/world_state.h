@@ -177,6 +177,7 @@ struct process {
     int64_t restart_delay_ns; /* after the death it is doomed to */
     int64_t died_at_ns;       /* last */
     int64_t paused_until_ns, busy_until_ns;
+    uint64_t steps_seen; /* of its node, that have taken their time (world_greed.h) */
     int64_t wake_at_ns;  /* of the scheduled WORLD_WAKE that counts, INT64_MAX: none */
     int64_t timer_at_ns; /* of the scheduled WORLD_TIMER, INT64_MAX: none */
     uint64_t connected;  /* bit place: it was told that it is connected, */

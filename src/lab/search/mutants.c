@@ -136,6 +136,8 @@ void mutant_apply(const struct mutant *mutant, struct world_options *world)
         world->ablations |= mutant->ablation;
     if (of_speech(mutant))
         world->service = &desk_service;
+    if (strcmp(mutant->owner, "memory") == 0 || strcmp(mutant->owner, "work") == 0)
+        world->workload = WORKLOAD_ALL; /* only those runs are greedy */
 }
 
 bool mutant_is_applied(const struct mutant *mutant, const struct world_options *world)

@@ -15,6 +15,7 @@
 #include "service/commands.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv.h"
+#include "service/kv/kv_bound.h"
 #include "service/topic/kv_topics.h"
 
 enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 256 };
@@ -404,6 +405,11 @@ static bool groups_upkeep(void *service, uint64_t bytes_max, struct buffer *out)
     return kv_service.upkeep(((struct kv_groups *)service)->kv, bytes_max, out);
 }
 
+static struct service_memory *groups_memory(void *service)
+{
+    return kv_service.memory(((struct kv_groups *)service)->kv);
+}
+
 static uint64_t groups_users_version(void *service)
 {
     return kv_service.users_version(((struct kv_groups *)service)->kv);
@@ -439,4 +445,6 @@ const struct service kv_groups_service = {
     .tidy = groups_tidy,
     .evicts = groups_evicts,
     .upkeep = groups_upkeep,
+    .memory = groups_memory,
+    .grant = kv_grant_propose,
 };

@@ -20,11 +20,18 @@
 #include "base/bytes.h"
 #include "base/heap.h"
 
+/* What was done with rows (kv_meter.h). It follows from the calls and from the rows' items, never from their shape. */
+struct item_usage {
+    uint64_t work; /* in steps */
+    uint64_t made; /* bytes of the items that were inserted */
+};
+
 /* Where rows take their blocks from, and leave those that are freed later. */
 struct item_pool {
     struct heap *heap;
     struct item_branch *garbage;
     uint64_t discarded; /* rows, or parts of them, that became garbage; for its owner to set back */
+    struct item_usage usage;
 };
 
 /* Empty: {pool}. */
@@ -79,6 +86,8 @@ bool items_find(const struct items *items, struct span key, uint64_t *rank, stru
 void items_insert(struct items *items, uint64_t rank, const struct item_key *key, struct span value);
 /* Gives an item another value. */
 void items_assign(struct items *items, uint64_t rank, struct span value);
+/* Counts what items_assign would after its items_at, for an owner who overwrites a value of that size by itself. */
+void items_count_overwrite(const struct items *items, size_t size);
 /* O(log N), however many go. */
 void items_erase(struct items *items, uint64_t rank, uint64_t count);
 
@@ -88,6 +97,10 @@ struct items items_copy(const struct items *items);
 void items_clear(struct items *items);
 /* Frees about so many bytes of what was cleared. */
 void items_collect(struct item_pool *pool, uint64_t bytes);
+
+/* Moves some leaves, from the one with that rank on, out of sparse runs of the heap (heap_compact). Returns the rank
+ * behind them. The row must not lodge, and no cursor may stand in it. What it shares with other rows stays. */
+uint64_t items_compact(struct items *items, uint64_t rank);
 
 /* A short row can lodge in its owner's block, which saves one of its own. The bytes that takes; 0: it is too long. */
 size_t items_lodging_size(const struct items *items);
@@ -101,12 +114,13 @@ struct items_cursor {
     uint64_t rank; /* of the item behind it */
     const struct item_node *root, *leaf;
     uint64_t leaf_rank;
+    struct item_pool *pool;
 };
 
 /* Before the item of that rank, which may be the count. */
 static inline struct items_cursor items_from(const struct items *items, uint64_t rank)
 {
-    return (struct items_cursor){.rank = rank, .root = items->root};
+    return (struct items_cursor){.rank = rank, .root = items->root, .pool = items->pool};
 }
 
 /* The item that the cursor passes; false at the row's end. */

@@ -58,6 +58,20 @@ static inline uint64_t count_below(const struct item_node *node)
     return node == NULL ? 0 : node->height == 0 ? node->count : as_branch(node)->count;
 }
 
+/* A row that is only read may have no pool, and then nothing is counted. */
+static inline void count_work(struct item_pool *pool, uint64_t steps)
+{
+    if (pool != NULL)
+        pool->usage.work += steps;
+}
+
+/* Counts one way from the root to an item, at so many steps for each bit of the row's count. */
+static inline void count_descent(const struct items *items, uint64_t steps_a_bit, uint64_t more_steps)
+{
+    uint64_t bits = 64 - (uint64_t)__builtin_clzll(count_below(items->root) | 1);
+    count_work(items->pool, steps_a_bit * bits + more_steps);
+}
+
 static inline uint64_t bytes_below(const struct item_node *node)
 {
     if (node == NULL)

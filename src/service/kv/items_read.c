@@ -24,6 +24,7 @@ static const struct item_node *leaf_at(const struct item_node *node, uint64_t *r
 struct item items_at(const struct items *items, uint64_t rank)
 {
     const struct item_node *leaf = leaf_at(items->root, &rank);
+    count_descent(items, 1, 0);
     return leaf_item(leaf, rank);
 }
 
@@ -77,6 +78,7 @@ bool items_search(const struct items *items, const struct item_key *key, uint64_
     *rank = 0;
     if (items->root == NULL)
         return false;
+    count_descent(items, 3, key->tail.size / 16);
     const struct item_node *leaf = leaf_of(items->root, key, rank);
     size_t low = 0, high = leaf->count;
     while (low < high) {
@@ -100,7 +102,9 @@ bool items_search(const struct items *items, const struct item_key *key, uint64_
 
 static inline struct item cursor_item(struct items_cursor *cursor, uint64_t rank)
 {
+    enum { STEPS_AN_ITEM = 4 }; /* with what a command usually does with it */
     uint64_t place = rank - cursor->leaf_rank;
+    count_work(cursor->pool, STEPS_AN_ITEM);
     if (cursor->leaf == NULL || place >= cursor->leaf->count) {
         place = rank;
         cursor->leaf = leaf_at(cursor->root, &place);
@@ -115,6 +119,7 @@ bool items_find(const struct items *items, struct span key, uint64_t *rank, stru
     uint64_t count = count_below(items->root);
     for (*rank = 0; *rank < count; ++*rank) {
         struct item item = cursor_item(&cursor, *rank);
+        count_work(items->pool, item.key.size == key.size ? key.size / 64 : 0);
         if (!span_equal(item.key, key))
             continue;
         if (found != NULL)

@@ -3,6 +3,8 @@
 #include "base/panic.h"
 #include "service/kv/items_node.h"
 
+enum { STEPS_A_CHANGE = 16 };
+
 /* What has become of a node. */
 struct pieces {
     size_t count;
@@ -342,6 +344,8 @@ void items_insert(struct items *items, uint64_t rank, const struct item_key *key
     size_t key_size = item.key->head_size + item.key->tail.size;
     for (item.size = 1 + key_size + value.size; key_size >= 0x80; key_size >>= 7)
         item.size++;
+    count_descent(items, 2, STEPS_A_CHANGE + item.size / 32);
+    items->pool->usage.made += item.size + sizeof(uint16_t);
     bool last = rank == count_below(items->root);
     struct item_child *end = last || rank == 0 ? end_leaf(items->root, last) : NULL;
     if (end != NULL && leaf_takes(end->node, &item)) {
@@ -383,6 +387,7 @@ void items_erase(struct items *items, uint64_t rank, uint64_t count)
 {
     invariant(count <= count_below(items->root) && rank <= count_below(items->root) - count,
               "ITEMS what is erased lies in its row");
+    count_descent(items, 2, STEPS_A_CHANGE);
     bool last = rank + count == count_below(items->root);
     struct item_child *end = last || rank == 0 ? end_leaf(items->root, last) : NULL;
     if (end != NULL && count > 0 && count < end->count) {
@@ -398,6 +403,11 @@ void items_erase(struct items *items, uint64_t rank, uint64_t count)
     }
 }
 
+void items_count_overwrite(const struct items *items, size_t size)
+{
+    count_descent(items, 1, size / 32);
+}
+
 void items_assign(struct items *items, uint64_t rank, struct span value)
 {
     struct item old = items_at(items, rank);
@@ -409,8 +419,30 @@ void items_assign(struct items *items, uint64_t rank, struct span value)
         heap_free(items->pool->heap, key);
         return;
     }
+    items_count_overwrite(items, value.size);
     struct item_node **link = &items->root;
     while ((*link = own(items->pool, *link))->height > 0)
         link = &as_branch(*link)->children[branch_place(as_branch(*link), &rank)].node;
     put((uint8_t *)(uintptr_t)leaf_item(*link, rank).value.data, value);
+}
+
+uint64_t items_compact(struct items *items, uint64_t rank)
+{
+    uint64_t within = rank;
+    for (struct item_node **link = &items->root;;) {
+        if ((*link)->users != 1)
+            return rank - within + count_below(*link);
+        *link = heap_compact(items->pool->heap, *link);
+        if ((*link)->height == 0)
+            return rank - within + count_below(*link);
+        struct item_branch *branch = as_branch(*link);
+        if (branch->node.height > 1) {
+            link = &branch->children[branch_place(branch, &within)].node;
+            continue;
+        }
+        for (struct item_child *child = branch->children; child < branch->children + branch->node.count; child++)
+            if (child->node->users == 1)
+                child->node = heap_compact(items->pool->heap, child->node);
+        return rank - within + branch->count;
+    }
 }

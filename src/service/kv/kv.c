@@ -10,7 +10,9 @@
 
 #include "contract/safeguard.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_bound.h"
 #include "service/kv/kv_call.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/tx/tx.h"
@@ -73,7 +75,12 @@ static bool admit(struct kv_call *call)
     call->bytes_max = grows ? bytes_max : bytes_max + bytes_max / 8;
     if (grows && call->kv->bytes > bytes_max)
         return !kv_call_failed(call, KV_ERROR_MEMORY);
-    return call->spec->op < OP_TYPES_FIRST || kv_call_room(call, GROWTH * (uint64_t)call->rest.size);
+    if (call->kv->meter.running && !kv_meter_admits(call))
+        return !kv_call_failed(call, KV_ERROR_MEMORY);
+    uint64_t bytes = GROWTH * (uint64_t)call->rest.size;
+    return call->spec->op < OP_TYPES_FIRST ||
+           (bytes <= call->kv->admitted_max && kv_store_has_room(call->kv, bytes + KV_ROOM_MIN)) ||
+           !kv_call_failed(call, KV_ERROR_MEMORY);
 }
 
 void kv_execute(struct kv_call *call, const struct command *command)
@@ -121,10 +128,12 @@ void kv_execute(struct kv_call *call, const struct command *command)
 void kv_execute_delivered(struct kv_call *call, const struct command *command)
 {
     kv_answer_take_room(call, command->flags);
+    kv_meter_begin(call, command);
     if (call->kv->settings[KV_POLICY] != POLICY_NOEVICTION && !call->read)
         kv_execute_evicting(call, command);
     else
         kv_execute(call, command);
+    kv_meter_end(call, command);
 }
 
 static void *kv_create(struct heap *heap, const struct group_spec *spec)
@@ -155,6 +164,8 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     kv->bytes_max = (heap_bytes < FIRST_HEAP_BYTES ? heap_bytes : FIRST_HEAP_BYTES) / 8 * 3;
     if (limit != 0 && limit < kv->bytes_max)
         kv->bytes_max = limit;
+    kv->option_bytes_max = kv->bytes_max;
+    kv_bound_load(kv);
     return kv;
 }
 
@@ -261,6 +272,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         tx_execute(&call, &delivery->command);
     else
         kv_execute_delivered(&call, &delivery->command);
+    if (kv->tx.hindrance.kind != HINDERED_NOT)
+        tx_defer(&call);
     if (kv->answer.needed != 0)
         tx_defer_for_room(&call, &delivery->command);
     kv_answer_end(&call);
@@ -348,7 +361,7 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
 static uint64_t kv_digest(void *self)
 {
     struct kv *kv = self;
-    uint64_t digest = (uint64_t)kv->now_ns;
+    uint64_t digest = (uint64_t)kv->now_ns + 3 * (uint64_t)kv->meter.busy_until_ns;
     for (uint32_t db = 0; db < (kv->typed ? KV_ALL_DATABASES : 1); db++) {
         const struct table *table = kv->databases[db]->table;
         digest = hash_mix(digest + kv->swapped[db], table->count);
@@ -383,11 +396,16 @@ static void kv_figures(const void *self, struct service_figures *out)
     }
 }
 
+static struct service_memory *kv_memory(void *self)
+{
+    return &((struct kv *)self)->memory;
+}
+
 static bool kv_tidy(void *self)
 {
     struct kv *kv = self;
     kv_collect(kv, 4 * COLLECT_BYTES);
-    return kv->garbage != NULL || kv->pool.garbage != NULL;
+    return kv->garbage != NULL || kv->pool.garbage != NULL || kv_compact(kv);
 }
 
 static uint64_t kv_item_count(const void *self)
@@ -424,4 +442,6 @@ const struct service kv_service = {
     .tidy = kv_tidy,
     .evicts = kv_evicts,
     .upkeep = script_audit_upkeep,
+    .memory = kv_memory,
+    .grant = kv_grant_propose,
 };

@@ -4,6 +4,7 @@
 #include "contract/text.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_evict.h"
+#include "service/kv/kv_meter.h"
 
 struct kv_call kv_call_own(struct kv *kv, uint32_t db)
 {
@@ -158,6 +159,7 @@ static size_t bulk_size(size_t size)
 void kv_call_bulk(struct kv_call *call, struct span bytes)
 {
     enum { FRAMING_MAX = 32 };
+    kv_work(call->kv, 4 + bytes.size / KV_BYTES_A_STEP);
     if (kv_answer_position(call) + bytes.size + FRAMING_MAX <= call->built_max ||
         !kv_answer_skips(call, bulk_size(bytes.size)))
         (void)reply_bulk(call->reply, bytes);
@@ -217,9 +219,19 @@ uint64_t kv_call_random(struct kv_call *call, uint64_t bound)
 
 bool kv_call_room(struct kv_call *call, uint64_t bytes)
 {
-    enum { ROOM_MIN = 128 << 10 };
-    bool room = bytes <= call->kv->admitted_max && kv_store_has_room(call->kv, bytes + ROOM_MIN);
+    bool room = bytes <= call->kv->admitted_max && kv_meter_allows_items(call, bytes) &&
+                kv_store_has_room(call->kv, bytes + KV_ROOM_MIN);
     return room || !kv_call_failed(call, KV_ERROR_MEMORY);
+}
+
+bool kv_call_scratch(struct kv_call *call, uint64_t bytes)
+{
+    return kv_meter_allows(call->kv, call->kv->bytes, 0, bytes) || !kv_call_failed(call, KV_ERROR_MEMORY);
+}
+
+bool kv_call_may_grow(const struct kv_call *call, uint64_t bytes)
+{
+    return kv_meter_allows(call->kv, call->kv->bytes, bytes + 1, 0) && call->kv->bytes + bytes <= call->bytes_max;
 }
 
 void kv_call_error_with(struct kv_call *call, const char *head, struct span word, const char *tail)

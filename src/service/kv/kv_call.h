@@ -18,7 +18,7 @@ struct kv_call {
     bool operated;   /* and on LEVEL_OPERATED */
     bool topical;    /* and on LEVEL_TOPICS */
     bool transacts;  /* and on LEVEL_TRANSACTIONS */
-    bool bounded;    /* and on LEVEL_BOUNDS */
+    bool bounded;    /* and on LEVEL_BOUNDS: the command is metered (kv_meter.h) */
     int64_t time_ms; /* for printing a time to live; at least now_ms */
     uint64_t random;
     /* Positions in the answer (kv_answer.h): */
@@ -84,8 +84,22 @@ bool kv_call_double(struct kv_call *call, struct span text, double *out);
 /* A number below `bound`, which is not 0; in an update the same on all members. */
 uint64_t kv_call_random(struct kv_call *call, uint64_t bound);
 
-/* There is room for a few times the size of every command. One that makes more out of what is stored asks first. */
+enum { KV_ROOM_MIN = 128 << 10 }; /* of the heap, beside what a command asks for */
+
+/* There is room for a few times the size of every command. One that makes more out of what is stored asks first, for
+ * the bytes that it needs beside the items that it has inserted so far. */
 bool kv_call_room(struct kv_call *call, uint64_t bytes);
+/* The same for a block that the command frees again. */
+bool kv_call_scratch(struct kv_call *call, uint64_t bytes);
+/* May the data grow by so much? False: the answer is KV_ERROR_MEMORY, which the caller gives. */
+bool kv_call_may_grow(const struct kv_call *call, uint64_t bytes);
+
+/* Counts work that rows and the store do not see (kv_meter.h). */
+enum { KV_BYTES_A_STEP = 32, KV_STEPS_A_KEY = 16 };
+static inline void kv_work(struct kv *kv, uint64_t steps)
+{
+    kv->pool.usage.work += steps;
+}
 
 /* --- keys --- */
 
@@ -93,6 +107,7 @@ bool kv_call_room(struct kv_call *call, uint64_t bytes);
 struct spot tx_workspace_find(struct kv *kv, uint32_t db, struct span key);
 static inline struct spot kv_find(struct kv *kv, uint32_t db, struct span key)
 {
+    kv_work(kv, KV_STEPS_A_KEY + key.size / 8);
     return kv->tx.workspace != NULL ? tx_workspace_find(kv, db, key) : kv_store_find(kv, db, key);
 }
 

@@ -9,11 +9,13 @@
  * The checkpoint holds the databases as they were numbered at its beginning, so a flush or a swap does not concern it.
  * A row is written in pieces too, from a copy, which costs nothing.
  *
- * Limit: old versions stay until the checkpoint ends, at worst as much as the data. The accounting leaves that room. */
+ * Old versions stay until the checkpoint ends, at worst as much as the data. A member that has no memory for them gives
+ * its checkpoint up (kv_make_room), and its node begins another later. */
 #include "base/panic.h"
 #include "service/kv/kv_state.h"
 
 enum { WALK_ENTRIES_MAX = 1024 }; /* looked at in one call */
+enum { STRING_PIECE_BYTES = 64 << 10 };
 
 void kv_checkpoint_begin(void *self)
 {
@@ -24,6 +26,7 @@ void kv_checkpoint_begin(void *self)
         .typed = kv->typed,
         .index = kv->index,
         .now_ns = kv->now_ns,
+        .busy_until_ns = kv->meter.busy_until_ns,
         .changes = kv->figures.changes,
         .part_count = kv->typed ? KV_ALL_DATABASES : 1,
     };
@@ -53,10 +56,12 @@ void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use)
     struct item_key key = {.tail = spot->key};
     uint8_t old[4];
     uint64_t rank;
+    struct item_usage usage = kv->pool.usage; /* other members may have no checkpoint open */
     store_u32(old, spot->entry->use);
     if (checkpoint_wants(kv, spot) && !items_search(uses, &key, &rank, NULL))
         items_insert(uses, rank, &key, span_of(old, sizeof old));
     spot->entry->use = use;
+    kv->pool.usage = usage;
 }
 
 static uint32_t use_at_beginning(const struct database *database, const struct entry *entry)
@@ -80,7 +85,7 @@ static bool write_header(const struct kv_checkpoint *checkpoint, struct buffer *
     store_u64(at + 8, checkpoint->index);
     store_u64(at + 16, (uint64_t)checkpoint->now_ns);
     store_u64(at + 24, checkpoint->typed ? checkpoint->part_count : checkpoint->parts[0].count);
-    store_u64(at + 32, 0);
+    store_u64(at + 32, (uint64_t)checkpoint->busy_until_ns);
     return true;
 }
 
@@ -96,7 +101,8 @@ static bool write_entry(struct kv *kv, const struct database *database, const st
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
     size_t head = checkpoint->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE;
-    size_t content = (size_t)entry->key_size + entry_value_size(entry);
+    bool in_pieces = entry_value_size(entry) > STRING_PIECE_BYTES;
+    size_t content = (size_t)entry->key_size + (in_pieces ? 0 : entry_value_size(entry));
     uint8_t *at = buffer_grow(out, head + content);
     if (at == NULL)
         return false;
@@ -110,6 +116,8 @@ static bool write_entry(struct kv *kv, const struct database *database, const st
         at[29] = entry->encoding;
     }
     memcpy(at + head, entry_key(entry).data, content);
+    if (in_pieces)
+        checkpoint->string = entry_value(entry);
     if (entry->type != TYPE_STRING) {
         struct items row = entry_items(kv, entry);
         store_u64(at + head + entry->key_size, items_count(&row));
@@ -119,11 +127,24 @@ static bool write_entry(struct kv *kv, const struct database *database, const st
     return true;
 }
 
-/* What is left of the last entry's items. */
+static bool write_string(struct span *rest, struct buffer *out, size_t size_max)
+{
+    while (rest->size > 0) {
+        size_t size = rest->size < STRING_PIECE_BYTES ? rest->size : STRING_PIECE_BYTES;
+        if (!buffer_append(out, rest->data, size))
+            return false;
+        *rest = span_of(rest->data + size, rest->size - size);
+        if (out->size >= size_max)
+            return false;
+    }
+    return true;
+}
+
+/* What is left of the last entry's items, or of its string. */
 static bool write_row(struct kv_checkpoint *checkpoint, struct buffer *out, size_t size_max)
 {
     if (checkpoint->row.root == NULL)
-        return true;
+        return write_string(&checkpoint->string, out, size_max);
     struct items_cursor cursor = items_from(&checkpoint->row, checkpoint->rank);
     for (struct item item; items_next(&cursor, &item);) {
         uint8_t *at = buffer_grow(out, CHECKPOINT_ITEM_SIZE + item.key.size + item.value.size);
@@ -236,13 +257,38 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     return true;
 }
 
-void kv_checkpoint_end(void *self)
+static void release_parts(struct kv *kv)
 {
-    struct kv *kv = self;
-    if (kv->checkpoint.part == kv->checkpoint.part_count)
-        kv->figures.changes -= kv->checkpoint.changes;
     while (kv->checkpoint.part < kv->checkpoint.part_count)
         part_end(kv);
     items_clear(&kv->checkpoint.row);
+}
+
+void kv_checkpoint_end(void *self)
+{
+    struct kv *kv = self;
+    if (kv->checkpoint.part == kv->checkpoint.part_count && !kv->memory.checkpoint_given_up)
+        kv->figures.changes -= kv->checkpoint.changes;
+    release_parts(kv);
     kv->checkpoint = (struct kv_checkpoint){0};
+    kv->memory.checkpoint_given_up = false;
+}
+
+static bool collect_until_room(struct kv *kv, uint64_t bytes)
+{
+    while (heap_used(kv->heap) + bytes > kv->memory.heap_max) {
+        if (kv->garbage == NULL && kv->pool.garbage == NULL)
+            return false;
+        kv_collect(kv, STRING_PIECE_BYTES);
+    }
+    return true;
+}
+
+void kv_make_room(struct kv *kv, uint64_t bytes)
+{
+    if (kv->memory.heap_max == 0 || collect_until_room(kv, bytes) || kv->checkpoint.part == kv->checkpoint.part_count)
+        return;
+    release_parts(kv);
+    kv->memory.checkpoint_given_up = true;
+    (void)collect_until_room(kv, bytes);
 }

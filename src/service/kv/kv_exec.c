@@ -7,12 +7,16 @@
  *          answer: null when a watched key has another version now, else an array of the commands' answers
  *   WATCH  arguments: keys; answer: an array of versions
  *
+ * From LEVEL_BOUNDS on, a transaction that passes the bound of memory or its budget of work is undone whole
+ * (kv_meter.h).
+ *
  * Deviation from Redis: a key that was absent at WATCH, and is created and deleted again before EXEC, has version 0
  * both times and goes unnoticed. A transaction that began with its absence sees its absence, so nothing is lost but the
  * notice. Transactions do not nest. */
 #include "service/kv/kv_exec.h"
 
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_meter.h"
 
 enum { DATABASE_SHIFT = 59 };
 
@@ -70,14 +74,54 @@ void kv_exec_commands(struct kv_call *call, struct span commands)
 {
     struct span bytes;
     struct command command;
+    uint64_t longest = 0;
     for (uint32_t place = 1; argument_next(&commands, &bytes) && command_next(&bytes, &command); place++) {
+        if (!kv_meter_goes_on(call->kv))
+            return;
+        uint64_t work_before = call->kv->pool.usage.work;
         struct kv_call inner = *call;
         inner.nested = true;
         inner.room_end = SIZE_MAX; /* the answer is judged as a whole */
         inner.random = hash_mix(call->random, place);
         kv_execute(&inner, &command);
+        kv_meter_forgive(&inner, work_before, &longest);
         (void)kv_answer_skips(call, 0); /* many short values add up too */
     }
+}
+
+/* Its work, the memory that it takes and its answer are all small multiples of its own size. */
+static bool is_plain(const struct command *command)
+{
+    switch (command->op) {
+    case OP_SET:
+        for (struct span rest = command->arguments, word; command->argc > 2 && argument_next(&rest, &word);)
+            if (kv_argument_is(word, "GET"))
+                return false;
+        return true;
+        // clang-format off
+    case OP_SETEX: case OP_PSETEX: case OP_SETNX: case OP_MSET: case OP_INCR: case OP_INCRBY: case OP_DECR:
+    case OP_DECRBY: case OP_DEL: case OP_UNLINK: case OP_EXISTS: case OP_EXPIRE: case OP_PEXPIRE: case OP_EXPIREAT:
+    case OP_PEXPIREAT: case OP_HSET: case OP_HMSET: case OP_HINCRBY: case OP_HDEL: case OP_LPUSH: case OP_RPUSH:
+    case OP_LTRIM: case OP_SADD: case OP_SREM: case OP_ZADD: case OP_ZINCRBY: case OP_ZREM:
+        // clang-format on
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Most transactions cannot pass any limit, and those are spared the cost of noting how to undo them. */
+static bool may_be_stopped(const struct kv *kv, struct span commands)
+{
+    enum { GROWTH = 16 }; /* of the bytes of a plain command when they become data, at most */
+    uint64_t growth = 0;
+    struct command command;
+    for (struct span bytes; argument_next(&commands, &bytes) && command_next(&bytes, &command);) {
+        if (!is_plain(&command))
+            return true;
+        growth += (command_of_service(command.op)->flags & CMD_DENYOOM) != 0 ? GROWTH * command.whole.size : 0;
+    }
+    return !kv_meter_has_room(kv, growth);
 }
 
 void kv_exec(struct kv_call *call)
@@ -91,8 +135,22 @@ void kv_exec(struct kv_call *call)
         (void)reply_null(call->reply);
         return;
     }
+    struct kv *kv = call->kv;
+    bool undoable = kv->meter.running && may_be_stopped(kv, call->rest);
+    if (undoable)
+        kv_undo_begin(kv);
+    else
+        kv_meter_stand_down(kv);
     (void)reply_array(call->reply, call->argc - 1);
     kv_exec_commands(call, call->rest);
+    if (!undoable)
+        return;
+    bool stopped = kv->meter.end != METER_GOES_ON;
+    kv_undo_end(kv, !stopped);
+    if (stopped) {
+        kv->change_counted = false;
+        (void)kv_call_failed(call, kv->meter.error);
+    }
 }
 
 void kv_watch(struct kv_call *call)

@@ -40,6 +40,8 @@ static void step(struct kv_test *t, struct kv_test *twin, struct random *random)
     }
     if (!span_equal(buffer_span(&t->reply), buffer_span(&twin->reply)))
         fail_msg("members differ in %s", line);
+    if (memcmp(&t->usage, &twin->usage, sizeof t->usage) != 0)
+        fail_msg("members count differently in %s", line);
     assert_int_equal(t->tick_at_ns, twin->tick_at_ns);
 }
 
@@ -60,6 +62,8 @@ static void test_all_families_are_one_replicated_state(void **state)
     struct buffer before = {.heap = t->other}, during = {.heap = t->other};
     random_seed(&random, test_seed("kv_families_test"));
     size_t empty = heap_when_flushed(t);
+    twin->elsewhere = true;
+    t->notices_wanted = WANTS_KEYS | WANTS_MESSAGES | WANTS_COMMANDS;
     for (int round = 0; round < 100; round++) {
         before.size = during.size = 0;
         kv_test_checkpoint(t, &before, 1 << 20);
@@ -70,6 +74,9 @@ static void test_all_families_are_one_replicated_state(void **state)
             step(t, twin, &random);
             if (i % 50 != 0)
                 continue;
+            twin->kv->compaction.running = true;
+            while (kv_compact(twin->kv))
+                continue;
             do_and_undo(t, random);
             do_and_undo(twin, random);
         }
@@ -77,6 +84,8 @@ static void test_all_families_are_one_replicated_state(void **state)
         assert_true(span_equal(buffer_span(&before), buffer_span(&during)));
         assert_int_equal(kv_service.digest(t->kv), kv_service.digest(twin->kv));
     }
+    t->notices_wanted = 0;
+    buffer_free(&t->kv->notices);
     assert_int_equal(heap_when_flushed(t), empty);
     kv_test_free(t);
     kv_test_free(twin);

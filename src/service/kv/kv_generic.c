@@ -1,5 +1,6 @@
 /* Commands on keys whatever their value: delete, count, rename, move, copy; and on databases. */
 #include "service/kv/kv_call.h"
+#include "service/kv/kv_meter.h"
 
 void kv_del(struct kv_call *call)
 {
@@ -139,6 +140,8 @@ void kv_copy(struct kv_call *call)
         kv_call_error(call, SAME_KEY);
     } else if (from.entry == NULL || (to.entry != NULL && !replace)) {
         kv_call_count(call, 0);
+    } else if (!kv_meter_allows(call->kv, call->kv->bytes, kv_store_charge(call->kv, from.entry), 0)) {
+        kv_call_error(call, KV_ERROR_MEMORY); /* the copy of a row takes memory later, as either is changed */
     } else if (!kv_call_failed(call, kv_store_copy(call, &to, from.entry, entry_deadline_ms(from.entry)))) {
         kv_notify(call->kv, &to, NOTIFY_GENERIC, "copy_to");
         kv_call_count(call, 1);

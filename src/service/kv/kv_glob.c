@@ -58,12 +58,13 @@ static void skip_stars(struct span *pattern)
         *pattern = span_of(pattern->data + 1, pattern->size - 1);
 }
 
-bool kv_glob_match(struct span pattern, struct span text)
+bool kv_glob_match_counting(struct span pattern, struct span text, uint64_t *steps)
 {
     bool starred = false;
     struct span after_star = pattern; /* the pattern behind the latest star */
     size_t tried = 0;                 /* where the text continues for it */
     size_t at = 0;
+    *steps += 1 + pattern.size / 8;
     while (at < text.size) {
         if (pattern.size > 0 && pattern.data[0] == '*') {
             skip_stars(&pattern);
@@ -75,6 +76,7 @@ bool kv_glob_match(struct span pattern, struct span text)
         } else if (pattern.size > 0 && one_match(&pattern, text.data[at])) {
             at++;
         } else if (starred) {
+            *steps += 1 + (after_star.size - pattern.size) / 2;
             pattern = after_star;
             at = ++tried;
         } else {
@@ -83,4 +85,10 @@ bool kv_glob_match(struct span pattern, struct span text)
     }
     skip_stars(&pattern);
     return pattern.size == 0;
+}
+
+bool kv_glob_match(struct span pattern, struct span text)
+{
+    uint64_t steps = 0;
+    return kv_glob_match_counting(pattern, text, &steps);
 }

@@ -84,7 +84,10 @@ static bool is_overdue(struct kv *kv, const struct spot *spot)
     if (entry == NULL)
         return spot->block != NULL;
     struct items row = entry_items(kv, entry);
-    return kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding) <= kv->now_ms;
+    struct item_usage usage = kv->pool.usage;
+    int64_t first_ms = kv_value_first_deadline_ms(&row, (enum kv_type)entry->type, (enum kv_encoding)entry->encoding);
+    kv->pool.usage = usage;
+    return first_ms <= kv->now_ms;
 }
 
 void kv_notice_found(struct kv *kv, struct spot spot)

@@ -110,5 +110,6 @@ void kv_memory_purge(struct kv_call *call)
 {
     while (call->kv->garbage != NULL || call->kv->pool.garbage != NULL)
         kv_collect(call->kv, UINT64_MAX);
+    heap_trim(call->kv->heap);
     kv_call_ok(call);
 }

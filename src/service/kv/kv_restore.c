@@ -5,6 +5,7 @@
  * The bytes may be split anywhere: each step says how many it waits for, where they go, and which step takes them. A
  * string is filled in the block where it will stay, so it is copied once. The number of entries sizes a table, so they
  * go in without splits. */
+#include "service/kv/kv_bound.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/tx/tx.h"
@@ -122,12 +123,13 @@ static bool take_header(struct kv *kv)
 {
     uint8_t *head = kv->restore.head;
     if (load_u32(head) != CHECKPOINT_MAGIC || load_u64(head + 8) > ENTRY_VERSION_MAX ||
-        load_u64(head + 16) > INT64_MAX || load_u64(head + 32) != 0)
+        load_u64(head + 16) > INT64_MAX || load_u64(head + 32) > INT64_MAX)
         return false;
     kv->typed = load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES;
     kv->index = load_u64(head + 8);
     kv->now_ns = (int64_t)load_u64(head + 16);
     kv->now_ms = kv->now_ns / NS_PER_MS;
+    kv->meter.busy_until_ns = (int64_t)load_u64(head + 32);
     if (kv->typed)
         return load_u64(head + 24) == KV_ALL_DATABASES && wait_for(kv, head, CHECKPOINT_DATABASE_SIZE, take_database);
     return load_u32(head + 4) == CHECKPOINT_FORMAT_STRINGS && open_database(kv, load_u64(head + 24));
@@ -189,6 +191,7 @@ bool kv_restore_end(void *self)
     bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL;
     restore_close(kv);
     kv_settings_load(kv);
+    kv_bound_load(kv);
     script_audit_load(kv);
     kv_wait_load(kv);
     kv_leases_load(kv);

@@ -20,15 +20,16 @@ static bool exists(const struct kv *kv, const struct entry *entry)
     return entry_deadline_ms(entry) > kv->now_ms;
 }
 
-static bool matches(struct span pattern, struct span name)
+static bool matches(struct kv *kv, struct span pattern, struct span name)
 {
-    return (pattern.size == 1 && pattern.data[0] == '*') || kv_glob_match(pattern, name);
+    return (pattern.size == 1 && pattern.data[0] == '*') || kv_glob_match_counting(pattern, name, &kv->pool.usage.work);
 }
 
 /* Appends the key of an entry if it exists and matches; returns how many keys that were. */
 static uint64_t answer_key(struct kv_call *call, const struct entry *entry, struct span pattern)
 {
-    if (!exists(call->kv, entry) || !matches(pattern, entry_key(entry)))
+    kv_work(call->kv, KV_STEPS_A_KEY / 2);
+    if (!exists(call->kv, entry) || !matches(call->kv, pattern, entry_key(entry)))
         return 0;
     kv_call_bulk(call, entry_key(entry));
     return 1;
@@ -105,6 +106,7 @@ static uint64_t scan_walk(struct kv_call *call, const struct scan *scan, uint64_
         }
         if (seen + 1 >= count)
             last = kv_table_hash(table, entry_key(entry)) >> CURSOR_SHIFT;
+        kv_work(call->kv, scan->by_type ? KV_STEPS_A_KEY / 2 : 0);
         if (!scan->by_type || kv_argument_is(scan->type, kv_type_name((enum kv_type)entry->type)))
             *found += answer_key(call, entry, scan->pattern);
         entry = kv_table_next(table, &cursor);
@@ -151,7 +153,7 @@ static void scan_integers(struct kv_call *call, const struct kv_value *set, stru
     struct kv_set_cursor cursor = kv_set_from(set, 0);
     uint64_t found = 0;
     for (struct span member; kv_set_next(&cursor, &member);) {
-        if (matches(pattern, member)) {
+        if (matches(call->kv, pattern, member)) {
             kv_call_bulk(call, member);
             found++;
         }
@@ -183,7 +185,7 @@ void kv_value_scan(struct kv_call *call, const struct kv_scanner *scanner)
         }
         last = position;
         struct span name = kv_key_name(item.key, indexed ? NAMED_HEAD_SIZE : scanner->packed_head_size);
-        if (matches(scan.pattern, name))
+        if (matches(call->kv, scan.pattern, name))
             found += scanner->answer(call, &value, name, item, scan.bare);
     }
     scan_end(call, 0, found);
@@ -199,6 +201,7 @@ void kv_randomkey(struct kv_call *call)
     /* Once around the table at most, beginning at a place drawn at random; expired keys are passed over. */
     for (uint64_t seen = 0; seen < table->count && count < RANDOM_CHOICE; seen++) {
         struct entry *entry = kv_table_next(table, &cursor);
+        kv_work(call->kv, KV_STEPS_A_KEY / 2);
         if (entry == NULL) {
             kv_table_seek(table, 0, &cursor);
             entry = kv_table_next(table, &cursor);

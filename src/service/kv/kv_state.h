@@ -42,7 +42,7 @@ struct kv_checkpoint {
     bool begun, database_begun; /* the header has been written */
     bool typed;
     uint64_t index; /* entries of versions up to this belong to it */
-    int64_t now_ns;
+    int64_t now_ns, busy_until_ns;
     uint64_t changes; /* of the figures, that it holds */
     struct {
         struct database *database;
@@ -52,6 +52,7 @@ struct kv_checkpoint {
     uint32_t tied;    /* entries written whose hash is the position */
     struct items row; /* of the last entry, while it is being written */
     uint64_t rank;
+    struct span string; /* what is left to write of the last entry's value; its block stays until then */
 };
 
 /* A state that is being read (kv_restore.c). */
@@ -74,8 +75,47 @@ struct kv_restore {
 struct kv_undo {
     bool running;
     struct undo_step *last;
-    uint64_t bytes; /* that the steps hold */
-    size_t notices_size;
+    uint64_t bytes;     /* that the steps hold */
+    uint64_t row_bytes; /* of the rows and databases that they share with the store, or have taken from it */
+    uint32_t depth;     /* calls of kv_undo_begin that are not ended */
+    struct undo_mark {
+        struct undo_step *last;
+        size_t notices_size;
+        uint64_t audit_digest;
+    } marks[2];
+};
+
+/* A pass over all blocks (kv_compact.c). */
+struct kv_compaction {
+    bool running;
+    uint32_t db;
+    uint64_t position, rank; /* the hash of the next entry, and where its row goes on */
+    uint64_t left_bytes;     /* that were still scattered after the last pass */
+};
+
+/* Why a command was stopped (kv_meter.h). */
+enum meter_end {
+    METER_GOES_ON,
+    METER_FAILED,       /* for good; `error` says why */
+    METER_LACKS_MEMORY, /* the bound would have to be `needed_bytes` */
+    METER_LACKS_TIME,   /* the group has done too much work just now */
+};
+
+struct kv_meter {
+    int64_t busy_until_ns;      /* replicated: the agreed time at which the work done so far is paid for */
+    int64_t read_busy_until_ns; /* the same for this member's reads */
+    /* While a delivered command runs: */
+    bool running;
+    bool on_trial;    /* the group is busy, so the command is only tried with a small budget */
+    bool in_script;   /* the innermost command was called by one */
+    bool may_cut;     /* a command may be stopped half-way for its work */
+    bool over_budget; /* it has used a whole budget in vain */
+    enum meter_end end;
+    uint64_t work_max, needed_bytes;
+    uint64_t bytes_before; /* of the data */
+    /* Of the innermost command: */
+    uint64_t bytes_max, data_bytes, made_before;
+    char error[192];
 };
 
 /* What is at hand of the waiters, which are rows of the own database (wait/kv_waiter.h). */
@@ -124,19 +164,25 @@ struct kv {
     int64_t now_ns;                     /* its agreed time */
     int64_t now_ms;                     /* the same in whole milliseconds */
     uint64_t bytes;                     /* charged for the entries */
-    uint64_t bytes_max, admitted_max;   /* for what was admitted; functions of the specification */
+    uint64_t option_bytes_max;          /* what this member's specification allows for data that nobody admitted, */
+    uint64_t bytes_max;                 /* and what the group does (kv_bound.c) */
+    uint64_t admitted_max;              /* for what was admitted; a function of the specification */
+    uint64_t command_max;               /* bytes of a command that the group takes */
     uint64_t answer_max;                /* bytes, of one delivery; the same */
     int64_t settings[KV_SETTING_COUNT]; /* as they stand in the own database */
     struct database *garbage;           /* without users, freed piece by piece */
     struct kv_checkpoint checkpoint;
     struct kv_restore restore;
     struct kv_undo undo;
+    struct kv_meter meter;
+    struct service_memory memory; /* kv_bound.h */
     struct kv_waiting waiting;
     struct kv_tx tx;
     int64_t lease_due_ns; /* when the first lease is due (lock/kv_lease.h), or SERVICE_NO_TICK */
 
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
+    struct kv_compaction compaction;
     bool change_counted;     /* of the present command */
     bool script_began;       /* since ONCE has reset it */
     struct buffer read_keys; /* since the last report, as arguments (kv_evict.h) */
@@ -238,6 +284,11 @@ void kv_database_swap(struct kv *kv, uint32_t one, uint32_t other);
 /* Frees about so many bytes of what has no user. */
 void kv_collect(struct kv *kv, uint64_t bytes);
 
+/* --- kv_compact.c --- */
+
+/* Between deliveries: does a bounded piece, if the heap needs it. True: there is more to do. */
+bool kv_compact(struct kv *kv);
+
 /* --- kv_reclaim.c --- */
 
 /* Deletes some keys and fields that have expired, a bounded number. */
@@ -249,7 +300,7 @@ int64_t kv_reclaim_due_ms(const struct kv *kv);
 
 uint64_t kv_script_count(const struct kv *kv);
 
-/* --- kv_undo.c: all or nothing, for a script. Not nested. --- */
+/* --- kv_undo.c: all or nothing, for a script or a transaction. One may lie inside another. --- */
 
 void kv_undo_begin(struct kv *kv);
 /* `keep` false: all keys and databases are as they were, but for their versions, and nobody is notified. */
@@ -265,6 +316,9 @@ void kv_undo_note_database(struct kv *kv, uint32_t db);
 void kv_checkpoint_begin(void *self);
 bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes);
 void kv_checkpoint_end(void *self);
+/* Frees what only this member holds, until the heap has room for so many bytes more: garbage first, then the old
+ * versions of a checkpoint, which is given up. No row may be in the middle of an edit. */
+void kv_make_room(struct kv *kv, uint64_t bytes);
 
 /* True when the block of a spot must be kept as it is for the running checkpoint. */
 static inline bool checkpoint_wants(const struct kv *kv, const struct spot *spot)
@@ -286,7 +340,7 @@ bool kv_restore_end(void *self);
 /* Layout of a checkpoint. Format 1, written below LEVEL_TYPES: a header, then the strings of database 0. Format 2: a
  * header that counts databases, then these. Entries stand in the order of their hashes.
  *
- *   header   = u32 magic, u32 format, u64 index, i64 now in ns, u64 count, u64 zero
+ *   header   = u32 magic, u32 format, u64 index, i64 now in ns, u64 count, i64 meter.busy_until_ns
  *   database = u64 number of entries, u64 index of its last SWAPDB, entries
  *   entry    = u32 key size, u32 value size, u64 version, i64 deadline in ms (KV_NEVER: none),
  *              in format 2: u32 use, u8 type, u8 encoding; key, value

@@ -4,11 +4,13 @@
  * table, the index of deadlines, the accounting, and the old version that a running checkpoint may still need. Both
  * first do everything that can fail, then what cannot. */
 #include "base/panic.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/kv_use.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/wait/kv_wait.h"
 
-enum { ROW_CHARGE = 24 }; /* beside its items */
+enum { ROW_CHARGE = 24 };               /* beside its items */
+enum { LARGE_STRING_BYTES = 64 << 10 }; /* a second copy of such a string is worth counting */
 
 struct spot kv_store_find(const struct kv *kv, uint32_t db, struct span key)
 {
@@ -70,8 +72,11 @@ static inline void count_row(struct kv *kv, const struct spot *spot, const struc
 {
     uint64_t bytes = row_charge(entry_items(kv, entry));
     charge(kv, spot->db, counts ? 0 : bytes, counts ? bytes : 0);
-    if (entry->type == TYPE_HASH && entry->encoding == ENCODING_INDEXED)
-        count_fields(kv, spot, entry, counts);
+    if (entry->type != TYPE_HASH || entry->encoding != ENCODING_INDEXED)
+        return;
+    struct item_usage usage = kv->pool.usage; /* when this is done depends on the member's checkpoint */
+    count_fields(kv, spot, entry, counts);
+    kv->pool.usage = usage;
 }
 
 /* ---- blocks ---- */
@@ -261,14 +266,27 @@ static void note_expired(struct kv *kv, const struct spot *spot)
     kv_notify(kv, spot, NOTIFY_EXPIRED, "expired");
 }
 
+/* The old block is freed only when the new one is filled, so both need room for a moment. */
+static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, uint64_t bytes_max)
+{
+    uint64_t old = kv_store_charge(kv, spot->block), growth = after > old ? after - old : 0;
+    if (bytes_max == UINT64_MAX)
+        return true;
+    kv->pool.usage.made += growth;
+    return kv_meter_allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES ? old : 0) &&
+           kv->bytes + after - old <= bytes_max;
+}
+
 /* Makes the key a string of that size and deadline, whose bytes the caller fills; with `keep`, it begins with what the
  * old string and the new one have in common. NULL when the limit or the heap do not allow it. */
 static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, int64_t deadline_ms, bool keep,
                            uint64_t bytes_max)
 {
     uint64_t before = block_charge(spot->block), after = entry_charge(spot->key.size, value_size, deadline_ms);
-    if (after > before && kv->bytes + after - kv_store_charge(kv, spot->block) > bytes_max)
+    if (after > before && !may_grow(kv, spot, after, bytes_max))
         return NULL;
+    if (value_size >= LARGE_STRING_BYTES && (after > before || checkpoint_wants(kv, spot)))
+        kv_make_room(kv, value_size);
     if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->databases[spot->db]->deadlines))
         return NULL;
     if (kv->undo.running && !keep)
@@ -301,6 +319,7 @@ const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span va
     struct entry *entry = shape(call->kv, spot, value.size, deadline_ms, false, call->bytes_max);
     if (entry == NULL)
         return KV_ERROR_MEMORY;
+    kv_work(call->kv, value.size / KV_BYTES_A_STEP);
     if (value.size > 0)
         memcpy(entry_value_bytes(entry), value.data, value.size);
     return NULL;
@@ -318,6 +337,7 @@ const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t val
     struct entry *entry = shape(call->kv, spot, value_size, spot_deadline_ms(spot), exists, call->bytes_max);
     if (entry == NULL)
         return KV_ERROR_MEMORY;
+    kv_work(call->kv, (value_size > old_size ? value_size - old_size : 0) / (KV_BYTES_A_STEP / 4));
     if (value_size > old_size)
         memset(entry_value_bytes(entry) + old_size, 0, value_size - old_size);
     return NULL;

@@ -176,7 +176,7 @@ static const char *pairs_error(const struct kv_call *call)
         if (kv_call_next(&ahead).size > ENTRY_VALUE_SIZE_MAX)
             return KV_ERROR_SIZE;
     uint64_t charge = call->rest.size + (uint64_t)call->argc / 2 * entry_charge(0, 0, KV_NEVER);
-    if (call->kv->bytes + charge > call->bytes_max || !kv_store_has_room(call->kv, 2 * charge + ROOM_MIN))
+    if (!kv_call_may_grow(call, charge) || !kv_store_has_room(call->kv, 2 * charge + ROOM_MIN))
         return KV_ERROR_MEMORY;
     return NULL;
 }

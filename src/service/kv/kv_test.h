@@ -37,7 +37,9 @@ struct kv_test {
     uint32_t level;            /* 0: the newest */
     uint32_t origin;           /* the node that took them */
     bool elsewhere;            /* the client is another node's */
-    bool admitted;             /* that node has seen to its limit */
+    uint8_t notices_wanted;
+    struct item_usage usage; /* that the last delivery counted */
+    bool admitted;           /* that node has seen to its limit */
 };
 
 static inline struct kv_test *kv_test_new(size_t heap_bytes, uint64_t bytes_max)
@@ -97,7 +99,9 @@ static inline void kv_test_deliver(struct kv_test *test, bool read)
     buffer_clear(&test->reply);
     struct service_out out = {
         .reply = &test->reply, .tick_at_ns = test->tick_at_ns, .voice = read ? NULL : test->voice};
+    out.notices_wanted = test->notices_wanted;
     kv_service.deliver(test->kv, &delivery, &out);
+    test->usage = test->kv->pool.usage;
     test->tick_at_ns = out.tick_at_ns;
 }
 

@@ -16,7 +16,7 @@ struct undo_step {
     uint64_t value_size, offset; /* of what is patched */
 };
 
-enum { STEP_CHARGE = 128 };
+enum { STEP_CHARGE = 128, PATH_CHARGE = 4096 /* for the blocks that a change of a shared row copies */ };
 
 static struct undo_step *step_add(struct kv *kv, enum step_kind kind, const struct spot *spot, struct span bytes)
 {
@@ -36,6 +36,7 @@ static struct undo_step *step_add(struct kv *kv, enum step_kind kind, const stru
     step->database->users++;
     kv->undo.last = step;
     kv->undo.bytes += STEP_CHARGE + spot->key.size + bytes.size;
+    kv_work(kv, bytes.size / KV_BYTES_A_STEP);
     return step;
 }
 
@@ -51,8 +52,11 @@ void kv_undo_note(struct kv *kv, const struct spot *spot)
     old->type = spot->block->type;
     old->encoding = spot->block->encoding;
     struct items row = entry_items(kv, spot->block);
-    if (old->type != TYPE_STRING)
-        entry_set_root(old, items_copy(&row).root);
+    if (old->type == TYPE_STRING)
+        return;
+    entry_set_root(old, items_copy(&row).root);
+    kv->undo.row_bytes += items_bytes(&row);
+    kv->pool.usage.made += items_bytes(&row) < PATH_CHARGE ? items_bytes(&row) : PATH_CHARGE;
 }
 
 void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset, uint64_t size)
@@ -77,12 +81,30 @@ void kv_undo_note_database(struct kv *kv, uint32_t db)
     enum { EMPTY_DATABASE_CHARGE = 5 << 10 };
     step_add(kv, WAS_DATABASE, &(struct spot){.db = db}, (struct span){0});
     kv->undo.bytes += EMPTY_DATABASE_CHARGE;
+    kv->undo.row_bytes += kv->databases[db]->bytes;
+}
+
+/* The next change of that step's key makes a step again. */
+static void forget_noted(const struct undo_step *step)
+{
+    const struct table *table = step->database->table;
+    struct span key = entry_key(step->old);
+    struct entry *entry = kv_table_find(table, kv_table_hash(table, key), key);
+    if (entry != NULL)
+        entry->noted = false;
 }
 
 void kv_undo_begin(struct kv *kv)
 {
-    invariant(!kv->undo.running, "KV-UNDO one at a time");
-    kv->undo = (struct kv_undo){.running = true, .notices_size = kv->notices.size};
+    enum { STEPS_A_KEY = 8 };
+    struct kv_undo *undo = &kv->undo;
+    invariant(undo->depth < sizeof undo->marks / sizeof undo->marks[0], "KV-UNDO at most one inside another");
+    for (const struct undo_step *step = undo->last; step != NULL; step = step->before) {
+        forget_noted(step);
+        kv_work(kv, STEPS_A_KEY);
+    }
+    undo->marks[undo->depth++] = (struct undo_mark){undo->last, kv->notices.size, kv->audit.digest};
+    undo->running = true;
 }
 
 static const char *unpatch(struct kv_call *call, struct spot *spot, const struct undo_step *step)
@@ -113,11 +135,7 @@ static void take_back(struct kv *kv, const struct undo_step *step)
 
 static void step_free(struct kv *kv, struct undo_step *step)
 {
-    const struct table *table = step->database->table;
-    struct span key = entry_key(step->old);
-    struct entry *entry = kv_table_find(table, kv_table_hash(table, key), key);
-    if (entry != NULL)
-        entry->noted = false;
+    forget_noted(step);
     kv_database_release(kv, step->database);
     entry_free(&kv->pool, step->old);
     heap_free(kv->heap, step);
@@ -125,15 +143,24 @@ static void step_free(struct kv *kv, struct undo_step *step)
 
 void kv_undo_end(struct kv *kv, bool keep)
 {
-    kv->undo.running = false;
-    for (struct undo_step *step; (step = kv->undo.last) != NULL;) {
-        kv->undo.last = step->before;
+    struct kv_undo *undo = &kv->undo;
+    const struct undo_mark *mark = &undo->marks[--undo->depth];
+    if (keep && undo->depth > 0)
+        return; /* its steps now belong to the outer one */
+    undo->running = false;
+    for (struct undo_step *step; (step = undo->last) != mark->last;) {
+        undo->last = step->before;
         if (!keep)
             take_back(kv, step);
         step_free(kv, step);
     }
+    undo->running = undo->depth > 0;
+    if (!undo->running)
+        undo->bytes = undo->row_bytes = 0;
     if (keep)
         return;
-    kv->notices.size = kv->undo.notices_size;
+    kv->notices.size = mark->notices_size;
+    kv->audit.digest = mark->audit_digest;
+    kv_settings_load(kv);
     kv_leases_load(kv);
 }

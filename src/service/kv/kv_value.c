@@ -49,13 +49,19 @@ struct items *kv_value_edit(struct kv_value *value)
 void kv_value_assign(struct kv_value *value, uint64_t rank, struct span bytes)
 {
     const struct entry *entry = value->spot.entry;
+    struct item_pool *pool = &value->kv->pool;
+    struct item_usage usage = pool->usage; /* members may differ in which way they take, and must count the same */
     bool in_place = !value->edited && entry != NULL && entry->lodges && !value->kv->undo.running &&
                     !checkpoint_wants(value->kv, &value->spot);
     struct span old = in_place ? items_at(&value->items, rank).value : (struct span){0};
     if (old.size == 0 || old.size != bytes.size) {
-        items_assign(kv_value_edit(value), rank, bytes);
+        struct items *row = kv_value_edit(value);
+        if (in_place)
+            pool->usage = usage;
+        items_assign(row, rank, bytes);
         return;
     }
+    items_count_overwrite(&value->items, bytes.size);
     memmove((uint8_t *)(uintptr_t)old.data, bytes.data, bytes.size);
     value->overwritten = true;
 }

@@ -67,23 +67,24 @@ void kv_bitcount(struct kv_call *call)
         return;
     struct span bytes = spot_string(&spot);
     bool crossed = range.first < 0 && range.first > range.last;
-    kv_call_count(call, !crossed && range_bits(&range, bytes, &begin, &end) ? count_ones(bytes, begin, end) : 0);
+    if (crossed || !range_bits(&range, bytes, &begin, &end))
+        begin = end = 0;
+    kv_work(call->kv, (end - begin) / 8 / KV_BYTES_A_STEP);
+    kv_call_count(call, count_ones(bytes, begin, end));
 }
 
 /* -1 when there is none. */
-static int64_t first_bit(struct span bytes, const struct range *range, bool bit)
+static int64_t first_bit(struct kv *kv, struct span bytes, const struct range *range, bool bit)
 {
     uint64_t at, end, without = bit ? 0 : UINT64_MAX;
     if (!range_bits(range, bytes, &at, &end))
         return -1;
-    while (at < end) {
-        if (at % 8 == 0 && at + 64 <= end && load_u64(bytes.data + at / 8) == without)
-            at += 64;
-        else if (bit_at(bytes, at) == bit)
-            return (int64_t)at;
-        else
-            at++;
-    }
+    uint64_t begin = at;
+    while (at < end && bit_at(bytes, at) != bit)
+        at += at % 8 == 0 && at + 64 <= end && load_u64(bytes.data + at / 8) == without ? 64 : 1;
+    kv_work(kv, (at - begin) / 8 / KV_BYTES_A_STEP);
+    if (at < end)
+        return (int64_t)at;
     return bit || range->last_given ? -1 : (int64_t)end;
 }
 
@@ -97,7 +98,7 @@ void kv_bitpos(struct kv_call *call)
     if (bit != 0 && bit != 1)
         kv_call_error(call, "ERR The bit argument must be 1 or 0.");
     else if (range_read(call, call->argc - 2, &range) && kv_call_holds(call, &spot, TYPE_STRING))
-        kv_call_count(call, spot.entry == NULL ? -bit : first_bit(spot_string(&spot), &range, bit == 1));
+        kv_call_count(call, spot.entry == NULL ? -bit : first_bit(call->kv, spot_string(&spot), &range, bit == 1));
 }
 
 /* ---- BITOP ---- */
@@ -148,6 +149,7 @@ static bool sources_measure(struct kv_call *call, struct sizes *out)
         out->least = size < out->least ? size : out->least;
         out->greatest = size > out->greatest ? size : out->greatest;
         sum += size;
+        kv_work(call->kv, size / KV_BYTES_A_STEP);
     }
     call->rest = keys;
     return sum <= BITOP_BYTES_MAX || !kv_call_failed(call, "ERR the sources of BITOP exceed the limit of 8 GiB");
@@ -155,6 +157,8 @@ static bool sources_measure(struct kv_call *call, struct sizes *out)
 
 static bool store_combined(struct kv_call *call, enum operation operation, struct spot *target, struct sizes sizes)
 {
+    if (!kv_call_scratch(call, 2 * sizes.greatest))
+        return false;
     uint8_t *result = heap_alloc_zero(call->kv->heap, sizes.greatest);
     if (result == NULL)
         return !kv_call_failed(call, KV_ERROR_MEMORY);

@@ -8,6 +8,8 @@ static bool holds_hll(struct kv_call *call, const struct spot *spot, bool *dense
     if (!kv_call_holds(call, spot, TYPE_STRING))
         return false;
     enum hll_form form = spot->entry == NULL ? HLL_SPARSE : hll_form(spot_string(spot));
+    bool walks = form != HLL_DENSE || call->spec->op != OP_PFADD;
+    kv_work(call->kv, walks ? spot_string(spot).size / 2 : 0);
     *dense |= form == HLL_DENSE;
     return !kv_call_failed(call, form == HLL_FOREIGN   ? "WRONGTYPE Key is not a valid HyperLogLog string value."
                                  : form == HLL_DAMAGED ? "INVALIDOBJ Corrupted HLL object detected"
@@ -82,6 +84,7 @@ void kv_pfadd(struct kv_call *call)
 static bool merge_keys(struct kv_call *call, uint8_t registers[HLL_REGISTERS], bool *dense)
 {
     memset(registers, 0, HLL_REGISTERS);
+    kv_work(call->kv, HLL_REGISTERS / 4);
     while (kv_call_more(call)) {
         struct spot spot = kv_call_look(call);
         if (!holds_hll(call, &spot, dense))

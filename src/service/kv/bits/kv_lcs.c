@@ -135,6 +135,9 @@ void kv_lcs(struct kv_call *call)
     if (!string_read(call, &lcs.a) || !string_read(call, &lcs.b) || kv_call_failed(call, options_read(call, &lcs)))
         return;
     size_t words = (lcs.b.size + WORD_BITS - 1) / WORD_BITS * lcs.a.size;
+    if (!kv_call_scratch(call, words * sizeof *lcs.rises + lcs.a.size))
+        return;
+    kv_work(call->kv, words + lcs.a.size + lcs.b.size);
     lcs.rises = heap_alloc_zero(call->kv->heap, words * sizeof *lcs.rises + lcs.a.size);
     if (lcs.rises == NULL) {
         kv_call_error(call, KV_ERROR_MEMORY);

@@ -115,6 +115,7 @@ bool kv_dump_append(struct kv *kv, const struct spot *spot, struct buffer *out)
 {
     struct rdb_writer writer = {.out = out};
     struct kv_value value;
+    kv_work(kv, kv_store_charge(kv, spot->entry) / 4);
     if (value_at(kv, spot, &value))
         write_payload(&writer, &value);
     return !writer.failed;
@@ -124,6 +125,7 @@ void kv_dump(struct kv_call *call)
 {
     struct spot spot = kv_call_look(call);
     struct kv_value value;
+    kv_work(call->kv, kv_store_charge(call->kv, spot.entry) / 4);
     if (!value_at(call->kv, &spot, &value))
         kv_call_null(call);
     else if (items_bytes(&value.items) > DUMP_BYTES_MAX)

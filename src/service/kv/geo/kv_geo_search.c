@@ -1,5 +1,6 @@
 /* GEOSEARCH, GEORADIUS and their variants: the members in the squares that cover an area are looked at one by one. */
 #include "service/kv/geo/kv_geo.h"
+#include "service/kv/kv_meter.h"
 
 enum sorting { AS_FOUND, NEAREST_FIRST, FARTHEST_FIRST };
 enum origin { NOWHERE, FROM_POINT, FROM_MEMBER };
@@ -172,15 +173,18 @@ static bool hit_next(struct items_cursor *cursor, struct hit *out)
 
 static bool find_hits(struct kv_call *call, const struct search *search, struct items *hits)
 {
+    enum { STEPS_A_POINT = 30 };
     const struct kv_value *zset = &search->zset;
     struct globe_range ranges[GLOBE_RANGES_MAX];
     uint64_t found = 0;
     for (size_t i = 0, count = globe_cover(&search->area, ranges); i < count; i++) {
         struct items_cursor cursor = items_from(&zset->items, kv_zset_below(zset, ranges[i].begin, false));
         for (struct hit hit; kv_zset_next(zset, &cursor, &hit.scored) && hit.scored.score < ranges[i].end;) {
+            if (!kv_meter_allows_work(call, STEPS_A_POINT))
+                return false;
             if (!globe_contains(&search->area, globe_point_of(hit.scored.score), &hit.distance))
                 continue;
-            if (!kv_call_room(call, items_bytes(hits)))
+            if (!kv_call_room(call, call->bounded ? sizeof hit : items_bytes(hits)))
                 return false;
             hit.distance /= search->unit_m;
             hit_add(search, hits, &hit, found++);

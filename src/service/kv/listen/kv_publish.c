@@ -26,7 +26,7 @@ bool kv_listen_count(struct kv *kv, struct span channel, uint64_t *out)
     *out = subscribers_of(kv, TOPIC_CHANNEL, channel);
     struct items_cursor cursor = items_from(&patterns.items, 0);
     for (struct item pattern; items_next(&cursor, &pattern);)
-        *out += kv_glob_match(pattern.key, channel) ? kv_listen_subscribers(pattern) : 0;
+        *out += kv_glob_match_counting(pattern.key, channel, &kv->pool.usage.work) ? kv_listen_subscribers(pattern) : 0;
     return true;
 }
 
@@ -83,7 +83,7 @@ static void answer_names(struct kv_call *call, enum topic_kind kind)
     uint64_t count = 0;
     struct items_cursor cursor = items_from(&topics.items, 0);
     for (struct item topic; items_next(&cursor, &topic);) {
-        if (call->argc == 0 || kv_glob_match(pattern, topic.key)) {
+        if (call->argc == 0 || kv_glob_match_counting(pattern, topic.key, &call->kv->pool.usage.work)) {
             kv_call_bulk(call, topic.key);
             count++;
         }

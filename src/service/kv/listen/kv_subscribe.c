@@ -129,7 +129,7 @@ void kv_listen_left(struct kv *kv, const struct asker_id *asker)
 
 static bool has_room(struct kv_call *call)
 {
-    return !kv_call_failed(call, call->kv->bytes > call->bytes_max ? KV_ERROR_MEMORY : NULL) &&
+    return !kv_call_failed(call, kv_call_may_grow(call, 0) ? NULL : KV_ERROR_MEMORY) &&
            kv_call_room(call, (uint64_t)call->argc * SUBSCRIPTION_ROOM + 4 * (uint64_t)call->rest.size);
 }
 

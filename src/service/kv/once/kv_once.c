@@ -17,6 +17,7 @@
 #include "contract/safeguard.h"
 #include "service/directory/directory_borders.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/users/user.h"
@@ -120,8 +121,8 @@ static bool record_is_refused(struct kv_call *call, const struct record *record,
 static bool may_keep(const struct kv_call *call, size_t size)
 {
     struct kv *kv = call->kv;
-    bool room = size <= PIECE_SIZE ||
-                (kv->bytes + size <= kv->admitted_max + kv->admitted_max / 8 && kv_store_has_room(kv, size));
+    bool room = size <= PIECE_SIZE || (kv->bytes + size <= kv->admitted_max + kv->admitted_max / 8 &&
+                                       kv_meter_has_scratch(kv, size) && kv_store_has_room(kv, size));
     return room && kv_answer_position(call) <= call->built_max;
 }
 
@@ -156,7 +157,7 @@ static bool has_memory(const struct kv_call *call)
 {
     const struct kv *kv = call->kv;
     return (call->command->flags & KV_FLAG_FULL) == 0 &&
-           kv->bytes <= (call->admitted ? kv->admitted_max : kv->bytes_max);
+           kv->bytes <= (call->admitted ? kv->admitted_max : kv->bytes_max) && kv_call_may_grow(call, 0);
 }
 
 bool once_reply_asks_again(struct span reply)
@@ -173,6 +174,8 @@ bool once_reply_asks_again(struct span reply)
 static bool is_to_be_tried_again(const struct kv_call *call, uint16_t op)
 {
     struct span reply = kv_answer_since(call, call->reply_begin);
+    if (kv_meter_turned_away(call->kv))
+        return true;
     if (call->kv->answer.needed != 0 || reply.data == NULL)
         return call->kv->answer.needed != 0;
     if (op == OP_EXEC && reply.data[0] == '_')

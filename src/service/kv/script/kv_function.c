@@ -158,7 +158,7 @@ static bool library_add(struct kv_call *call, struct span name, struct span sour
                             .call = call,
                             .name = name};
     return script_work(&script) && kv_answer_position(call) == call->reply_begin &&
-           !kv_call_failed(call, call->kv->bytes > call->bytes_max ? KV_ERROR_MEMORY : NULL);
+           !kv_call_failed(call, kv_call_may_grow(call, 0) ? NULL : KV_ERROR_MEMORY);
 }
 
 /* --- changing --- */

@@ -3,6 +3,7 @@
  *   "loaded scripts"      SHA-1 -> source, of SCRIPT LOAD
  *   "evaluated scripts"   the same, of those that came by EVAL alone
  *   "evaluated order"     their SHA-1s as keys, oldest first; at most EVALUATED_MAX */
+#include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
 
 static const char LOADED[] = "loaded scripts", EVALUATED[] = "evaluated scripts", ORDER[] = "evaluated order";
@@ -93,6 +94,13 @@ static void evaluate(lua_State *lua)
     script_invoke(lua, 0);
 }
 
+/* A stored source is data like any other. */
+static bool may_keep(const struct kv_call *call, struct span source)
+{
+    return call->kv->bytes + source.size <= call->bytes_max &&
+           !(call->bounded && (call->command->flags & KV_FLAG_FULL) != 0);
+}
+
 void kv_eval(struct kv_call *call)
 {
     uint8_t sha[SCRIPT_SHA_SIZE];
@@ -103,7 +111,8 @@ void kv_eval(struct kv_call *call)
     if (!script_count_keys(&script, KV_ERROR_INTEGER) || !read_flags(&script))
         return;
     script_run(&script);
-    if (script.began && call->kv->bytes + source.size <= call->bytes_max && !source_find(call->kv, script.name, &known))
+    if (script.began && may_keep(call, source) && kv_meter_has_room(call->kv, source.size) &&
+        !source_find(call->kv, script.name, &known))
         keep_evaluated(call->kv, script.name, source);
 }
 
@@ -152,7 +161,11 @@ void kv_script_load(struct kv_call *call)
 {
     struct script script = {.job = {.source = kv_call_next(call), .prepare = prepare, .act = keep_loaded},
                             .call = call};
-    if (call->kv->bytes + script.job.source.size > call->bytes_max)
+    uint8_t sha[SCRIPT_SHA_SIZE];
+    struct span source = script.job.source, known;
+    script_sha(source, sha);
+    bool is_known = call->bounded && source_find(call->kv, span_of(sha, sizeof sha), &known);
+    if (!is_known && !(may_keep(call, source) && kv_call_may_grow(call, source.size)))
         kv_call_error(call, KV_ERROR_MEMORY);
     else if (read_flags(&script))
         (void)script_work(&script);

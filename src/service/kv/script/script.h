@@ -34,12 +34,15 @@ struct script {
 
     uint32_t db;
     bool resp3;
+    bool runs;  /* it is executed, not just loaded */
+    bool joins; /* it is part of a transaction, which is undone with it */
     bool began, wrote;
-    uint32_t writes;      /* a checksum of those commands */
-    char error[48];       /* how the last error of a command begins, until it is counted */
-    uint64_t grown_bytes; /* of the data, since the last flush */
-    uint64_t held_bytes;  /* outside the arena until its end, beside kv.undo.bytes */
-    uint64_t moved_bytes; /* the part of kv.undo.bytes by which the data shrank */
+    uint32_t writes;            /* a checksum of those commands */
+    char error[48];             /* how the last error of a command begins, until it is counted */
+    uint64_t grown_bytes;       /* of the data, since the last flush */
+    uint64_t held_bytes;        /* outside the arena until its end, beside kv.undo.bytes */
+    uint64_t undo_bytes_before; /* of the commands before it in a transaction */
+    uint64_t moved_bytes;       /* the part of kv.undo.bytes by which the data shrank */
 };
 
 static inline struct script *script_now(void)

@@ -1,7 +1,9 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
 #include "base/crc32c.h"
+#include "contract/safeguard.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
 #include "service/kv/tx/tx.h"
 
@@ -208,20 +210,54 @@ static void count_moved(struct script *script, uint64_t bytes_before, uint64_t k
     script_spend(kept / (4 * SCRIPT_BYTES_PER_STEP));
 }
 
+/* Executes a command under the meter. The price list only refuses one that is too long to begin. Returns the steps that
+ * it took, beyond those that the flat price of a command covers. */
+static uint64_t execute_metered(struct script *script, const struct command_spec *spec, const struct command *command)
+{
+    struct kv *kv = script->call->kv;
+    uint64_t left = script->job.steps_max - script->job.steps;
+    uint64_t covered = 2 * (STEPS_PER_COMMAND + STEPS_PER_ARGUMENT * (command->argc + UINT64_C(1)));
+    if (script_command_steps(script, spec, command) > left)
+        script_stop(SCRIPT_OUT_OF_STEPS);
+    kv->pool.usage.work = kv->meter.work_max > left + covered ? kv->meter.work_max - left - covered : 0;
+    uint64_t before = kv->pool.usage.work;
+    kv->meter.may_cut = kv->meter.in_script = true;
+    execute(script, spec, command);
+    if (kv->meter.end == METER_FAILED && kv->meter.over_budget) {
+        kv->meter.end = METER_GOES_ON; /* it is the script that has gone over its budget */
+        script_spend(left + 1);
+    }
+    if (kv->meter.end != METER_GOES_ON)
+        script_stop(SCRIPT_STOPPED);
+    uint64_t steps = kv->pool.usage.work - before;
+    if (!safeguard_is_off(kv->spec, SAFEGUARD_WORK_COUNTED))
+        return steps > covered ? steps - covered : 0;
+    kv->memory.steps += steps * kv->spec->tuning.work_factor;
+    return 0;
+}
+
 static bool execute_and_push(lua_State *lua, const struct command_spec *spec, const struct command *command)
 {
     struct script *script = script_now();
     struct kv_call *call = script->call;
     uint64_t bytes_before = call->kv->bytes, kept_before = call->kv->undo.bytes;
-    script_spend(script_command_steps(script, spec, command));
-    execute(script, spec, command);
+    bool metered = call->kv->meter.running;
+    uint64_t counted = 0;
+    if (metered) {
+        counted = execute_metered(script, spec, command);
+    } else {
+        script_spend(script_command_steps(script, spec, command));
+        execute(script, spec, command);
+    }
+    uint64_t steps_before = script->job.steps;
     struct span answer = kv_answer_since(call, call->reply_begin);
     kv_answer_cut(call, call->reply_begin);
     count_memory(script, spec, bytes_before);
     count_moved(script, bytes_before, kept_before);
     script_need(script, answer.size);
     script_push_reply(lua, answer, script->resp3);
-    script_spend(script_range_steps(script, command, answer));
+    uint64_t paid = script->job.steps - steps_before; /* for the bytes of data and answer, which were counted too */
+    script_spend(!metered ? script_range_steps(script, command, answer) : counted > paid ? counted - paid : 0);
     bool failed = answer.data[0] == '-';
     script_tally(script, spec, true, span_of(answer.data + 1, failed ? answer.size - strlen("-\r\n") : 0));
     return !failed;

@@ -30,6 +30,7 @@ struct image {
     const struct image *next;
     bool (*prepare)(lua_State *lua, struct span source); /* NULL: a new Lua */
     size_t size, source_size;
+    uint64_t steps;
     _Alignas(64) uint8_t bytes[]; /* of the arena, then the source */
 };
 
@@ -37,7 +38,8 @@ struct machine {
     struct arena *arena;
     struct heap *heap;
     size_t arena_size;
-    uint64_t steps_max; /* that the images were prepared under */
+    uint64_t prepare_steps_max; /* that the images were prepared under */
+    uint64_t steps_max;         /* of the phase that runs */
     locale_t locale;
     struct script_job *job;
     enum script_end end;
@@ -87,7 +89,7 @@ static void *map_aligned(size_t size)
 static void machine_suit(const struct script_job *job)
 {
     size_t arena_size = job->bytes_max / ROUND_SIZE * ROUND_SIZE;
-    if (machine != NULL && machine->arena_size == arena_size && machine->steps_max == job->steps_max)
+    if (machine != NULL && machine->arena_size == arena_size && machine->prepare_steps_max == job->prepare_steps_max)
         return;
     if (machine != NULL)
         machine_free(machine);
@@ -97,7 +99,7 @@ static void machine_suit(const struct script_job *job)
     machine->arena = memory;
     machine->heap = (void *)machine->arena->heap;
     machine->arena_size = arena_size;
-    machine->steps_max = job->steps_max;
+    machine->prepare_steps_max = job->prepare_steps_max;
     machine->locale = newlocale(LC_ALL_MASK, "C", (locale_t)0);
     (void)pthread_once(&machine_once, key_create);
     (void)pthread_setspecific(machine_key, machine);
@@ -120,7 +122,7 @@ void script_spend(uint64_t steps)
 {
     struct script_job *job = machine->job;
     job->steps += steps;
-    if (job->steps > job->steps_max)
+    if (job->steps > machine->steps_max)
         script_stop(SCRIPT_OUT_OF_STEPS);
 }
 
@@ -183,12 +185,13 @@ static const struct image **list_of(struct span source)
 }
 
 /* Sources are compared whole: two with one SHA-1 can be made. */
-static bool image_restore(const struct script_job *job)
+static bool image_restore(struct script_job *job)
 {
     for (const struct image *image = *list_of(job->source); image != NULL; image = image->next) {
         struct span source = span_of(image->bytes + image->size, image->source_size);
         if (image->prepare == job->prepare && span_equal(source, job->source)) {
             memcpy(machine->arena, image->bytes, image->size);
+            job->prepare_steps = image->steps;
             return true;
         }
     }
@@ -210,6 +213,7 @@ static void image_keep(const struct script_job *job)
     struct image *image = (void *)(machine->images + machine->images_size);
     const struct image **list = list_of(job->source);
     *image = (struct image){.next = *list, .prepare = job->prepare, .size = size, .source_size = job->source.size};
+    image->steps = job->prepare_steps;
     memcpy(image->bytes, machine->arena, size);
     if (job->source.size > 0)
         memcpy(image->bytes + size, job->source.data, job->source.size);
@@ -240,7 +244,7 @@ static int unprotected_error(lua_State *lua)
 
 static void arena_renew(void)
 {
-    const struct script_job none = {0};
+    struct script_job none = {0};
     if (image_restore(&none))
         return;
     struct arena *arena = machine->arena;
@@ -264,11 +268,14 @@ static lua_State *phase_begin(struct script_job *job)
 static void work(struct script_job *job)
 {
     if (!image_restore(job)) {
+        machine->steps_max = job->prepare_steps_max;
         arena_renew();
         if (!job->prepare(phase_begin(job), job->source))
             return;
+        job->prepare_steps = job->steps;
         image_keep(job);
     }
+    machine->steps_max = job->steps_max;
     job->act(phase_begin(job));
 }
 

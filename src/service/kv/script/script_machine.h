@@ -17,18 +17,27 @@
 /* A step is an instruction of Lua, or about as much other work. Logs are executed again by these prices. */
 enum { SCRIPT_BYTES_PER_STEP = 16, SCRIPT_STEPS_PER_DOUBLE = 200 };
 
-enum script_end { SCRIPT_DONE, SCRIPT_OUT_OF_STEPS, SCRIPT_OUT_OF_MEMORY, SCRIPT_HINDERED };
+enum script_end {
+    SCRIPT_DONE,
+    SCRIPT_OUT_OF_STEPS,
+    SCRIPT_OUT_OF_MEMORY,
+    SCRIPT_HINDERED, /* by a transaction's lock */
+    SCRIPT_STOPPED,  /* one of its commands was (kv_meter.h) */
+};
 
 struct script_job {
-    uint64_t steps_max, bytes_max; /* for preparing, and again for acting */
+    uint64_t bytes_max;         /* for preparing, and again for acting */
+    uint64_t prepare_steps_max; /* the machine forgets its images when this or `bytes_max` changes */
+    uint64_t steps_max;         /* for acting */
     struct span source;
     /* What it does to Lua depends on the source alone. False ends the job. */
     bool (*prepare)(lua_State *lua, struct span source);
     void (*act)(lua_State *lua); /* finds the stack as `prepare` left it */
 
-    uint64_t steps;        /* spent */
-    uint64_t random;       /* state of math.random */
-    struct buffer scratch; /* in the arena; for who calls no function of the script meanwhile */
+    uint64_t steps;         /* spent in the phase that runs, or ran last */
+    uint64_t prepare_steps; /* that a successful preparation took, now or when its image was made */
+    uint64_t random;        /* state of math.random */
+    struct buffer scratch;  /* in the arena; for who calls no function of the script meanwhile */
 };
 
 enum script_end script_machine_run(struct script_job *job);

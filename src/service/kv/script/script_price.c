@@ -1,5 +1,8 @@
 /* Prices of the commands that may look through much and answer little. They follow from the sizes of values and from
- * answers, not from how the command works, so that making one faster moves the end of no script in a log. */
+ * answers, not from how the command works, so that making one faster moves the end of no script in a log.
+ *
+ * Below LEVEL_BOUNDS scripts pay these prices. From then on they pay for the work that was counted (kv_meter.h), and a
+ * price is only an estimate, by which a command is not even begun if it would take longer than the script has left. */
 #include "service/kv/script/script.h"
 
 enum reach {

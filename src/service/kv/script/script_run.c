@@ -1,6 +1,7 @@
 /* From a command to the machine and back: arguments, flags, budgets, errors. */
 #include "contract/text.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
 
 bool script_count_keys(struct script *script, const char *error)
@@ -26,31 +27,69 @@ bool script_count_keys(struct script *script, const char *error)
     return true;
 }
 
-static void answer_over_budget(struct kv_call *call, enum kv_setting budget)
+static void answer_over_budget(struct script *script, enum kv_setting budget)
 {
+    struct kv_call *call = script->call;
     char error[192];
     struct text line = text_begin(error, sizeof error);
-    bool slow_load = call->spec->op == OP_FUNCTION_LOAD && budget == KV_SCRIPT_STEPS;
-    text_add(&line, slow_load ? "ERR FUNCTION LOAD timeout: the library" : "ERR the script");
-    text_add(&line, " went over its budget (");
-    text_add(&line, kv_setting_specs[budget].name);
-    text_add(&line, " ");
-    text_add_i64(&line, call->kv->settings[budget]);
-    text_add(&line, ") and was ended; it has changed nothing");
+    if (budget == KV_SCRIPT_MEMORY && script->job.bytes_max < (uint64_t)call->kv->settings[budget]) {
+        text_add(&line, "OOM the script needs more than the ");
+        text_add_u64(&line, script->job.bytes_max);
+        text_add(&line, " bytes that the nodes' memory allows for one command");
+    } else {
+        bool slow_load = call->spec->op == OP_FUNCTION_LOAD && budget == KV_SCRIPT_STEPS;
+        text_add(&line, slow_load       ? "ERR FUNCTION LOAD timeout: the library"
+                        : script->joins ? "EXECABORT the transaction"
+                                        : "ERR the script");
+        text_add(&line, " went over its budget (");
+        text_add(&line, kv_setting_specs[budget].name);
+        text_add(&line, " ");
+        text_add_i64(&line, call->kv->settings[budget]);
+        text_add(&line, ")");
+    }
+    text_add(&line, " and was ended; it has changed nothing");
     (void)kv_call_failed(call, error);
+    if (budget == KV_SCRIPT_STEPS)
+        kv_meter_out_of_work(call->kv);
+    if (script->joins)
+        kv_meter_stop(call->kv, error);
+}
+
+/* A script that runs is prepared once for many calls, and pays for finding its image. One that is loaded pays for all.
+ */
+static uint64_t steps_taken(const struct script *script)
+{
+    enum { STEPS_A_START = 300 };
+    bool runs = script->runs;
+    return STEPS_A_START + script->job.steps + script->job.source.size / (runs ? KV_BYTES_A_STEP : 1) +
+           (runs ? 0 : script->job.prepare_steps);
 }
 
 bool script_work(struct script *script)
 {
-    const int64_t *settings = script->call->kv->settings;
-    script->job.steps_max = (uint64_t)settings[KV_SCRIPT_STEPS];
-    script->job.bytes_max = (uint64_t)settings[KV_SCRIPT_MEMORY];
+    struct kv *kv = script->call->kv;
+    uint64_t work_before = kv->pool.usage.work, scratch = kv->memory.scratch;
+    script->job.prepare_steps_max = (uint64_t)kv->settings[KV_SCRIPT_STEPS];
+    script->job.steps_max = kv->meter.running ? kv_meter_work_left(kv) : script->job.prepare_steps_max;
+    script->job.bytes_max = (uint64_t)kv->settings[KV_SCRIPT_MEMORY];
+    if (scratch != 0 && scratch < script->job.bytes_max)
+        script->job.bytes_max = scratch;
+    script->undo_bytes_before = kv->undo.bytes;
     enum script_end end = script_machine_run(&script->job);
-    if (end == SCRIPT_HINDERED)
-        (void)kv_call_failed(script->call, "TRYAGAIN the script needs a key that it has not declared, and that a "
-                                           "transaction holds; it was ended, and has changed nothing");
-    else if (end != SCRIPT_DONE)
-        answer_over_budget(script->call, end == SCRIPT_OUT_OF_STEPS ? KV_SCRIPT_STEPS : KV_SCRIPT_MEMORY);
+    kv->meter.may_cut = kv->meter.on_trial;
+    kv->meter.in_script = false;
+    kv->pool.usage.work = work_before + steps_taken(script);
+    if (end == SCRIPT_HINDERED) {
+        static const char hindered[] = "TRYAGAIN the script needs a key that it has not declared, and that a "
+                                       "transaction holds; it was ended, and has changed nothing";
+        (void)kv_call_failed(script->call, hindered);
+        if (script->joins)
+            kv_meter_stop(kv, hindered);
+    } else if (end == SCRIPT_STOPPED) {
+        (void)kv_call_failed(script->call, kv->meter.error);
+    } else if (end != SCRIPT_DONE) {
+        answer_over_budget(script, end == SCRIPT_OUT_OF_STEPS ? KV_SCRIPT_STEPS : KV_SCRIPT_MEMORY);
+    }
     return end == SCRIPT_DONE;
 }
 
@@ -71,9 +110,14 @@ void script_run(struct script *script)
     script->flags |= read_only ? SCRIPT_NO_WRITES : 0;
     script->db = call->db;
     script->job.random = kv_call_random(call, UINT64_MAX);
-    kv_undo_begin(call->kv);
+    script->runs = true;
+    script->joins = call->kv->undo.running;
+    if (!script->joins)
+        kv_undo_begin(call->kv);
     bool within_budget = script_work(script) && kv_answer_fits(call);
-    kv_undo_end(call->kv, within_budget);
+    if (!script->joins)
+        kv_undo_end(call->kv, within_budget);
+    call->kv->change_counted &= within_budget;
     script_tally_end(script);
     if (within_budget && script->wrote)
         script_audit_add(call->kv, script->writes);
@@ -82,7 +126,7 @@ void script_run(struct script *script)
 void script_need(const struct script *script, uint64_t bytes)
 {
     const struct kv *kv = script->call->kv;
-    uint64_t outside = kv->undo.bytes + script->held_bytes + bytes;
+    uint64_t outside = kv->undo.bytes - script->undo_bytes_before + script->held_bytes + bytes;
     /* The second bound is for a small heap, which has little room beside the data. */
     if (outside - script->moved_bytes + script_bytes_used() > script->job.bytes_max || outside > kv->admitted_max / 4)
         script_stop(SCRIPT_OUT_OF_MEMORY);

@@ -75,6 +75,7 @@ static void integers_splice(struct kv_value *set, size_t rank, const int64_t *nu
     while (number != NULL && !integer_fits(*number, width))
         width++;
     uint8_t *bytes = heap_alloc(set->kv->heap, (old.count + 1) * width);
+    kv_work(set->kv, old.count / 8);
     invariant(bytes != NULL, "KV-SET room was seen to");
     uint8_t *end = integers_write(bytes, width, old, 0, rank);
     if (number != NULL)

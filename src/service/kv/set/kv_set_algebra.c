@@ -35,9 +35,12 @@ enum presence { IN_NONE, IN_ALL };
 
 static bool lies(struct span member, enum presence presence, struct operands others)
 {
-    for (size_t i = 0; i < others.count; i++)
+    enum { STEPS_A_LOOK = 8 }; /* also where the set is absent, or its members are no items */
+    for (size_t i = 0; i < others.count; i++) {
+        kv_work(others.sets[i].kv, STEPS_A_LOOK);
         if (kv_set_has(&others.sets[i], member) != (presence == IN_ALL))
             return false;
+    }
     return true;
 }
 

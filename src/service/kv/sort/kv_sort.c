@@ -3,6 +3,7 @@
  * ALPHA compares bytes, as Redis does in the locale "C": members must agree whatever theirs is. Patterns find the keys
  * of this service alone, which are those of one group. */
 #include "service/kv/hash/kv_hash.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/list/kv_list.h"
 #include "service/kv/set/kv_set.h"
 #include "service/kv/zset/kv_zset.h"
@@ -135,7 +136,8 @@ static void load(struct sort *sort, const struct kv_value *value)
     sort->count = sort->unsorted ? window : total;
     sort->begin = offset - first;
     sort->end = sort->begin + window;
-    sort->elements = heap_alloc(value->kv->heap, 2 * sort->count * sizeof *sort->elements);
+    size_t size = 2 * sort->count * sizeof *sort->elements;
+    sort->elements = kv_meter_allows(value->kv, value->kv->bytes, 0, size) ? heap_alloc(value->kv->heap, size) : NULL;
     if (sort->elements == NULL ||
         (value->encoding == ENCODING_INTEGERS && !buffer_reserve(&sort->digits, total * NUMBER_INTEGER_SIZE_MAX))) {
         sort->error = KV_ERROR_MEMORY;
@@ -188,9 +190,14 @@ static void merge(const struct sort *sort, struct element *run, size_t middle, s
 
 static void order(struct sort *sort)
 {
-    for (size_t width = 1; width < sort->count; width *= 2)
+    uint64_t steps_a_pass = 0;
+    for (size_t i = 0; i < sort->count; i++)
+        steps_a_pass += 3 + sort->elements[i].text.size / (4 * KV_BYTES_A_STEP);
+    for (size_t width = 1; width < sort->count; width *= 2) {
+        kv_work(sort->call->kv, steps_a_pass);
         for (size_t at = 0; at + width < sort->count; at += 2 * width)
             merge(sort, sort->elements + at, width, sort->count - at < 2 * width ? sort->count - at : 2 * width);
+    }
 }
 
 /* ---- the result ---- */

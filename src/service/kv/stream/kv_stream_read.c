@@ -174,7 +174,7 @@ static bool sources_check(struct kv_call *call, struct reading rest)
         if (rest.grouped && !rest.no_ack && !source.again)
             growth += entries_behind(&source, rest.count).count * STREAM_PENDING_BYTES;
     }
-    if (growth > 0 && call->kv->bytes + growth > call->bytes_max)
+    if (growth > 0 && !kv_call_may_grow(call, growth))
         return !kv_call_failed(call, KV_ERROR_MEMORY);
     return kv_call_room(call, growth);
 }

@@ -42,6 +42,8 @@ static inline bool tx_concerns(const struct kv *kv, uint16_t op)
 void tx_execute(struct kv_call *call, const struct command *command);
 /* Defers a delivered command whose answer did not fit its room (kv_room.h), and with it those that follow it. */
 void tx_defer_for_room(struct kv_call *call, const struct command *command);
+/* Answers a command that is hindered and has changed nothing, so that its front hands it in again. */
+void tx_defer(struct kv_call *call);
 /* At the end of an update, while `busy`. */
 void tx_after_update(struct kv *kv);
 void tx_hear(struct kv *kv, const struct news *news);

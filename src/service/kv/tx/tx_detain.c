@@ -121,6 +121,12 @@ static bool gives_up(struct kv_call *call, const struct detained *detained, bool
     else if (kv->tx.hindrance.kind == HINDERED_KEY)
         answer_about(call, "TRYAGAIN a key is held by transaction ",
                      ", which has not ended within request-timeout; nothing was executed (see TX.LIST)");
+    else if (kv->tx.hindrance.kind == HINDERED_MEMORY)
+        kv_call_error(call, "OOM the nodes have not granted this group more memory within request-timeout; nothing "
+                            "was executed");
+    else if (kv->tx.hindrance.kind == HINDERED_TIME)
+        kv_call_error(call, "TRYAGAIN the group has been busy with other expensive commands for all of "
+                            "request-timeout; nothing was executed (see SLOWLOG)");
     else if (kv->tx.hindrance.kind == HINDERED_OUTSIDER)
         answer_about(call, "ABORTED an outside participant of transaction ",
                      " has not answered within request-timeout; nothing of it has taken effect");
@@ -154,11 +160,14 @@ void detain_or_execute(struct kv_call *call, const struct command *await)
     }
     detained.since_ms = kv->now_ms - load_u32(times.data) + (times.size > 8 ? load_u32(times.data + 8) : 0);
     detained.until_ms = kv->now_ms + load_u32(times.data + 4);
-    if (!attempt(call, &detained.command) || gives_up(call, &detained, detained.until_ms == kv->now_ms) ||
-        !kv_call_room(call, COPIES * (uint64_t)bytes.size))
+    if (!attempt(call, &detained.command) || gives_up(call, &detained, detained.until_ms == kv->now_ms))
         return;
     detained.hindrance = kv->tx.hindrance;
-    if (kv->voice == NULL || !kv->voice->hold(kv->voice->context, &detained.ticket)) {
+    /* No transaction's end would release one that waits for memory or time, so its front asks again. */
+    bool polls = detained.hindrance.kind == HINDERED_MEMORY || detained.hindrance.kind == HINDERED_TIME;
+    if (!polls && !kv_call_room(call, COPIES * (uint64_t)bytes.size))
+        return;
+    if (polls || kv->voice == NULL || !kv->voice->hold(kv->voice->context, &detained.ticket)) {
         (void)reply_append(call->reply, span_string(SERVICE_DEFERRED));
         return;
     }

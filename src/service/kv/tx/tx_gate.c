@@ -131,6 +131,16 @@ void tx_defer_for_room(struct kv_call *call, const struct command *command)
     tx_count(call->kv);
 }
 
+void tx_defer(struct kv_call *call)
+{
+    struct kv *kv = call->kv;
+    (void)reply_append(call->reply, span_string(SERVICE_DEFERRED));
+    if (!call->read)
+        kv_row_put(kv, TX_DEFERRING, tx_number_key(kv->audit.origin, 4), (struct span){0});
+    tx_count(kv);
+    kv->tx.hindrance.kind = HINDERED_NOT;
+}
+
 void tx_execute(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
@@ -144,10 +154,7 @@ void tx_execute(struct kv_call *call, const struct command *command)
     } else if (command->op == OP_TX_AWAIT && !call->read) {
         detain_or_execute(call, command);
     } else if (would_overtake(call, command, origin) || gate_attempt(call, command)) {
-        (void)reply_append(call->reply, span_string(SERVICE_DEFERRED));
-        if (!call->read)
-            kv_row_put(kv, TX_DEFERRING, origin, (struct span){0});
-        tx_count(kv);
+        tx_defer(call);
     }
     kv->tx.hindrance.kind = HINDERED_NOT;
 }

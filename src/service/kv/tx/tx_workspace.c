@@ -7,6 +7,7 @@
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/tx/tx_internal.h"
 
 enum {
@@ -57,7 +58,8 @@ static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source
     uint8_t wanted = kv->telling.wanted;
     kv->undo.running = false;
     kv->telling.wanted = 0;
-    if (!kv_store_has_room(kv, COPIES * (uint64_t)(source->key_size + entry_value_size(source))) ||
+    if (!kv_meter_allows(kv, kv->bytes, 0, entry_value_size(source)) ||
+        !kv_store_has_room(kv, COPIES * (uint64_t)(source->key_size + entry_value_size(source))) ||
         kv_store_copy(&call, spot, source, entry_deadline_ms(source)) != NULL)
         kv->tx.workspace->error = KV_ERROR_MEMORY;
     kv->undo.running = undoes;
@@ -142,8 +144,7 @@ static void pack(struct kv *kv, struct buffer *parcel, const struct spot *spot)
     struct buffer value = {.heap = kv->heap};
     uint8_t deadline[8];
     store_u64(deadline, (uint64_t)spot_deadline_ms(spot));
-    uint64_t bytes_max = kv->spec->tuning.command_bytes_max != 0 ? kv->spec->tuning.command_bytes_max : kv->answer_max;
-    if (parcel->size + kv_store_charge(kv, spot->entry) > bytes_max)
+    if (parcel->size + kv_store_charge(kv, spot->entry) > kv->command_max)
         kv->tx.workspace->error = "ERR the values that must travel between groups are larger than the limit "
                                   "command_bytes_max; nothing was executed";
     else if (!buffer_append(&value, deadline, sizeof deadline) || !kv_dump_append(kv, spot, &value) ||
@@ -244,7 +245,9 @@ static struct buffer run_for_notices(struct kv_call *call, struct buffer *parcel
     open_parcel(call, parcel);
     if (kv->tx.workspace->error == NULL)
         kv_exec_commands(call, step->commands);
-    if (kv->telling.missed || kv->notices.size > kv->admitted_max / 8)
+    if (kv->meter.end != METER_GOES_ON)
+        kv->tx.workspace->error = kv->meter.error;
+    else if (kv->telling.missed || kv->notices.size > kv->admitted_max / 8)
         kv->tx.workspace->error = KV_ERROR_MEMORY;
     kv->telling.wanted = 0;
     pack_guests(kv, parcel);
@@ -348,6 +351,7 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     if (kept)
         keep(kv, part, buffer_span(&notices), &telling);
     clear(kv);
+    kv->change_counted &= kept;
     kv->telling = telling;
     buffer_free(&notices);
     buffer_free(&parcel);

@@ -266,7 +266,7 @@ void kv_zset_erase(struct kv_value *zset, uint64_t rank, uint64_t count)
 
 bool kv_zset_gather(struct kv_call *call, struct kv_value *fresh, struct kv_scored scored)
 {
-    if (!kv_call_room(call, items_bytes(&fresh->items) + 4 * (uint64_t)scored.member.size))
+    if (!kv_call_room(call, (call->bounded ? 0 : items_bytes(&fresh->items)) + 4 * (uint64_t)scored.member.size))
         return false;
     kv_zset_insert(fresh, scored);
     return true;

@@ -1,0 +1,37 @@
+/* The memory of a service's data: what its node grants, and the bound that follows from the grants of all members.
+ *
+ * Whether a command fails must not depend on the member that executes it. So a node never tells its service how much
+ * memory is free. It proposes a *grant*, which is an ordered command, and every member computes the same *bound* from
+ * the grants in the log. service/kv/kv_bound.h has that half, and node/node_grant.c decides what a node grants. */
+#ifndef LOCKSTEP_CONTRACT_MEMORY_H
+#define LOCKSTEP_CONTRACT_MEMORY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct memory_grant {
+    uint64_t bytes;   /* that the node has set aside for this group's data */
+    uint64_t share;   /* the most that it could ever grant to this group */
+    uint64_t scratch; /* what one command may take beside the data, for a script or for temporary results */
+    uint64_t answers; /* the `wanted_index` that the node had seen */
+    /* The node's options that decide what commands do. They too reach the service through the log. */
+    uint64_t data_max;    /* tuning.service_bytes_max */
+    uint64_t command_max; /* tuning.command_bytes_max */
+};
+
+/* A service keeps one of these, and its node looks at it between deliveries. */
+struct service_memory {
+    /* These follow from the replicated state. All are 0 before the first grant, and then nothing is bounded. */
+    uint64_t bound, share, scratch;
+    uint64_t wanted_bytes, wanted_index; /* the bound that a command needed last, and the index of that command */
+    uint32_t instance;                   /* of the group when the bound was computed */
+    struct memory_grant own;             /* the last grant of this node */
+
+    /* These are local to the member, and change no answer. */
+    uint64_t heap_max;        /* set by the node: a checkpoint is given up rather than pass it; 0: no limit */
+    bool checkpoint_given_up; /* set by the service, until the checkpoint is ended */
+    uint64_t work;            /* steps of expensive commands (service/kv/kv_meter.h); the node sets it back */
+    uint64_t steps;           /* the same with reads, and never set back: the simulator lets them take time */
+};
+
+#endif

@@ -1,0 +1,200 @@
+/* Greedy clients beside modest ones, on small and slow machines (world_greed.h, world_sites_testing.h).
+ *
+ * At each node one client asks for too much in any of three groups. Another adds one to a counter, alone or by a small
+ * script. Besides what every run checks (equal digests, progress) and MEMORY:
+ *
+ *     WHOLE   a transaction or script that was stopped has left nothing
+ *     WAIT    without other faults, no modest request waits for a second
+ *     REPLAY  a node that starts again executes for less than three seconds
+ *
+ * `world_greed_test FIRST LAST` runs those seeds. */
+#include "host/world/world_greed.h"
+
+#include "contract/safeguard.h"
+#include "host/world/world_sites_testing.h"
+#include "service/directory/kv_groups.h"
+
+enum greed { GREED_MEMORY = 1, GREED_TIME = 2 };
+enum { GREEDY_LINE, MODEST_LINE, CHECKING_LINE };
+
+static struct {
+    unsigned greed;
+    bool has_groups;
+    uint32_t awaited[SITES_MAX][SITE_LINES];
+    int64_t asked_ns[SITES_MAX];
+    bool restarted;
+    unsigned refused, granted, ended, served;
+} run;
+
+static void ask_for_memory(struct line *line, uint32_t *awaited)
+{
+    static const char *const prefixes[] = {"", "a:", "b:"};
+    const char *prefix = prefixes[random_below(&sites.random, 3)];
+    uint64_t drawn = random_below(&sites.random, 8);
+    *awaited = drawn == 0 ? 5 : 1;
+    if (drawn == 0)
+        line_say(line, "MULTI\nSET half 1\nSETBIT big 12000000 1\nSETBIT other 12000000 1\nEXEC\n");
+    else if (drawn == 1)
+        line_say(line, "EVAL \"redis.call('set', 'half', 1) redis.call('setbit', 'huge', 40000000, 1)\" 0\n");
+    else if (drawn < 5)
+        line_say(line, "SETBIT %sbig 13000000 1\n", prefix);
+    else
+        line_say(line, "DEL %sbig\n", prefix);
+}
+
+/* BITCOUNT has no estimate in the price list, so only counting its work ends these in time. */
+static void ask_for_time(struct line *line, uint32_t *awaited)
+{
+    enum { SCRIPTS = 6 };
+    bool together = random_chance(&sites.random, 1, 4);
+    *awaited = together ? SCRIPTS + 2 : SCRIPTS;
+    if (together)
+        line_say(line, "MULTI\n");
+    for (int i = 0; i < SCRIPTS; i++)
+        line_say(line, "EVAL \"redis.call('set', 'half', 1) redis.call('setrange', 'bits', 100000, 'x') "
+                       "while true do redis.call('bitcount', 'bits') end\" 0\n");
+    if (together)
+        line_say(line, "EXEC\n");
+}
+
+static void hear(struct world *world, struct line *line, const char *text)
+{
+    int64_t waited_ms = (world->now_ns - run.asked_ns[line->site->process->place]) / NS_PER_MS;
+    if (line->number == GREEDY_LINE) {
+        run.refused += strncmp(text, "-OOM", 4) == 0;
+        run.granted += strncmp(text, ":0", 2) == 0;
+        run.ended += strstr(text, "over its budget") != NULL;
+    } else if (line->number == CHECKING_LINE && strncmp(text, ":1", 2) == 0) {
+        world_fail(world, "WHOLE", "a command that was stopped has left a key");
+    } else if (line->number == MODEST_LINE && run.has_groups) {
+        run.served += text[0] == ':';
+        if (world->options.calm && !run.restarted && (waited_ms > 1000 || text[0] != ':'))
+            world_fail(world, "WAIT", "a modest request got %.20s after %lld ms", text, (long long)waited_ms);
+    }
+}
+
+static void serve(struct world *world, struct line *line)
+{
+    uint32_t place = line->site->process->place, *awaited = &run.awaited[place][line->number];
+    uint32_t groups = node_directory(line->site->process->node)->count;
+    for (char text[SITE_ANSWER_SIZE]; line_hear(line, text); --*awaited)
+        hear(world, line, text);
+    if (line_connects(line))
+        *awaited = 0;
+    if (!line_is_open(line) || *awaited > 0)
+        return;
+    *awaited = 1;
+    if (line->number == MODEST_LINE) {
+        run.asked_ns[place] = world->now_ns;
+        line_say(line, random_chance(&sites.random, 1, 2) ? "INCR n\n" : "EVAL \"return redis.call('incr', 'n')\" 0\n");
+    } else if (line->number == CHECKING_LINE) {
+        line_say(line, "EXISTS half\n");
+    } else if (groups < 2) {
+        line_say(line, "GROUP.CREATE %c PROTOCOL %s PREFIX %c:\n", 'a' + groups, world->options.protocol->name,
+                 'a' + groups);
+    } else if (world->healed || run.restarted) {
+        *awaited = 0;
+    } else if (run.greed == GREED_TIME || ((run.greed & GREED_TIME) != 0 && random_chance(&sites.random, 1, 20))) {
+        ask_for_time(line, awaited);
+    } else {
+        ask_for_memory(line, awaited);
+    }
+    run.has_groups |= groups == 2 && world->now_ns > 2 * NS_PER_S;
+}
+
+/* The world knows for its first group alone how small a disk may be, and which one may stay full. */
+static void make_room(struct world *world)
+{
+    for (uint32_t place = 0; place < world->node_count; place++)
+        world->processes[place].disk.capacity_bytes = 64 << 20;
+    if (world->healed)
+        world_undo(world, PLAN_DISK_FULL, 0);
+}
+
+static void restart_late(struct world *world)
+{
+    struct process *last = &world->processes[world->member_count - 1];
+    if (run.restarted && last->up && node_load(last->node).steps > UINT64_C(3) * NS_PER_S / 4)
+        world_fail(world, "REPLAY", "a node that was started again has executed for over three seconds");
+    if (run.restarted || world->now_ns < world->options.time_ns - 10 * NS_PER_S)
+        return;
+    run.restarted = true;
+    for (struct site *site = sites.list; site < sites.list + world->node_count; site++)
+        line_close(&site->lines[GREEDY_LINE]);
+    process_crash(last, NS_PER_S, 1);
+}
+
+static struct world_result run_with(struct world_options options, unsigned greed, void (*attend)(struct world *world))
+{
+    options.service = &kv_groups_service;
+    options.groups_max = 2;
+    options.greedy = true;
+    memset(&run, 0, sizeof run);
+    run.greed = greed;
+    return sites_run(options, (struct sites_plot){.serve = serve, .attend = attend, .whole = true});
+}
+
+static struct world_result run_calm(const char *protocol, unsigned greed, uint32_t safeguards_off)
+{
+    struct world_options options = sites_calm();
+    options.protocol = protocol_find(protocol);
+    options.safeguards_off = safeguards_off;
+    options.time_ns = (greed == GREED_TIME ? 30 : 10) * NS_PER_S;
+    return run_with(options, greed, greed == GREED_TIME ? restart_late : NULL);
+}
+
+static void expect_found(unsigned greed, enum safeguard safeguard, const char *property)
+{
+    struct world_result result = run_calm("raft", greed, UINT32_C(1) << safeguard);
+    print_message("%s %s\n", result.property, result.sentence);
+    assert_string_equal(result.property, property);
+}
+
+static void modest_clients_go_on_beside_greedy_ones(void **state)
+{
+    static const char *const protocols[] = {"raft", "paxos", "pbft"};
+    (void)state;
+    for (size_t i = 0; i < sizeof protocols / sizeof protocols[0]; i++) {
+        sites_expect_sound(protocols[i], 1, run_calm(protocols[i], GREED_MEMORY, 0));
+        assert_true(run.refused > 0 && run.granted > 0 && run.served > 0);
+        sites_expect_sound(protocols[i], 1, run_calm(protocols[i], GREED_TIME, 0));
+        assert_true(run.ended > 10 && run.served > 0 && run.restarted);
+    }
+}
+
+static void members_agree_on_what_fails_under_all_faults(void **state)
+{
+    unsigned refused = 0, ended = 0;
+    (void)state;
+    for (uint64_t seed = first_seed; seed <= last_seed; seed++) {
+        struct world_options options = sites_stormy(seed);
+        options.faults &= ~(uint32_t)WORLD_AMNESIA;
+        options.gateways = seed % 3 == 0;
+        sites_expect_sound("world_greed_test", seed, run_with(options, GREED_MEMORY | GREED_TIME, make_room));
+        refused += run.refused;
+        ended += run.ended;
+    }
+    print_message("%u refused for memory, %u ended for work\n", refused, ended);
+    assert_true(refused > 0 && ended > 0);
+}
+
+static void each_safeguard_is_needed(void **state)
+{
+    (void)state;
+    expect_found(GREED_MEMORY, SAFEGUARD_MEMORY_BOUND, "MEMORY");
+    expect_found(GREED_MEMORY, SAFEGUARD_MEMORY_SHARED, "MEMORY");
+    expect_found(GREED_TIME, SAFEGUARD_WORK_COUNTED, "WAIT");
+    expect_found(GREED_TIME, SAFEGUARD_WORK_PACED, "WAIT");
+    expect_found(GREED_TIME, SAFEGUARD_WORK_CHECKPOINT, "REPLAY");
+}
+
+int main(int argc, char **argv)
+{
+    sites_take_seeds(argc, argv);
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(modest_clients_go_on_beside_greedy_ones),
+        cmocka_unit_test(members_agree_on_what_fails_under_all_faults),
+        cmocka_unit_test(each_safeguard_is_needed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,248 @@
+/* The bound on memory and the budget of work, as one member sees them. */
+#include "service/kv/kv_meter.h"
+
+#include "service/kv/kv_bound.h"
+#include "service/kv/kv_test.h"
+
+enum { MIB = 1 << 20 };
+static const uint32_t MEMBERS[] = {1, 2, 3};
+
+#define expect_beginning(answer, beginning) assert_memory_equal(answer, beginning, strlen(beginning))
+
+static void grant(struct kv_test *t, uint32_t node, uint64_t bytes, uint64_t share)
+{
+    const struct memory_grant grant = {
+        .bytes = bytes, .share = share, .scratch = MIB, .answers = t->kv->memory.wanted_index};
+    buffer_clear(&t->command);
+    assert_true(kv_grant_propose(&grant, &t->command));
+    t->origin = node;
+    kv_test_deliver(t, false);
+    assert_string_equal(kv_test_text(t), "+OK|");
+}
+
+static struct kv_test *start(uint64_t bytes, uint64_t share)
+{
+    struct kv_test *t = kv_test_start();
+    t->spec.members = MEMBERS;
+    t->spec.member_count = 3;
+    t->spec.self = 1;
+    for (uint32_t node = 1; node <= 3; node++)
+        grant(t, node, bytes, share);
+    return t;
+}
+
+/* MULTI, `first`, `times` times `line`, EXEC. */
+static const char *exec(struct kv_test *t, const char *first, const char *line, uint32_t times)
+{
+    struct buffer inner = {.heap = t->other};
+    buffer_clear(&t->command);
+    size_t at = command_begin(&t->command, OP_EXEC, 0, 2 + times);
+    command_argument(&t->command, (struct span){0});
+    for (uint32_t i = 0; i <= times; i++) {
+        buffer_clear(&inner);
+        kv_test_encode(&inner, i == 0 ? first : line);
+        command_argument(&t->command, buffer_span(&inner));
+    }
+    command_end(&t->command, at);
+    buffer_free(&inner);
+    kv_test_deliver(t, false);
+    return kv_test_text(t);
+}
+
+static void what_would_pass_the_bound_fails_whole(void **state)
+{
+    (void)state;
+    struct kv_test *t = start(8 * MIB, 8 * MIB);
+    expect(t, "SETRANGE big 5000000 x", ":5000001|");
+    const char *const greedy[] = {"SETBIT other 4294967295 1", "SETRANGE other 5000000 x", "COPY big other",
+                                  "BITOP NOT other big",
+                                  "EVAL redis.call('set','half',1);redis.pcall('copy','big','other') 0"};
+    for (size_t i = 0; i < sizeof greedy / sizeof greedy[0]; i++) {
+        expect_beginning(kv_test_run(t, greedy[i]), "-OOM ");
+        expect_beginning(exec(t, "SET half 1", greedy[i], 1), "-OOM ");
+        expect(t, "EXISTS half other", ":0|");
+    }
+    expect_beginning(exec(t, "CONFIGURE maxmemory-samples 7", greedy[0], 1), "-OOM ");
+    assert_int_equal(t->kv->settings[KV_SAMPLES], 5);
+    assert_true(heap_extent(t->heap) < 8 * MIB);
+
+    /* A smaller machine has come. What frees memory still runs. */
+    grant(t, 3, MIB, MIB);
+    expect_beginning(kv_test_run(t, "RPUSH list a"), "-OOM ");
+    expect_beginning(exec(t, "DEL nothing", "DEL big", 1), "*2|:0|:1|");
+    expect(t, "RPUSH list a", ":1|");
+    kv_test_free(t);
+}
+
+static void a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_new((size_t)1 << 30, 4096);
+    t->spec.members = MEMBERS;
+    t->spec.member_count = 3;
+    expect_beginning(kv_test_run(t, "SETRANGE big 100000 x"), "-OOM ");
+    grant(t, 1, MIB, MIB);
+    expect(t, "SETRANGE big 100000 x", ":100001|");
+    kv_test_free(t);
+}
+
+static void a_command_waits_while_a_quorum_can_grant_more(void **state)
+{
+    (void)state;
+    struct kv_test *t = start(MIB, 64 * MIB);
+    expect(t, "SETRANGE big 5000000 x", SERVICE_DEFERRED);
+    assert_true(t->kv->memory.wanted_bytes > 5000000);
+    grant(t, 1, 8 * MIB, 64 * MIB);
+    expect(t, "SETRANGE big 5000000 x", SERVICE_DEFERRED);
+    grant(t, 2, 6 * MIB, 64 * MIB);
+    assert_int_equal(t->kv->memory.bound, 6 * MIB);
+    expect(t, "SETRANGE big 5000000 x", ":5000001|");
+
+    expect(t, "COPY big other", SERVICE_DEFERRED);
+    grant(t, 1, 8 * MIB, 64 * MIB);
+    grant(t, 2, 6 * MIB, 64 * MIB);
+    expect_beginning(kv_test_run(t, "COPY big other"), "-OOM ");
+    kv_test_pass(t, 1100);
+    expect(t, "COPY big other", SERVICE_DEFERRED);
+
+    grant(t, 1, 5 * MIB + MIB / 2, 64 * MIB);
+    assert_int_equal(t->kv->memory.bound, 5 * MIB + MIB / 2);
+    kv_test_free(t);
+}
+
+static void a_checkpoint_is_given_up_rather_than_take_too_much(void **state)
+{
+    (void)state;
+    struct kv_test *t = start(8 * MIB, 8 * MIB);
+    struct buffer piece = {.heap = t->other};
+    expect(t, "SETRANGE big 5000000 x", ":5000001|");
+    t->kv->memory.heap_max = 9 * MIB;
+    kv_service.checkpoint_begin(t->kv);
+    assert_true(kv_service.checkpoint_next(t->kv, &piece, 1000));
+    assert_true(piece.size < MIB);
+    expect(t, "SETBIT big 0 1", ":0|");
+    assert_true(t->kv->memory.checkpoint_given_up && heap_extent(t->heap) < 6 * MIB);
+    kv_service.checkpoint_end(t->kv);
+    piece.size = 0;
+    kv_test_checkpoint(t, &piece, 1000);
+    uint64_t digest = kv_service.digest(t->kv);
+    assert_true(kv_test_restore(t, buffer_span(&piece), 4096));
+    assert_int_equal(kv_service.digest(t->kv), digest);
+    assert_int_equal(t->kv->memory.bound, 8 * MIB);
+    kv_test_free(t);
+}
+
+static void a_transaction_has_one_budget_and_small_commands_are_free(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    expect(t, "CONFIGURE script-max-steps 100000", "+OK|");
+    expect_beginning(exec(t, "DEL list", "RPUSH list 1", 50000), "*50001|");
+    expect_beginning(exec(t, "DEL stream", "XADD stream * a b", 50000), "*50001|");
+    expect_beginning(exec(t, "SORT list STORE sorted", "EXPIRE sorted 10", 1), "*2|:50000|:1|");
+    expect_beginning(exec(t, "SET half 1", "LPOS list 2", 10), "-EXECABORT the transaction went over its budget");
+    expect_beginning(exec(t, "SET half 1", "EVAL repeat(pcall)(type,1)until(false) 0", 60), "-EXECABORT");
+    expect(t, "EXISTS half", ":0|");
+    kv_test_free(t);
+}
+
+/* The calls that a script gets for its budget must be few where each looks through much. */
+static void scripts_pay_for_what_their_commands_look_through(void **state)
+{
+    static const char *const calls[] = {"'XAUTOCLAIM','jobs','g','two',3600000,0,'COUNT',1000",
+                                        "'XPENDING','jobs','g','IDLE',3600000,'-','+',10",
+                                        "'GEOSEARCH','places','FROMLONLAT',1,1,'BYRADIUS',90,'km','COUNT',1",
+                                        "'XTRIM','jobs','MINID',0", "'HGET','none','a'"};
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    char line[256];
+    for (int i = 0; i < 5000; i++) {
+        (void)snprintf(line, sizeof line, "GEOADD places 1.%04d 1 %d", i, i);
+        kv_test_run(t, line);
+        kv_test_run(t, "XADD jobs * a b");
+    }
+    kv_test_run(t, "XGROUP CREATE jobs g 0");
+    kv_test_run(t, "XREADGROUP GROUP g one STREAMS jobs >");
+    expect(t, "CONFIGURE script-max-steps 1000000", "+OK|");
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        (void)snprintf(line, sizeof line, "EVAL local\tn=0;repeat(redis.call)(%s)n=n+1;until(n==200) 0", calls[i]);
+        expect_beginning(kv_test_run(t, line), i < 3 ? "-ERR the script went over its budget" : "_|");
+    }
+    kv_test_free(t);
+}
+
+static void cheap_commands_get_between_expensive_ones(void **state)
+{
+    static const char endless[] = "EVAL repeat(redis.call)('BITCOUNT','bits')until(false) 0";
+    (void)state;
+    struct kv_test *t = start(8 * MIB, 8 * MIB);
+    expect(t, "SETRANGE bits 1000000 x", ":1000001|");
+    expect_beginning(kv_test_run(t, endless), "-ERR the script went over its budget");
+    expect(t, endless, SERVICE_DEFERRED);
+    expect(t, "BITOP NOT other bits", SERVICE_DEFERRED);
+    expect(t, "INCR n", ":1|");
+    expect(t, "EVAL return(redis.call('INCR','n')) 0", ":2|");
+
+    struct buffer bytes = {.heap = t->other};
+    kv_test_checkpoint(t, &bytes, 1000);
+    assert_true(kv_test_restore(t, buffer_span(&bytes), 4096));
+    expect(t, endless, SERVICE_DEFERRED);
+    kv_test_pass(t, 1000);
+    expect(t, "BITOP NOT other bits", ":1000001|");
+    kv_test_free(t);
+}
+
+static void below_the_level_a_transaction_goes_on_after_a_script_that_was_ended(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    t->level = LEVEL_BOUNDS - 1;
+    expect(t, "CONFIGURE script-max-steps 100000", "+OK|");
+    expect_beginning(exec(t, "SET half 1", "EVAL repeat(pcall)(type,1)until(false) 0", 1), "*2|+OK|-ERR the script");
+    expect(t, "EXISTS half", ":1|");
+    kv_test_free(t);
+}
+
+static void survivors_are_moved_together_and_the_rest_goes_back(void **state)
+{
+    enum { KEYS = 100000 };
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    char line[320];
+    for (int i = 0; i < 2 * KEYS; i++) {
+        int key = i % KEYS;
+        (void)snprintf(line, sizeof line,
+                       i >= KEYS      ? "DEL %d"
+                       : key % 3 == 0 ? "RPUSH %d %0270d"
+                                      : "SETEX %d 9 %0270d",
+                       key, key);
+        if (i < KEYS || key % 20 != 0)
+            kv_test_run(t, line);
+    }
+    uint64_t digest = kv_service.digest(t->kv), before = heap_scattered(t->heap);
+    while (kv_service.tidy(t->kv))
+        continue;
+    assert_true(before > 20 * MIB && heap_scattered(t->heap) < 2 * MIB);
+    assert_int_equal(kv_service.digest(t->kv), digest);
+    assert_true(heap_idle(t->heap) > 15 * MIB);
+    heap_trim(t->heap);
+    assert_int_equal(heap_idle(t->heap), 0);
+    assert_int_equal(kv_service.digest(t->kv), digest);
+    kv_test_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_would_pass_the_bound_fails_whole),
+        cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
+        cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),
+        cmocka_unit_test(a_checkpoint_is_given_up_rather_than_take_too_much),
+        cmocka_unit_test(a_transaction_has_one_budget_and_small_commands_are_free),
+        cmocka_unit_test(scripts_pay_for_what_their_commands_look_through),
+        cmocka_unit_test(cheap_commands_get_between_expensive_ones),
+        cmocka_unit_test(below_the_level_a_transaction_goes_on_after_a_script_that_was_ended),
+        cmocka_unit_test(survivors_are_moved_together_and_the_rest_goes_back),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,116 @@
+#!/usr/bin/python3
+# test: long --protocol raft
+# test: long --protocol pbft
+"""Commands that ask for too much memory or time fail alike on all nodes, and the cluster goes on.
+
+Each node may use 256 MiB. The test reads the most that a node has ever had resident, which is what a container counts.
+"""
+import sys
+import tempfile
+
+import redis
+
+from gateway_cluster import connect, until, works
+from members_cluster import Cluster, Line, ask, OPTIONS
+
+MIB = 1 << 20
+LIMIT = 256 * MIB
+ENDLESS = "redis.call('set', 'half', 1) while true do redis.call('bitcount', 'bits') end"
+
+
+def memory(node, field):
+    with open(f"/proc/{node.process.pid}/status") as status:
+        return next(int(line.split()[1]) << 10 for line in status if line.startswith(field))
+
+
+def answers(line, commands):
+    for command in commands:
+        line.send(*command)
+    return [answer(line) for _ in commands]
+
+
+def answer(line):
+    try:
+        return line.read()
+    except redis.ResponseError as error:
+        return f"{type(error).__name__}: {error}"
+
+
+def is_refused(text):
+    return isinstance(text, str) and ("memory allows" in text or "more memory" in text)
+
+
+def refuses_what_is_too_large(port):
+    line = Line(port)
+    assert is_refused(ask(port, "SETBIT", "k", 4294967295, 1))
+    bitmaps = [("SETBIT", f"day:{day}", 8 * 50 * MIB, 1) for day in range(3)]
+    assert is_refused(answers(line, [("MULTI",), *bitmaps, ("EXEC",)])[-1])
+    assert ask(port, "DBSIZE") == 0
+    assert ask(port, "CONFIG", "SET", "script-max-memory", "1gb") == "OK"
+    assert is_refused(ask(port, "EVAL", "local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1e5) .. i end", 0))
+
+
+def groups_share_the_memory(port, protocol):
+    prefixes = ["", "a:", "b:"]
+    for prefix in prefixes[1:]:
+        assert ask(port, "GROUP.CREATE", prefix[0], "PROTOCOL", protocol, "PREFIX", prefix) == "OK"
+    for prefix in prefixes:
+        until(f"the group of '{prefix}' serves", lambda: works(port, prefix + "works"))
+    # Each can have most of it, when the others have given it back.
+    for prefix in prefixes:
+        until("the memory is free", lambda: ask(port, "SETRANGE", prefix + "big", 100 * MIB, "x") == 100 * MIB + 1)
+        assert ask(port, "DEL", prefix + "big") == 1
+    lines = [Line(port) for _ in range(30)]
+    for number, line in enumerate(lines):
+        line.send("SETRANGE", f"{prefixes[number % 3]}big:{number}", 30 * MIB, "x")
+    got = [answer(line) for line in lines]
+    assert 1 <= got.count(30 * MIB + 1) <= 5 and all(is_refused(text) or text == 30 * MIB + 1 for text in got), got
+    for number in range(30):
+        ask(port, "DEL", f"{prefixes[number % 3]}big:{number}")
+
+
+def others_get_between_endless_scripts(port):
+    """Whoever waits behind a pipeline of them is served long before its end."""
+    greedy, modest, count = Line(port), connect(port, 40), 8
+    modest.setrange("bits", MIB, "x")
+    for _ in range(count):
+        greedy.send("EVAL", ENDLESS, 0)
+    first = answer(greedy)
+    assert "over its budget" in first, first
+    greedy.send("INCR", "behind")
+    assert modest.eval("return redis.call('incr', 'between')", 0) == 1 and not modest.exists("behind")
+    assert all("over its budget" in answer(greedy) for _ in range(count - 1)) and answer(greedy) == 1
+    ended = answers(greedy, [("MULTI",), *[("EVAL", ENDLESS, 0)] * 60, ("EXEC",)])[-1]
+    assert "over its budget" in ended and not modest.exists("half"), ended
+
+
+def main():
+    protocol = sys.argv[sys.argv.index("--protocol") + 1]
+    OPTIONS.extend(["--memory-limit", str(LIMIT), "--threads", "2"])
+    with tempfile.TemporaryDirectory(prefix="lockstep-greedy-") as root:
+        cluster = Cluster(root, protocol)
+        try:
+            cluster.found(4 if protocol == "pbft" else 3, gateway=protocol == "pbft")
+            nodes = list(cluster.nodes.values())
+            port = cluster.gateway.port if protocol == "pbft" else nodes[1].port
+            assert ask(port, "FLUSHALL") == "OK"
+            refuses_what_is_too_large(port)
+            groups_share_the_memory(port, protocol)
+            others_get_between_endless_scripts(port)
+            for restarted in False, True:
+                peaks = [memory(node, "VmHWM") for node in nodes]
+                print(f"{'after a restart' if restarted else 'at first'}: at most {max(peaks) // MIB} MiB")
+                assert max(peaks) < LIMIT, peaks
+                until("freed memory has gone back", lambda: all(memory(node, "VmRSS") < LIMIT / 4 for node in nodes))
+                if not restarted:
+                    for node in nodes:
+                        node.kill()
+                    cluster.start(*nodes)
+                assert ask(nodes[0].port, "GET", "between") == "1"
+        finally:
+            for process in cluster.processes:
+                process.kill()
+
+
+if __name__ == "__main__":
+    main()
