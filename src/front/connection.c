@@ -270,7 +270,7 @@ static void answer_early(struct connection *connection, struct slot *slot, struc
     char text[ANSWER_SMALL];
     struct span bytes = answer_to_send(connection, slot, value, text);
     if (bytes.size > ANSWER_SMALL && bytes.size > slot->promised)
-        reserve_promise(connection, slot, (struct promise){bytes.size - slot->promised, slot->room});
+        reserve_promise(connection, slot, (struct answer_promise){bytes.size - slot->promised, slot->room});
     slot->bytes = heap_alloc(connection->front->heap, bytes.size);
     if (slot->bytes != NULL) {
         memcpy(slot->bytes, bytes.data, bytes.size);

@@ -218,7 +218,7 @@ static enum front_outcome submit(struct front_call *call)
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
     if (size > front->command_bytes_max)
         return too_large(call);
-    struct promise promise;
+    struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
     if (verdict != RESERVE_GRANTED)
         return verdict == RESERVE_WAIT ? FRONT_STALL : reject(call, reserve_error_full(front));

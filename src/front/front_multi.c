@@ -313,7 +313,7 @@ static enum front_outcome exec_submit(struct front_call *call)
      * try answers null. When the client sends it again, it must get that room at once. */
     if (transaction->watched.size > 0 && connection->answer_size < kv_room_bytes(connection->exec_room))
         connection->answer_size = kv_room_bytes(connection->exec_room);
-    struct promise promise;
+    struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, exec_size(transaction), &promise);
     if (verdict == RESERVE_WAIT)
         return FRONT_STALL;

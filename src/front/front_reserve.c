@@ -396,13 +396,13 @@ static unsigned room_by_guess(const struct connection *connection)
     return room < most ? room : most;
 }
 
-struct promise reserve_share(const struct connection *connection)
+struct answer_promise reserve_share(const struct connection *connection)
 {
     unsigned room = room_by_share(connection, free_bytes(&connection->front->reserve));
-    return (struct promise){kv_room_bytes(room), (uint8_t)room};
+    return (struct answer_promise){kv_room_bytes(room), (uint8_t)room};
 }
 
-enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct promise *out)
+enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct answer_promise *out)
 {
     uint64_t free = free_bytes(&connection->front->reserve), copies = REQUEST_COPIES * request_size;
     if (connection->front->queues[LIST_MEMORY].first != NULL)
@@ -422,11 +422,11 @@ enum reserve_verdict reserve_admit(struct connection *connection, uint64_t reque
         if (verdict != RESERVE_GRANTED)
             return verdict;
     }
-    *out = (struct promise){copies + kv_room_bytes(room), (uint8_t)room};
+    *out = (struct answer_promise){copies + kv_room_bytes(room), (uint8_t)room};
     return RESERVE_GRANTED;
 }
 
-void reserve_promise(struct connection *connection, struct slot *slot, struct promise promise)
+void reserve_promise(struct connection *connection, struct slot *slot, struct answer_promise promise)
 {
     struct reserve *reserve = &connection->front->reserve;
     reserve->promises += slot->promised == 0;
@@ -451,19 +451,19 @@ void reserve_release_all(struct connection *connection)
 
 /* ---- requests that are handed in again ---- */
 
-static struct promise widening(const struct connection *connection, const struct slot *slot)
+static struct answer_promise widening(const struct connection *connection, const struct slot *slot)
 {
     unsigned room = slot->room_needed != 0 ? slot->room_needed : room_by_guess(connection);
     if (slot->room == 0 || room <= slot->room)
-        return (struct promise){0};
+        return (struct answer_promise){0};
     /* A room can be twice the answer that has asked for it, and so more than the reserve ever has free. */
     uint64_t bytes = smaller(kv_room_bytes(room), connection->front->reserve.single_max);
-    return (struct promise){left_of(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
+    return (struct answer_promise){left_of(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
 }
 
 bool reserve_awaits_reader(const struct connection *connection, const struct slot *slot)
 {
-    struct promise more = widening(connection, slot);
+    struct answer_promise more = widening(connection, slot);
     uint64_t unsent = unsent_bytes(connection);
     return more.room != 0 && unsent > 0 &&
            (unsent > connection->front->reserve.ahead_max || kv_room_bytes(more.room) > output_left(connection));
@@ -471,7 +471,7 @@ bool reserve_awaits_reader(const struct connection *connection, const struct slo
 
 bool reserve_widen(struct connection *connection, struct slot *slot)
 {
-    struct promise more = widening(connection, slot);
+    struct answer_promise more = widening(connection, slot);
     if (more.room == 0)
         return true;
     uint64_t ahead = (uint64_t)(connection->pending + 1) * kv_room_bytes(more.room);
@@ -484,7 +484,7 @@ bool reserve_widen(struct connection *connection, struct slot *slot)
 
 enum reserve_verdict reserve_widen_or_wait(struct connection *connection, struct slot *slot)
 {
-    struct promise more = widening(connection, slot);
+    struct answer_promise more = widening(connection, slot);
     if (slot->room_needed == 0 || more.room == 0) {
         (void)reserve_widen(connection, slot); /* nobody waits for a guess */
         return RESERVE_GRANTED;

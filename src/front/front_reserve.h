@@ -49,7 +49,7 @@ struct reserve_share {
 };
 
 /* What is set aside for one request. */
-struct promise {
+struct answer_promise {
     uint64_t bytes;
     uint8_t room; /* for its answer; 0: it names none */
 };
@@ -76,10 +76,10 @@ bool reserve_allows_output(struct connection *connection, size_t size);
 /* ---- requests ---- */
 
 /* Decides what to set aside for a request of that size. RESERVE_WAIT: the connection is stalled. */
-enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct promise *out);
+enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct answer_promise *out);
 /* The same for a request that must not wait: it gets a small share of what is free. */
-struct promise reserve_share(const struct connection *connection);
-void reserve_promise(struct connection *connection, struct slot *slot, struct promise promise);
+struct answer_promise reserve_share(const struct connection *connection);
+void reserve_promise(struct connection *connection, struct slot *slot, struct answer_promise promise);
 /* The slot has its answer, or waits for one that may take any time. */
 void reserve_release(struct connection *connection, struct slot *slot);
 void reserve_release_all(struct connection *connection);
