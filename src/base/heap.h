@@ -66,7 +66,8 @@ size_t heap_idle(const struct heap *heap);
 void heap_trim(struct heap *heap);
 /* To be called every second or so. Gives them back if more than `kept` bytes were not needed since the last call. */
 void heap_trim_unused(struct heap *heap, size_t kept);
-/* The heap gives them back by itself whenever they are more than this; at first 64 MiB. */
+/* The heap gives them back by itself whenever they are more than this; at first 64 MiB. It also does when a
+ * block of 16 MiB or more is freed. */
 void heap_trim_above(struct heap *heap, size_t bytes);
 
 /* Few blocks in a run keep all of it from being given back. Moves a block out of such a run, into a fuller one, and

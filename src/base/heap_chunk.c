@@ -159,9 +159,11 @@ static void note_taken(struct heap *heap)
         heap->idle_low = heap_idle(heap);
 }
 
-static void note_given(struct heap *heap)
+/* A very large block goes back at once: it is usually one copy of a value that is about to be copied again elsewhere. */
+static void note_given(struct heap *heap, uint64_t size)
 {
-    if (heap->release != NULL && heap_idle(heap) > heap->idle_max)
+    enum { AT_ONCE_BYTES = 16 << 20 };
+    if (heap->release != NULL && (heap_idle(heap) > heap->idle_max || size >= AT_ONCE_BYTES))
         heap_trim(heap);
 }
 
@@ -244,7 +246,7 @@ uint64_t chunk_take(struct heap *heap, uint64_t size)
 void chunk_give(struct heap *heap, uint64_t chunk)
 {
     uint64_t word = heap_word(heap, chunk);
-    uint64_t end = chunk + chunk_size(word), idle = chunk_size(word);
+    uint64_t size = chunk_size(word), end = chunk + size, idle = size;
 
     /* Even where the word will end up inside a larger chunk it must no longer look alive. */
     heap_word_set(heap, chunk, word & ~WORD_IN_USE);
@@ -254,7 +256,7 @@ void chunk_give(struct heap *heap, uint64_t chunk)
     }
     if (end == heap->top) {
         heap->top = chunk;
-        note_given(heap);
+        note_given(heap, size);
         return;
     }
     word = heap_word(heap, end);
@@ -264,7 +266,7 @@ void chunk_give(struct heap *heap, uint64_t chunk)
     }
     list_add(heap, chunk, end - chunk, idle);
     tell_next(heap, end, false);
-    note_given(heap);
+    note_given(heap, size);
 }
 
 bool chunk_resize(struct heap *heap, uint64_t chunk, uint64_t size)

@@ -141,16 +141,18 @@ void kv_exec(struct kv_call *call)
         kv_undo_begin(kv);
     else
         kv_meter_stand_down(kv);
+    if (undoable && kv->answer.awaited && call->built_max > call->room_end)
+        call->built_max = call->room_end; /* a longer answer is refused below */
     (void)reply_array(call->reply, call->argc - 1);
     kv_exec_commands(call, call->rest);
     if (!undoable)
         return;
     bool stopped = kv->meter.end != METER_GOES_ON;
-    kv_undo_end(kv, !stopped);
-    if (stopped) {
-        kv->change_counted = false;
+    bool kept = !stopped && kv_answer_fits(call);
+    kv_undo_end(kv, kept);
+    kv->change_counted &= kept;
+    if (stopped)
         (void)kv_call_failed(call, kv->meter.error);
-    }
 }
 
 void kv_watch(struct kv_call *call)

@@ -39,6 +39,7 @@ struct kv_test {
     bool elsewhere;            /* the client is another node's */
     uint8_t notices_wanted;
     struct item_usage usage; /* that the last delivery counted */
+    bool unawaited;          /* this member does not send the client its answer */
     bool admitted;           /* that node has seen to its limit */
 };
 
@@ -89,6 +90,7 @@ static inline void kv_test_deliver(struct kv_test *test, bool read)
                                 .admitted = test->admitted,
                                 .level = test->level,
                                 .origin = test->origin,
+                                .unawaited = test->unawaited,
                                 .asked_here = !test->elsewhere};
     bool whole = command_open(buffer_span(&test->command), &delivery.command);
     assert_true(whole);

@@ -1,0 +1,172 @@
+# test: long unsanitized --protocol raft
+"""Large requests and answers at nodes that take their container to have 512 MiB: what they cost, and that none is lost.
+
+The limit is only pretended, in a mount namespace of this test. So a node that passes it is not killed but measured."""
+import argparse
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+from compare_client import Client, Error
+from gateway_cluster import until
+from members_cluster import OPTIONS, Cluster
+
+MIB = 1 << 20
+CONTAINER = 512 * MIB
+SLACK = 24 * MIB  # the images of ordinary segments of the log, and buffers
+# On a busy machine a large value would cause elections, and each of them can add a copy of it to the log.
+OPTIONS += ["--election-timeout", "3s"]
+
+
+def pretend_container():
+    if "LOCKSTEP_PRETENDS" not in os.environ:
+        unshare = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+        if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+            print("this needs a mount namespace")
+            sys.exit(77)
+        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "LOCKSTEP_PRETENDS": "1"})
+    for _, point, kind, *_ in map(str.split, pathlib.Path("/proc/self/mounts").read_text().splitlines()):
+        if kind in ("cgroup", "cgroup2"):
+            subprocess.run(["mount", "-t", "tmpfs", "pretended", point], check=True)
+            for name in "memory.max", "memory.limit_in_bytes":
+                pathlib.Path(point, name).write_text(f"{CONTAINER}\n")
+
+
+def words(*command):
+    return [word if isinstance(word, bytes) else str(word).encode() for word in command]
+
+
+def pipeline(client, commands):
+    client.send(*[words(*command) for command in commands])
+    return [client.read() for _ in commands]
+
+
+def call(client, *command):
+    return pipeline(client, [command])[0]
+
+
+def memory(node, field):
+    return int(pathlib.Path(f"/proc/{node.process.pid}/status").read_text().split(field + ":")[1].split()[0]) << 10
+
+
+@contextlib.contextmanager
+def growth_within(what, limit, nodes):
+    """The peak of each node stays so near to what it has now, and within its container."""
+    for node in nodes:
+        pathlib.Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")
+    before = [memory(node, "VmRSS") for node in nodes]
+    yield
+    for node in nodes:
+        assert call(Client(node.port), "SET", "bystander", what) == "OK"
+    peaks = [memory(node, "VmHWM") for node in nodes]
+    print(f"{what}: MiB before {[size // MIB for size in before]}, at most {[size // MIB for size in peaks]}", flush=True)
+    assert all(peak < min(size + limit, CONTAINER) for size, peak in zip(before, peaks)), what
+
+
+def is_refusal(answer):
+    return isinstance(answer, Error) and "nothing was executed" in answer
+
+
+def pipelined_pops_deliver_all(port):
+    client, jobs = Client(port), [b"%03d" % number + bytes(MIB // 2) for number in range(100)]
+    assert call(client, "RPUSH", "jobs", *[b"small"] * 50) == 50
+    for job in jobs:
+        call(client, "RPUSH", "jobs", job)
+    client = Client(port)
+    answers = pipeline(client, [("LPOP", "jobs"), ("LLEN", "jobs")] * 150)
+    assert answers[0::2] == [b"small"] * 50 + jobs and answers[1::2] == list(range(149, -1, -1))
+
+
+def nothing_is_taken_over_the_limit(port):
+    admin, large = Client(port), bytes(300 << 10)
+    assert call(admin, "CONFIG", "SET", "client-output-buffer-max", "256kb") == "OK"
+    client = Client(port)
+    pipeline(client, [("RPUSH", "list", large), ("SADD", "set", large), ("ZADD", "zset", 1, large), ("SET", "string", large)])
+    takers = [("LPOP", "list", 5), ("BLPOP", "list", 0), ("SPOP", "set"), ("ZPOPMIN", "zset"), ("GETDEL", "string"),
+              ("ONCE", "token", "LPOP", "list"), ("EVAL", "return redis.call('LPOP', KEYS[1])", 1, "list")]
+    assert all(map(is_refusal, pipeline(client, takers)))
+    assert is_refusal(pipeline(client, [("MULTI",), ("DEL", "set"), ("LPOP", "list"), ("EXEC",)])[-1])
+    assert call(client, "EXISTS", "list", "set", "zset", "string") == 4
+    assert call(admin, "CONFIG", "SET", "client-output-buffer-max", "256mb") == "OK"
+    assert call(Client(port), "ONCE", "token", "LPOP", "list") == large
+
+
+def answers_are_built_at_one_node(first, others):
+    client, piece = Client(first.port), bytes(MIB // 2)
+    call(client, "XGROUP", "CREATE", "stream", "group", 0, "MKSTREAM")
+    for _ in range(80):
+        call(client, "XADD", "stream", "*", "field", piece)
+    call(client, "SET", "piece", piece)
+    for node in others:
+        assert call(Client(node.port), "XLEN", "stream") == 80
+    with growth_within("answers for another node", SLACK, others):
+        assert len(call(client, "XREADGROUP", "GROUP", "group", "one", "STREAMS", "stream", ">")[0][1]) == 80
+        assert pipeline(client, [("MULTI",), *[("GET", "piece")] * 100, ("EXEC",)])[-1] == [piece] * 100
+    with growth_within("answers over the limit", CONTAINER // 4, [first, *others]):
+        assert is_refusal(call(client, "MGET", *["piece"] * 4000))
+        assert isinstance(pipeline(client, [("MULTI",), *[("GET", "piece")] * 400, ("EXEC",)])[-1], Error)
+    call(client, "FLUSHALL")
+
+
+def a_large_value_costs_three_times_its_size(nodes, port):
+    value = bytes(60 * MIB)
+    with growth_within("a value of 60 MiB", 3 * len(value) + SLACK, nodes):
+        assert call(Client(port), "SET", "large", value) == "OK"
+        assert call(Client(port), "GET", "large") == value
+    for node in nodes:
+        until("only the value stays", lambda: memory(node, "VmRSS") < len(value) + 2 * SLACK)
+    call(Client(port), "FLUSHALL")
+
+
+def many_clients_share_the_reserve(nodes):
+    value = bytes(20 * MIB)
+
+    def write_and_read(_):
+        client = Client(nodes[0].port)
+        client.socket.settimeout(200)
+        for command, expected in (("SET", "shared", value), "OK"), (("GET", "shared"), value):
+            answer = call(client, *command)
+            assert answer == expected, answer[:300]
+
+    with growth_within("thirty large values", CONTAINER * 3 // 4, nodes):
+        with concurrent.futures.ThreadPoolExecutor(30) as pool:
+            list(pool.map(write_and_read, range(30)))
+
+
+def subscribers_that_do_not_read_are_closed(node):
+    client, subscribers = Client(node.port), [Client(node.port) for _ in range(600)]
+    for subscriber in subscribers:
+        subscriber.send(words("SUBSCRIBE", "news"))
+    until("all have subscribed", lambda: call(client, "PUBSUB", "NUMSUB", "news")[1] == 600)
+    with growth_within("600 subscribers", CONTAINER // 4 + 2 * SLACK, [node]):
+        assert call(client, "PUBLISH", "news", bytes(8 * MIB)) == 600
+    until("most are closed", lambda: call(client, "PUBSUB", "NUMSUB", "news")[1] < 100)
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--protocol", default="raft")
+    protocol = parser.parse_args().protocol
+    pretend_container()
+    with tempfile.TemporaryDirectory() as root:
+        cluster = Cluster(root, protocol)
+        try:
+            cluster.found(4 if protocol == "pbft" else 3, gateway=True)
+            first, *others = nodes = list(cluster.nodes.values())
+            for port in first.port, cluster.gateway.port:
+                a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
+                pipelined_pops_deliver_all(port)
+            answers_are_built_at_one_node(first, others)
+            subscribers_that_do_not_read_are_closed(first)
+            many_clients_share_the_reserve(nodes)
+            nothing_is_taken_over_the_limit(first.port)
+        finally:
+            cluster.end()
+
+
+if __name__ == "__main__":
+    main()
