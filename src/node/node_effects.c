@@ -9,6 +9,7 @@
 #include "node/companion/companion.h"
 #include "node/node_ahead.h"
 #include "node/node_crowd.h"
+#include "node/node_peer.h"
 #include "node/succession/succession.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
@@ -64,6 +65,8 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
     uint8_t *out;
     *blob = NULL;
     if (size > NODE_FRAME_SIZE_MAX) {
+        if (send->after == 0 && node_drops_for_all(node, send->to, send->to_count, size))
+            return (struct span){0};
         *blob = node_blob_make(node, size);
         if (*blob == NULL) return (struct span){0};
         out = (*blob)->bytes;
@@ -234,8 +237,12 @@ static void release_one(struct member *member, const uint8_t *item)
         answer_numbers(member, &reply);
         return;
     }
+    struct blob *blob = size > NODE_FRAME_SIZE_MAX ? node_blob_make(member->node, size) : NULL;
+    if (blob != NULL)
+        memcpy(blob->bytes, bytes, size); /* one copy for all receivers */
     for (uint32_t i = 0; i < to_count; i++)
-        node_send(member->node, member, load_u32(item + HELD_HEADER_SIZE + i * 4), (struct span){bytes, size}, NULL);
+        node_send(member->node, member, load_u32(item + HELD_HEADER_SIZE + i * 4), (struct span){bytes, size}, blob);
+    node_blob_release(member->node, blob);
 }
 
 /* In the order they were held: the first that still waits keeps those behind it. */
@@ -249,6 +256,8 @@ void member_release_held(struct member *member, uint64_t stored)
     }
     if (member->held_at == member->held.size) {
         buffer_clear(&member->held);
+        if (member->held.capacity > POOL_BUFFER_BYTES_MAX)
+            buffer_free(&member->held);
         member->held_at = 0;
     } else if (member->held_at > member->held.size / 2) {
         buffer_consume(&member->held, member->held_at);

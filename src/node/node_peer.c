@@ -13,6 +13,7 @@
 #include "base/crc32c.h"
 #include "base/panic.h"
 #include "node/companion/companion.h"
+#include "node/node_peer.h"
 
 enum {
     FRAGMENT_BYTES = 64 * 1024 - 64,
@@ -208,16 +209,34 @@ static bool queue_large(struct node *node, struct peer *peer, struct span messag
     return true;
 }
 
+static bool has_room(const struct node *node, const struct peer *peer, size_t size)
+{
+    size_t waiting = peer->out.size - peer->out_sent + peer->large_bytes;
+    /* A protocol that hears nothing of a large message sends it again, and each copy takes memory until it has left. */
+    if (size > NODE_FRAME_SIZE_MAX && peer->large_bytes > 0 && !peer->client &&
+        peer->large_bytes + size > node->answer_bytes_max)
+        return false;
+    return waiting == 0 || waiting + size <= node->options->peer_output_bytes_max;
+}
+
+bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, size_t size)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const struct peer *peer = node_peer_of(node, to[i]);
+        if (peer == NULL || (peer->connected && has_room(node, peer, size)))
+            return false;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        node_peer_of(node, to[i])->dropped += node_peer_of(node, to[i])->connected;
+    return true;
+}
+
 static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob)
 {
     if (!peer->connected) return;
-    size_t waiting = peer->out.size - peer->out_sent + peer->large_bytes;
-    bool room = waiting == 0 || waiting + message.size <= node->options->peer_output_bytes_max;
-    /* A protocol that hears nothing of a large message sends it again, and each copy takes memory until it has left. */
-    if (message.size > NODE_FRAME_SIZE_MAX && peer->large_bytes > 0 && !peer->client)
-        room = room && peer->large_bytes + message.size <= node->answer_bytes_max;
-    bool taken = room && (message.size > NODE_FRAME_SIZE_MAX ? queue_large(node, peer, message, blob)
-                                                             : buffer_append(&peer->out, message.data, message.size));
+    bool taken = has_room(node, peer, message.size) &&
+                 (message.size > NODE_FRAME_SIZE_MAX ? queue_large(node, peer, message, blob)
+                                                     : buffer_append(&peer->out, message.data, message.size));
     if (!taken) {
         peer->dropped++;
         return;
