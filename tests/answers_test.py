@@ -63,7 +63,7 @@ def growth_within(what, limit, nodes):
     for node in nodes:
         assert call(Client(node.port), "SET", "bystander", what) == "OK"
     peaks = [memory(node, "VmHWM") for node in nodes]
-    print(f"{what}: MiB before {[size // MIB for size in before]}, at most {[size // MIB for size in peaks]}", flush=True)
+    print(f"{what}: MiB before {[size >> 20 for size in before]}, at most {[size >> 20 for size in peaks]}")
     assert all(peak < min(size + limit, CONTAINER) for size, peak in zip(before, peaks)), what
 
 
@@ -85,7 +85,8 @@ def nothing_is_taken_over_the_limit(port):
     admin, large = Client(port), bytes(300 << 10)
     assert call(admin, "CONFIG", "SET", "client-output-buffer-max", "256kb") == "OK"
     client = Client(port)
-    pipeline(client, [("RPUSH", "list", large), ("SADD", "set", large), ("ZADD", "zset", 1, large), ("SET", "string", large)])
+    pipeline(client, [("RPUSH", "list", large), ("SADD", "set", large), ("ZADD", "zset", 1, large),
+                      ("SET", "string", large)])
     takers = [("LPOP", "list", 5), ("BLPOP", "list", 0), ("SPOP", "set"), ("ZPOPMIN", "zset"), ("GETDEL", "string"),
               ("ONCE", "token", "LPOP", "list"), ("EVAL", "return redis.call('LPOP', KEYS[1])", 1, "list")]
     assert all(map(is_refusal, pipeline(client, takers)))
@@ -120,6 +121,8 @@ def a_large_value_costs_three_times_its_size(nodes, port):
     for node in nodes:
         until("only the value stays", lambda: memory(node, "VmRSS") < len(value) + 2 * SLACK)
     call(Client(port), "FLUSHALL")
+    for node in nodes:
+        until("that goes too", lambda: memory(node, "VmRSS") < 2 * SLACK)
 
 
 def many_clients_share_the_reserve(nodes):

@@ -159,7 +159,8 @@ static void note_taken(struct heap *heap)
         heap->idle_low = heap_idle(heap);
 }
 
-/* A very large block goes back at once: it is usually one copy of a value that is about to be copied again elsewhere. */
+/* A very large block goes back at once: it is usually one copy of a value that is about to be copied again elsewhere.
+ */
 static void note_given(struct heap *heap, uint64_t size)
 {
     enum { AT_ONCE_BYTES = 16 << 20 };

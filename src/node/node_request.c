@@ -20,7 +20,7 @@ enum { COUNT_DEADLINE_S = 2, RETRY_DELAYS_MAX = 8, AGAIN_DELAY_MS = 10, MIB_A_SE
 enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10 };
 enum { RING_FIRST = 4 };
 enum { TRANSIT_NS_A_MIB = 20 * NS_PER_MS }; /* to be sent, stored, sent on and stored again */
-enum { TICK_DOUBLINGS_MAX = 4 }; /* member.tick_doublings is one more once a full bundle was proposed */
+enum { TICK_DOUBLINGS_MAX = 4 };            /* member.tick_doublings is one more once a full bundle was proposed */
 
 static const char no_leader[] = "CLUSTERDOWN no leader: nobody orders requests now; it has not been executed";
 static const char no_quorum[] =

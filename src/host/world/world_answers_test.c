@@ -1,5 +1,5 @@
-/* Large answers in the world, at nodes with little memory for their clients. Clients push numbered jobs of mixed sizes and
- * take them in pipelines, transactions and scripts, under all faults.
+/* Large answers in the world, at nodes with little memory for their clients. Clients push numbered jobs of mixed sizes
+ * and take them in pipelines, transactions and scripts, under all faults.
  *
  *   ANS-1  No answer is dropped after its command has taken a job, and no job is delivered twice.
  *   ANS-2  A member builds no long answer for which no client waits there.
@@ -138,8 +138,8 @@ static void serve(struct world *world, struct line *line)
     uint32_t *awaited = &run.awaited[site - sites.list][line->number];
     size_t *heap_at_start = &run.heap_at_start[site - sites.list];
     run.world = world;
-    for (size_t size; line->received.size > 0 &&
-                      (size = resp_value_size(span_of(line->received.data, line->received.size))) > 0;) {
+    for (size_t size;
+         line->received.size > 0 && (size = resp_value_size(span_of(line->received.data, line->received.size))) > 0;) {
         judge(world, span_of(line->received.data, size));
         site_bytes_drop(&line->received, size);
         --*awaited;
