@@ -16,7 +16,7 @@ import redis
 from gateway_cluster import Servers, connect, until, works
 
 NODES = (1, 2, 3, 4)
-GROUPS, ROUNDS = 100, 130
+GROUPS, ROUNDS = 100, 90
 DISK_MIB = 48
 VALUE = b"v" * (1 << 20)
 

@@ -108,10 +108,6 @@ static bool may_be_long(struct member *member)
         return false;
     state->segments = segments;
     state->look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
-    /* On a tight disk the first checkpoint that finds no room may be one too late: nothing could cut the log then. */
-    uint64_t wanted = member->service->bytes_used(member->service_self) + CHECKPOINT_OVERHEAD +
-                      node->options->log_bytes;
-    member->node->leaves_room |= spec_proven(member->spec) && node->disk->room(node->disk) < wanted;
     return true;
 }
 
@@ -163,6 +159,18 @@ static bool is_long_to_replay(struct member *member)
     return true;
 }
 
+/* On a tight disk the first checkpoint that finds no room may be one too late: nothing could cut the log then. */
+static void note_tight_disk(struct member *member)
+{
+    struct node *node = member->node;
+    if (node->leaves_room || !spec_proven(member->spec))
+        return;
+    const struct adopting *adopting = &member->adopting;
+    uint64_t files = member->service->bytes_used(member->service_self) + CHECKPOINT_OVERHEAD +
+                     (adopting->phase != ADOPT_NONE ? adopting->seal.size : 0);
+    node->leaves_room = node->disk->room(node->disk) < files + 2 * node->options->log_bytes;
+}
+
 static uint64_t cut_due(struct member *member)
 {
     const struct node *node = member->node;
@@ -198,6 +206,7 @@ static uint64_t cut_due(struct member *member)
 uint64_t member_log_cut(struct member *member)
 {
     struct node *node = member->node;
+    note_tight_disk(member);
     if (!directory_is_crowded(&node->directory) || member == node->members[0])
         return cut_due(member);
     if (node->urged_turn != node->counters.turns)
@@ -208,22 +217,38 @@ uint64_t member_log_cut(struct member *member)
     return cut;
 }
 
+/* What the checkpoint that it fetches has yet to take of the disk. It may be far more than the member's own data. */
+static uint64_t bytes_to_fetch(const struct member *member)
+{
+    const struct adopting *state = &member->adopting;
+    uint64_t size = state->head.size > state->seal.size ? state->head.size : state->seal.size;
+    if (state->phase == ADOPT_FETCH)
+        return size - state->have;
+    return state->phase == ADOPT_LEAVE || state->phase == ADOPT_REST ? size : 0;
+}
+
 void node_leave_room(struct node *node)
 {
     uint64_t segment = node->options->wal_segment_bytes, size = node->options->log_bytes;
-    uint64_t log = wal_counters(node->wal)->segments * segment, data = 0, room = 0;
-    bool is_long = size > 0 && log > size, awaited = false;
+    uint64_t log = wal_counters(node->wal)->segments * segment, data = 0, fetched = 0, room = 0;
+    bool is_long = size > 0 && log > size, awaited = false, proven = false;
     for (uint32_t i = 0; i < node->member_count && (is_long || node->leaves_room); i++) {
         const struct member *member = node->members[i];
         uint64_t used = member->service->bytes_used(member->service_self);
         data = used > data ? used : data;
+        proven |= spec_proven(member->spec);
+        fetched += bytes_to_fetch(member);
         awaited |= member->adopting.phase == ADOPT_SEAL && !member->adopting.finish_called;
     }
+    /* PBFT stores requests before they are ordered, so all of the log may yet become data. */
+    uint64_t own = data + (proven ? log : 0), files = (fetched > own ? fetched : own) + CHECKPOINT_OVERHEAD;
     if (is_long && log - size > data)
-        room = data + CHECKPOINT_OVERHEAD + segment; /* an adoption begins with a record */
+        room = files + segment; /* an adoption begins with a record */
     else if (node->leaves_room)
-        room = data + CHECKPOINT_OVERHEAD;
-    wal_leave_room(node->wal, room, awaited);
+        room = files;
+    /* That keeps new requests out. Votes may take of it, since nothing is executed or cut without them. */
+    uint64_t needed = (fetched > data ? fetched : data) + CHECKPOINT_OVERHEAD + segment;
+    wal_leave_room(node->wal, room, awaited || (proven && room > 0 && node->disk->room(node->disk) >= needed));
 }
 
 void member_make_room(struct member *member)

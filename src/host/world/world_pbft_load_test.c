@@ -27,6 +27,7 @@ static struct {
     bool waits[SITES_MAX];
     uint32_t done;          /* commands that were answered without an error */
     uint32_t group, writes; /* that is written to, and how often it was */
+    uint32_t keys;          /* with large values; the disks have room for three checkpoints of them */
     int64_t killed_ns;      /* 0: the primary lives */
     int64_t written_ns;     /* when the last write was answered */
     uint64_t carried, repeated_bytes;
@@ -155,7 +156,7 @@ static void serve_values(struct world *world, struct line *line)
     if (line->number != 0 || line->site->process->place > WATCHED || !may_ask(world, line))
         return;
     memset(value, 'v', sizeof value);
-    line_say(line, "*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$%d\r\n", VALUE_BYTES);
+    line_say(line, "*3\r\n$3\r\nSET\r\n$2\r\nk%u\r\n$%d\r\n", run.done % run.keys, VALUE_BYTES);
     site_bytes_add(&line->sent, span_of(value, sizeof value));
     line_say(line, "\r\n");
 }
@@ -164,12 +165,13 @@ static void shrink_disks(struct world *world)
 {
     run.world = world;
     for (uint32_t place = 0; place < world->node_count; place++)
-        world->processes[place].disk.capacity_bytes = SMALL_DISK_BYTES;
+        world->processes[place].disk.capacity_bytes = SMALL_DISK_BYTES + 3 * (run.keys - 1) * VALUE_BYTES;
 }
 
 static struct world_result run_values(struct world_options options)
 {
     memset(&run, 0, sizeof run);
+    run.keys = options.seed % 2 == 1 ? 1 : 4;
     return sites_run(options, (struct sites_plot){.serve = serve_values, .attend = shrink_disks, .whole = true});
 }
 

@@ -230,7 +230,10 @@ static void options_fill(struct process *process)
     process->options.group_spare_bytes = GROUP_SPARE_BYTES;
     process->options.disk = &process->disk.door;
     process->options.wal_segment_bytes = 64 << 10;
-    process->options.log_bytes = 1 << 20;
+    /* Only a short log makes PBFT take extra checkpoints between its regular ones, which come often here. */
+    bool short_log = !world->options.calm && world->options.protocol->masks == MASKS_ARBITRARY &&
+                     world_key(world->options.seed, KEY_TUNING, 7, 0) % 3 == 0;
+    process->options.log_bytes = short_log ? 64 << 10 : 1 << 20;
     process->options.window = 256;
     process->options.working_bytes = NODE_WORKING_BYTES;
     process->options.peer_output_bytes_max = 1 << 20;

@@ -41,6 +41,13 @@ void pbft_send_commit(struct pbft *self, const struct pbft_slot *slot, uint32_t 
     pbft_send(self, to, PBFT_COMMIT, &vote, out)->after = pbft_after(self, slot->prepared_position);
 }
 
+/* The request is here, and an adoption that is under way will not take it away. */
+static bool is_kept(const struct pbft *self, const struct pbft_value *value)
+{
+    const struct pbft_known *known = pbft_known_find(self, value->digest);
+    return known != NULL && (!self->adopt_pending || known->position >= self->adopt_keep);
+}
+
 /* A PRE-PREPARE is accepted once the request that it names is here. What a new view chose at a number that is executed
  * is the request that was executed, which a cut of the log may have dropped. */
 static void accept(struct pbft *self, struct pbft_slot *slot, struct effects *out)
@@ -48,7 +55,7 @@ static void accept(struct pbft *self, struct pbft_slot *slot, struct effects *ou
     if (slot->offer.view != self->view || slot->accepted.view == self->view || !pbft_votes(self))
         return;
     bool executed = slot->offer_vouched && slot->number <= self->executed;
-    if (!executed && !pbft_value_null(&slot->offer.value) && pbft_known_find(self, slot->offer.value.digest) == NULL)
+    if (!executed && !pbft_value_null(&slot->offer.value) && !is_kept(self, &slot->offer.value))
         return;
     slot->accepted = slot->offer;
     pbft_slot_accept_note(slot, slot->accepted.view, &slot->accepted.value);

@@ -172,7 +172,8 @@ void pbft_adopt_if_behind(struct pbft *self, struct effects *out)
 {
     bool moved = self->executed != self->executed_at_status;
     self->executed_at_status = self->executed;
-    if (moved || self->adopt_pending || self->checkpoint_pending)
+    bool makes_room = self->cut.before != 0 && self->cut.begun && self->cut.wait_ns != INT64_MAX;
+    if (moved || makes_room || self->adopt_pending || self->checkpoint_pending)
         return;
     const struct pbft_mark *best = NULL;
     uint32_t needed = pbft_ablated(self, PBFT_ABLATION_CHECKPOINT_ALONE) ? 1 : self->k + 1;
@@ -196,7 +197,12 @@ void pbft_adopt_if_behind(struct pbft *self, struct effects *out)
     if (out->next_position != self->state_position + 1)
         pbft_store_state(self, out);
     effect_note(out, "adopts the state after", best->number);
-    effect_adopt(out, self->holders, count, best->index, 0)->seal = best->seal;
+    /* So do the requests of later numbers: others may have dropped them, counting on those who accepted them. */
+    uint64_t needed_from = pbft_known_needed_from(self, best->number);
+    self->adopt_keep = needed_from < self->state_position ? needed_from : self->state_position;
+    struct effect_adopt *adopt = effect_adopt(out, self->holders, count, best->index, 0);
+    adopt->seal = best->seal;
+    adopt->keep_from = self->adopt_keep;
 }
 
 void pbft_mark_hold(struct pbft *self, const struct pbft_mark *mark, struct effects *out)

@@ -37,14 +37,32 @@ bool pbft_cuts_alone(const struct pbft *self)
 
 /* ---- the own log ---- */
 
-/* A request that does not fit would hold up every record behind it, also the one that lets the log be cut. New requests
- * leave room for one that a number waits for. A group without a quorum stops taking them once they keep the log, which
+/* A request that does not fit would hold up every record behind it, also the one that lets the log be cut. So a request
+ * is taken only while as much room stays. A group without a quorum stops taking them once they keep the log, which
  * it shares with the other groups of its node, from being cut. */
-bool pbft_has_room(const struct pbft *self, size_t size, bool named)
+bool pbft_has_room(struct pbft *self, size_t size)
 {
-    if (named)
-        return self->room_bytes > size;
-    return self->room_bytes / 2 > size && (!self->cut.pinned || pbft_hears_quorum(self));
+    if (self->room_bytes / 2 > size)
+        return !self->cut.pinned || pbft_hears_quorum(self);
+    /* The node does not know that this request is too large, nor when those that kept the log have been executed. */
+    if (self->cut.before == 0 && self->now_ns >= self->cut.own_ns && self->executed > 0 && pbft_cuts_alone(self) &&
+        (self->cut.pinned || self->executed > self->cut.released_to)) {
+        self->cut.own_ns = self->now_ns + self->spec->tuning.election_timeout_ns + 4 * self->checkpoint_took_ns;
+        pbft_cut_asked(self, self->stored_position + 1);
+    }
+    return false;
+}
+
+/* The request that is executed next may take all the room. Where those of later numbers keep the log, refusing it could
+ * be for ever; so then it waits in memory if need be, and no other is taken before it is durable. */
+bool pbft_takes_next(const struct pbft *self, const uint64_t digest[4], size_t size)
+{
+    const struct pbft_slot *slot = pbft_slot_known(self, self->executed + 1);
+    bool frees_log = self->cut.pinned && self->stored_position == self->last_position;
+    if (slot == NULL || (self->room_bytes <= size && !frees_log))
+        return false;
+    const struct pbft_value *value = slot->committed ? &slot->committed_value : &slot->offer.value;
+    return memcmp(value->digest, digest, sizeof value->digest) == 0;
 }
 
 void pbft_cut_asked(struct pbft *self, uint64_t before)
@@ -61,7 +79,7 @@ void pbft_cut_asked(struct pbft *self, uint64_t before)
 
 static uint64_t cut_reach(struct pbft *self)
 {
-    uint64_t needed = pbft_known_needed_from(self);
+    uint64_t needed = pbft_known_needed_from(self, self->executed);
     self->cut.pinned = needed < self->cut.before;
     return self->cut.pinned ? needed : self->cut.before;
 }
@@ -69,9 +87,12 @@ static uint64_t cut_reach(struct pbft *self)
 /* The checkpoint holds nothing of the member's own, so the log can be cut only up to a durable record of the state. */
 static void cut_begin(struct pbft *self, struct effects *out)
 {
+    pbft_stable_of_others(self, out); /* a member that is far behind needs no requests below that */
     self->cut.begun = true;
     self->cut.wait_ns = self->now_ns + self->spec->tuning.election_timeout_ns;
-    if (self->state_position <= self->stored_position && self->state_position < cut_reach(self))
+    /* A disk that has no room for the checkpoint must not get one more record at each attempt. */
+    bool newest = out->next_position == self->state_position + 1;
+    if (!newest && self->state_position <= self->stored_position && self->state_position < cut_reach(self))
         pbft_store_state(self, out);
 }
 
@@ -124,7 +145,7 @@ void pbft_stable_by_numbers(struct pbft *self, struct effects *out)
         stable_move(self, number - oldest <= self->interval / SLACK_SHARE ? oldest : number, out);
 }
 
-/* This member can only adopt a state, but the others may need its votes before they can have equal checkpoints. One of
+/* This member can only adopt a state. The others may need its votes before they can have equal checkpoints. One of
  * k+1 members is correct, so a quorum has checkpoints up to that mark. */
 void pbft_stable_of_others(struct pbft *self, struct effects *out)
 {

@@ -144,6 +144,31 @@ static void it_gets_them_when_the_primary_dies_too(void **state)
     assert_null(driver->failed);
 }
 
+static bool lose_first_numbers_to_3(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    bool vote = message->type >= PBFT_PRE_PREPARE && message->type <= PBFT_COMMITTED;
+    return message->to == 3 && (message->type == PBFT_BODY || (vote && load_u64(message->bytes.data + 8) <= 10));
+}
+
+static void an_adoption_keeps_the_accepted_requests_of_later_numbers(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_first_numbers_to_3;
+    write_at(2, 10);
+    driver->cut[0][2] = true; /* member 3 hears of one checkpoint only, until it has accepted number 11 */
+    cut(1);
+    cut(2);
+    driver_drop_all(driver);
+    driver->cut[0][2] = false;
+    write_at(2, 1);
+    assert_int_equal(pbft_executed(pbft_of(3)), 0);
+    driver_advance(driver, 300 * NS_PER_MS);
+    assert_int_equal(driver_member(driver, 3)->checkpoint_index, 10);
+    assert_all_have(11);
+}
+
 static void say(uint32_t from, uint32_t to, uint16_t type, const void *body)
 {
     struct event event = {.kind = EVENT_MESSAGE, .message = {.from = {from, 0}, .type = type, .body = body}};
@@ -206,6 +231,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_member_that_is_stuck_gets_checkpoints_at_one_number, set_up, tear_down),
         cmocka_unit_test_setup_teardown(it_gets_them_while_the_group_works, set_up, tear_down),
         cmocka_unit_test_setup_teardown(it_gets_them_when_the_primary_dies_too, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_adoption_keeps_the_accepted_requests_of_later_numbers, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_liar_moves_no_mark_and_gives_no_state, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lying_primary_cannot_replace_what_lies_before_its_view, set_up, tear_down),
     };

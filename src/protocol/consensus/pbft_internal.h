@@ -179,6 +179,7 @@ struct pbft_cut {
     bool begun;           /* the record of the state that the checkpoint keeps has been appended */
     int64_t wait_ns;      /* until when the checkpoint waits for that record */
     bool pinned;          /* the last wish could not be met: requests that are not executed lie before its position */
+    int64_t own_ns;       /* from when on a request that finds no room makes the member cut its log unasked */
     uint64_t kept_from;   /* the first record that the latest durable checkpoint keeps */
     uint64_t released_to; /* the requests of numbers up to this one may have been dropped */
 };
@@ -256,6 +257,7 @@ struct pbft {
     struct pbft_cut cut;
     struct pbft_rescue rescue;
     struct pbft_mark adopt_mark;
+    uint64_t adopt_keep; /* the first record that stays behind it */
     uint32_t *holders;
     uint64_t executed_at_status, executed_before; /* when the last STATUS was due; the one before that */
     uint64_t top_at_status, top_before;           /* the same */
@@ -362,8 +364,8 @@ void pbft_known_unpark(struct pbft_known *known);
 void pbft_known_drop(struct pbft *self, struct pbft_known *known);
 bool pbft_known_done(const struct pbft *self, const struct pbft_known *known);
 void pbft_known_forget_old(struct pbft *self);
-/* The position of the oldest request that a number which is not executed names; UINT64_MAX: there is none. */
-uint64_t pbft_known_needed_from(struct pbft *self);
+/* The position of the oldest request that a number above `after` names; UINT64_MAX: there is none. */
+uint64_t pbft_known_needed_from(struct pbft *self, uint64_t after);
 /* Those whose records lie before this position. */
 void pbft_known_forget_before(struct pbft *self, uint64_t position);
 /* Opens and checks a request; whether its origin sent it is another question. */
@@ -458,8 +460,11 @@ void pbft_mark_hold(struct pbft *self, const struct pbft_mark *mark, struct effe
 /* pbft_cut.c */
 /* True when the group has extra checkpoints: by its level, or because k+1 members have told of some. */
 bool pbft_cuts_alone(const struct pbft *self);
-/* True when a request of this size is stored now. `named`: a sequence number waits for it. */
-bool pbft_has_room(const struct pbft *self, size_t size, bool named);
+/* True when a request of this size is stored now. */
+bool pbft_has_room(struct pbft *self, size_t size);
+/* True when this is the request that is executed next, and it is stored although there is too little room for others.
+ */
+bool pbft_takes_next(const struct pbft *self, const uint64_t digest[4], size_t size);
 void pbft_cut_asked(struct pbft *self, uint64_t before);
 void pbft_cut_turn(struct pbft *self, struct effects *out);
 /* Take an extra checkpoint if a member that is stuck needs one: with each STATUS, and after each execution. */

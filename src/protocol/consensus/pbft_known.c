@@ -187,10 +187,10 @@ void pbft_known_forget_old(struct pbft *self)
     }
 }
 
-uint64_t pbft_known_needed_from(struct pbft *self)
+uint64_t pbft_known_needed_from(struct pbft *self, uint64_t after)
 {
     uint64_t position = UINT64_MAX;
-    mark_referenced(self, self->executed > self->stable.number ? self->executed : self->stable.number);
+    mark_referenced(self, after > self->stable.number ? after : self->stable.number);
     for (const struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
         position = at->referenced && at->position < position ? at->position : position;
     return position;

@@ -13,7 +13,7 @@
 /* Keeps a request that no number is known to wait for, if there is room. */
 static bool take(struct pbft *self, uint32_t origin, struct span bytes, bool vouched, struct effects *out)
 {
-    return pbft_has_room(self, bytes.size, false) && pbft_known_add(self, origin, bytes, 0, vouched, out) != NULL;
+    return pbft_has_room(self, bytes.size) && pbft_known_add(self, origin, bytes, 0, vouched, out) != NULL;
 }
 
 /* ---- own clients ---- */
@@ -193,7 +193,11 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
         !message_decode(&pbft_records.types[PBFT_RECORD_REQUEST], record.body, &request))
         return;
     struct bundle bundle;
-    if (!pbft_request_open(self, request.bundle, &bundle) || !pbft_has_room(self, request.bundle.size, true))
+    if (!pbft_request_open(self, request.bundle, &bundle))
+        return;
+    uint64_t digest[4];
+    pbft_digest(request.bundle, digest);
+    if (!pbft_has_room(self, request.bundle.size) && !pbft_takes_next(self, digest, request.bundle.size))
         return;
     if (bundle.node == event->message.from.node) {
         /* As good as a REQUEST: its origin says so itself. It is taken even if all of it was executed before, in
@@ -202,8 +206,6 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
             pbft_window_advance(self, out);
         return;
     }
-    uint64_t digest[4];
-    pbft_digest(request.bundle, digest);
     bool good = pbft_relay_vouched(self, digest);
     uint64_t next = self->executed - self->stable.number; /* what is executed next is asked for first */
     for (uint64_t i = 0; i < self->window && !good; i++) {

@@ -132,7 +132,8 @@ static void note_lateness(struct pbft *self)
 void pbft_status_arm(struct pbft *self, struct effects *out)
 {
     int64_t heartbeat_ns = self->spec->tuning.heartbeat_ns;
-    if (!self->active || self->forgot || self->awaited != 0 || self->cut.before != 0 || self->checkpoint_failed)
+    if (!self->active || self->forgot || self->awaited != 0 || self->cut.before != 0 || self->checkpoint_failed ||
+        !pbft_hears_quorum(self))
         self->busy_ns = self->now_ns;
     bool quiet = self->now_ns - self->busy_ns >= PBFT_QUIET_AFTER * heartbeat_ns;
     self->status_at_ns = self->now_ns + period_ns(self) + (quiet ? PBFT_QUIET_HEARTBEATS - 1 : 0) * heartbeat_ns;
@@ -158,12 +159,12 @@ void pbft_status_due(struct pbft *self, struct effects *out)
     self->executed_before = self->executed_at_status;
     self->top_before = self->top_at_status;
     self->top_at_status = self->top;
-    if (self->checkpoint_failed && self->pending_number == self->executed && !self->adopt_pending)
-        pbft_checkpoint_write(self, out);
     pbft_rescue_due(self, out);
     if (self->start_doubted)
         pbft_try_new_view(self, out);
     pbft_adopt_if_behind(self, out);
+    if (self->checkpoint_failed && self->pending_number == self->executed && !self->adopt_pending)
+        pbft_checkpoint_write(self, out);
     pbft_status_arm(self, out);
 }
 

@@ -332,14 +332,15 @@ static bool deserves_more(const struct pbft *self)
 
 /* Who is cut off blames no primary: alone it could not change the view, and would be out of this one when the others
  * are back, and more patient in the next than there is reason to be. Then the primary gets all the time anew.
- * The same holds for a member whose disk is full, which needs what room is left for cutting its log. */
+ * The same holds for a member whose disk is full, which needs what room is left for cutting its log, unless
+ * requests that wait for this view keep that log. */
 void pbft_view_timeout(struct pbft *self, struct effects *out)
 {
     if (self->now_ns < self->deadline_ns)
         return;
     bool was_alone = self->alone;
     uint64_t patiences = self->patiences + 1;
-    self->alone = !pbft_hears_quorum(self) || pbft_disk_full(self);
+    self->alone = !pbft_hears_quorum(self) || (pbft_disk_full(self) && !self->cut.pinned);
     if (self->alone) {
         pbft_wait(self, self->spec->tuning.heartbeat_ns, out);
     } else if (was_alone || catches_up(self)) {
