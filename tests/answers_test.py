@@ -96,6 +96,18 @@ def nothing_is_taken_over_the_limit(port):
     assert call(Client(port), "ONCE", "token", "LPOP", "list") == large
 
 
+def waiters_and_steps_ask_for_room(cluster, port):
+    client, waiter, value = Client(port), Client(port), bytes(10 * MIB)
+    call(client, "XGROUP", "CREATE", "awaited", "group", 0, "MKSTREAM")
+    waiter.send(words("XREADGROUP", "GROUP", "group", "one", "BLOCK", 0, "STREAMS", "awaited", ">"))
+    until("it waits", lambda: b"blocked_clients:1" in call(client, "INFO", "clients"))
+    call(client, "XADD", "awaited", "*", "field", value)
+    assert waiter.read()[0][1][0][1][1] == value
+    cluster.create("other")
+    pipeline(client, [("RPUSH", "other:list", value), ("RPUSH", "here", value)])
+    assert pipeline(Client(port), [("MULTI",), ("LPOP", "other:list"), ("LPOP", "here"), ("EXEC",)])[-1] == [value] * 2
+
+
 def answers_are_built_at_one_node(first, others):
     client, piece = Client(first.port), bytes(MIB // 2)
     call(client, "XGROUP", "CREATE", "stream", "group", 0, "MKSTREAM")
@@ -162,11 +174,13 @@ def main():
             first, *others = nodes = list(cluster.nodes.values())
             for port in first.port, cluster.gateway.port:
                 a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
+            for port in first.port, cluster.gateway.port:
                 pipelined_pops_deliver_all(port)
             answers_are_built_at_one_node(first, others)
             subscribers_that_do_not_read_are_closed(first)
             many_clients_share_the_reserve(nodes)
             nothing_is_taken_over_the_limit(first.port)
+            waiters_and_steps_ask_for_room(cluster, first.port)
         finally:
             cluster.end()
 

@@ -476,7 +476,7 @@ bool reserve_widen(struct connection *connection, struct slot *slot)
         return true;
     uint64_t ahead = (uint64_t)(connection->pending + 1) * kv_room_bytes(more.room);
     if (more.bytes > free_bytes(&connection->front->reserve) ||
-        (connection->pending > 0 && ahead > smaller(FRONT_AHEAD_MAX, output_left(connection))))
+        (slot->deferred && connection->pending > 0 && ahead > smaller(FRONT_AHEAD_MAX, output_left(connection))))
         return false;
     reserve_promise(connection, slot, more);
     return true;
