@@ -153,7 +153,9 @@ static void both_limits_of_the_node_are_needed(void **state)
 static void serve_values(struct world *world, struct line *line)
 {
     static char value[VALUE_BYTES];
-    if (line->number != 0 || line->site->process->place > WATCHED || !may_ask(world, line))
+    /* A far member cannot follow a log that is cut every few numbers, so it gets some time at the end. */
+    bool ended = world->healed && world->now_ns > world->quiet_at_ns - 3 * NS_PER_S;
+    if (ended || line->number != 0 || line->site->process->place > WATCHED || !may_ask(world, line))
         return;
     memset(value, 'v', sizeof value);
     line_say(line, "*3\r\n$3\r\nSET\r\n$2\r\nk%u\r\n$%d\r\n", run.done % run.keys, VALUE_BYTES);
