@@ -245,6 +245,13 @@ static bool is_needless(struct member *member, const struct message_type *type, 
            member->protocol->needless(member->self, &message);
 }
 
+/* These bear no proof, so they do not show that a gateway and a member accept each other's keys. */
+static bool measures_for_gateway(const struct node *node, const struct peer *from, const struct header *header)
+{
+    return header->kind == HEADER_NODE && (header->type == NODE_CLOCK_ASK || header->type == NODE_CLOCK) &&
+           (from->client || node->options->groups[0].served_by != NULL);
+}
+
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes)
 {
     struct header header;
@@ -254,7 +261,7 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         node_reject(node, REJECT_SENDER);
         return;
     }
-    if (from != NULL) {
+    if (from != NULL && !measures_for_gateway(node, from, &header)) {
         from->heard = true;
         from->last_heard_ns = node->now_ns;
     }
