@@ -22,7 +22,7 @@ BELOW = ["contract", "base"]
 
 # Objects of base that are not for cores: memory from the system, and the way a broken invariant stops the process.
 # Of the latter, cores may call panic_at, which never comes back.
-IMPURE_OBJECTS = {"heap_system.c.o", "memory_limit.c.o", "panic.c.o"}
+IMPURE_OBJECTS = {"address_space.c.o", "heap_system.c.o", "memory_limit.c.o", "panic.c.o"}
 
 # What any core may need from outside. The compiler calls the memory functions by itself, and those after them are its
 # own helpers: for the stack protector, for position-independent code, and for arithmetic on wide integers.

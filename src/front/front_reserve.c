@@ -8,10 +8,10 @@
 #include "service/kv/kv_room.h"
 
 enum {
-    REQUEST_COPIES = 3,     /* in its bundle, in the log, and in the message to the other nodes */
-    TINY_BYTES = 4 << 10,   /* a request of this size never waits for space, so that a full node still answers */
-    SMALL_BYTES = 64 << 10, /* so much input is read without a claim */
-    SPARED_BYTES = 16 << 10, /* no connection is closed for holding this much */
+    REQUEST_COPIES = 3,           /* in its bundle, in the log, and in the message to the other nodes */
+    TINY_BYTES = 4 << 10,         /* a request of this size never waits for space, so that a full node still answers */
+    SMALL_BYTES = 64 << 10,       /* so much input is read without a claim */
+    SPARED_BYTES = 16 << 10,      /* no connection is closed for holding this much */
     BESIDE_QUEUE_BYTES = 1 << 20, /* a request that needs no more than this may pass those who wait */
 };
 static const int64_t LOOK_NS = 100 * NS_PER_MS;

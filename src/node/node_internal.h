@@ -328,6 +328,7 @@ void node_arrive_birth(struct node *node, const struct node_birth *birth);
 
 /* node_late.c */
 /* Something took longer, or came later, by so much than on a quiet machine. */
+void member_note_work(struct member *member);
 void node_late(struct node *node, bool disk, int64_t late_ns);
 /* What is to be reckoned with now. */
 int64_t node_late_ns(const struct node *node);

@@ -25,7 +25,7 @@ static struct node_delay *least(struct node *node)
     return least;
 }
 
-int64_t node_late_ns(const struct node *node)
+static int64_t usual_late_ns(const struct node *node)
 {
     int64_t late_ns = INT64_MAX;
     if (node->delays[NODE_DELAYS - 1].late_ns == 0) /* it is the last to be taken */
@@ -36,6 +36,28 @@ int64_t node_late_ns(const struct node *node)
             late_ns = left;
     }
     return late_ns;
+}
+
+int64_t node_late_ns(const struct node *node)
+{
+    int64_t usual_ns = usual_late_ns(node), work_ns = node->long_work.late_ns > 0 ? left_ns(node, &node->long_work) : 0;
+    return usual_ns > work_ns ? usual_ns : work_ns;
+}
+
+/* An expensive command keeps every member silent for about as long as this one, and its client may send more like it.
+ * So one such turn counts at once. Its length is estimated from its steps, since a node has no clock within a turn. */
+void member_note_work(struct member *member)
+{
+    enum { STEP_NS = 5, LONG_MS = 20 };
+    struct node *node = member->node;
+    const struct service_memory *memory = member->grant.memory;
+    if (memory == NULL || memory->steps == member->steps_noted)
+        return;
+    uint64_t steps = memory->steps - member->steps_noted, most = DISK_MS_MAX * NS_PER_MS / STEP_NS;
+    int64_t took_ns = (int64_t)(steps < most ? steps : most) * STEP_NS;
+    member->steps_noted = memory->steps;
+    if (took_ns >= LONG_MS * NS_PER_MS && took_ns > left_ns(node, &node->long_work))
+        node->long_work = (struct node_delay){.late_ns = took_ns, .at_ns = node->now_ns};
 }
 
 /* One cause makes many things late at once: what began before the last delay was over belongs to it. */

@@ -286,6 +286,7 @@ struct member {
         int64_t proposed_ns;
     } upkeep;
     struct member_grant grant;
+    uint64_t steps_noted; /* of its service, by member_note_work */
     struct buffer reply;
     struct ahead *ahead; /* NULL unless its service has executed what is delivered next (node_ahead.h) */
     struct random random;
@@ -463,6 +464,7 @@ struct node {
     int64_t clock_ask_ns;                     /* when another's clock is to be asked for */
     struct node_delay delays[NODE_DELAYS];    /* the worst of those seen lately (node_late.c) */
     int64_t farthest_ns;                      /* the longest round trip to a peer (node_distance.c) */
+    struct node_delay long_work;              /* the same of expensive commands */
     uint64_t clocks_changed;                  /* how often one of them was seen to be elsewhere */
     struct member *members[NODE_MEMBERS_MAX]; /* ascending by group, but the first of the options comes first */
     uint32_t member_count;

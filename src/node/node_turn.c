@@ -407,6 +407,7 @@ static void after_turn(struct member *member)
 {
     member_succession_turn(member);
     member_grant_turn(member);
+    member_note_work(member);
     member_checkpoint_drive(member);
     member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
     member_adopt_drive(member);

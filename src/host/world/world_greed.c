@@ -1,10 +1,6 @@
 /* Greedy runs (world_greed.h). */
 #include "host/world/world_greed.h"
 
-#include "base/time.h"
-
-enum { STEP_NS = 4 };
-
 bool greed_is_drawn(const struct world *world)
 {
     const struct world_options *options = &world->options;
@@ -24,7 +20,8 @@ void greed_turned(struct process *process)
 {
     struct node_load load = node_load(process->node);
     /* The count begins anew with each start, and falls when a group is dropped. */
-    int64_t took_ns = load.steps > process->steps_seen ? (int64_t)(load.steps - process->steps_seen) * STEP_NS : 0;
+    int64_t took_ns = load.steps > process->steps_seen ? (int64_t)(load.steps - process->steps_seen) * GREED_STEP_NS
+                                                       : 0;
     process->steps_seen = load.steps;
     process->disk.spent_ns += took_ns;
     if (load.heap_bytes > process->options.memory_bytes)

@@ -8,7 +8,7 @@
 
 #include "host/world/world_state.h"
 
-enum { GREED_MEMORY_BYTES = 4 << 20, GREED_WORK_FACTOR = 200 };
+enum { GREED_MEMORY_BYTES = 4 << 20, GREED_WORK_FACTOR = 200, GREED_STEP_NS = 4 };
 
 /* Where the options ask for it, and in a third of the drawn runs with commands of all families. */
 bool greed_is_drawn(const struct world *world);

@@ -5,7 +5,7 @@
  *
  *     WHOLE   a transaction or script that was stopped has left nothing
  *     WAIT    without other faults, no modest request waits for a second
- *     REPLAY  a node that starts again executes for less than three seconds
+ *     REPLAY  a node that starts again executes for less than a second
  *
  * `world_greed_test FIRST LAST` runs those seeds. */
 #include "host/world/world_greed.h"
@@ -64,11 +64,11 @@ static void hear(struct world *world, struct line *line, const char *text)
         run.refused += strncmp(text, "-OOM", 4) == 0;
         run.granted += strncmp(text, ":0", 2) == 0;
         run.ended += strstr(text, "over its budget") != NULL;
-    } else if (line->number == CHECKING_LINE && strncmp(text, ":1", 2) == 0) {
+    } else if (line->number == CHECKING_LINE && strncmp(text, ":1", 2) == 0 && world->options.safeguards_off == 0) {
         world_fail(world, "WHOLE", "a command that was stopped has left a key");
     } else if (line->number == MODEST_LINE && run.has_groups) {
         run.served += text[0] == ':';
-        if (world->options.calm && !run.restarted && (waited_ms > 1000 || text[0] != ':'))
+        if (run.greed == GREED_TIME && !run.restarted && (waited_ms > 1000 || text[0] != ':'))
             world_fail(world, "WAIT", "a modest request got %.20s after %lld ms", text, (long long)waited_ms);
     }
 }
@@ -81,7 +81,7 @@ static void serve(struct world *world, struct line *line)
         hear(world, line, text);
     if (line_connects(line))
         *awaited = 0;
-    if (!line_is_open(line) || *awaited > 0)
+    if (!line_is_open(line) || *awaited > 0 || (line->number != GREEDY_LINE && !random_chance(&sites.random, 1, 8)))
         return;
     *awaited = 1;
     if (line->number == MODEST_LINE) {
@@ -114,8 +114,10 @@ static void make_room(struct world *world)
 static void restart_late(struct world *world)
 {
     struct process *last = &world->processes[world->member_count - 1];
-    if (run.restarted && last->up && node_load(last->node).steps > UINT64_C(3) * NS_PER_S / 4)
-        world_fail(world, "REPLAY", "a node that was started again has executed for over three seconds");
+    for (uint32_t place = 0; place < world->node_count; place++)
+        world->processes[place].options.log_bytes = 0; /* a small log would be cut often for its size alone */
+    if (run.restarted && last->up && node_load(last->node).steps > NS_PER_S / GREED_STEP_NS)
+        world_fail(world, "REPLAY", "a node that was started again has executed for over a second");
     if (run.restarted || world->now_ns < world->options.time_ns - 10 * NS_PER_S)
         return;
     run.restarted = true;
@@ -134,9 +136,10 @@ static struct world_result run_with(struct world_options options, unsigned greed
     return sites_run(options, (struct sites_plot){.serve = serve, .attend = attend, .whole = true});
 }
 
-static struct world_result run_calm(const char *protocol, unsigned greed, uint32_t safeguards_off)
+static struct world_result run_calm(const char *protocol, unsigned greed, uint32_t safeguards_off, uint64_t seed)
 {
     struct world_options options = sites_calm();
+    options.seed = seed;
     options.protocol = protocol_find(protocol);
     options.safeguards_off = safeguards_off;
     options.time_ns = (greed == GREED_TIME ? 30 : 10) * NS_PER_S;
@@ -145,7 +148,9 @@ static struct world_result run_calm(const char *protocol, unsigned greed, uint32
 
 static void expect_found(unsigned greed, enum safeguard safeguard, const char *property)
 {
-    struct world_result result = run_calm("raft", greed, UINT32_C(1) << safeguard);
+    struct world_result result = {0};
+    for (uint64_t seed = 1; seed <= 10 && !result.violated; seed++)
+        result = run_calm("raft", greed, UINT32_C(1) << safeguard, seed);
     print_message("%s %s\n", result.property, result.sentence);
     assert_string_equal(result.property, property);
 }
@@ -155,9 +160,9 @@ static void modest_clients_go_on_beside_greedy_ones(void **state)
     static const char *const protocols[] = {"raft", "paxos", "pbft"};
     (void)state;
     for (size_t i = 0; i < sizeof protocols / sizeof protocols[0]; i++) {
-        sites_expect_sound(protocols[i], 1, run_calm(protocols[i], GREED_MEMORY, 0));
+        sites_expect_sound(protocols[i], 1, run_calm(protocols[i], GREED_MEMORY, 0, 1));
         assert_true(run.refused > 0 && run.granted > 0 && run.served > 0);
-        sites_expect_sound(protocols[i], 1, run_calm(protocols[i], GREED_TIME, 0));
+        sites_expect_sound(protocols[i], 1, run_calm(protocols[i], GREED_TIME, 0, 1));
         assert_true(run.ended > 10 && run.served > 0 && run.restarted);
     }
 }

@@ -221,7 +221,8 @@ bool kv_call_room(struct kv_call *call, uint64_t bytes)
 {
     bool room = bytes <= call->kv->admitted_max && kv_meter_allows_items(call, bytes) &&
                 kv_store_has_room(call->kv, bytes + KV_ROOM_MIN);
-    return room || !kv_call_failed(call, KV_ERROR_MEMORY);
+    return room ||
+           !kv_call_failed(call, call->kv->meter.end != METER_GOES_ON ? call->kv->meter.error : KV_ERROR_MEMORY);
 }
 
 bool kv_call_scratch(struct kv_call *call, uint64_t bytes)

@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "service/kv/kv_answer.h"
 
-enum { REPEATS_MAX = 1000000 };
+enum { REPEATS_MAX = 1000000, STEPS_A_DRAW = 50 };
 #define ERROR_REPEATS "ERR value is out of range, a negative count draws at most 1000000 members and 512 MiB"
 
 bool kv_draw_read(struct kv_call *call, const char *option, struct kv_draw *out)
@@ -52,6 +52,7 @@ static const char *answer_some(struct kv_call *call, const struct kv_draw *draw,
         uint32_t place = (uint32_t)kv_call_random(call, left);
         bool member = answer_one(call, draw, urn, rank_at(moved, place));
         missing -= member;
+        kv_work(call->kv, STEPS_A_DRAW);
         if (draw->repeats && kv_answer_position(call) - call->reply_begin > ENTRY_VALUE_SIZE_MAX)
             return ERROR_REPEATS;
         if (member && (draw->repeats || missing == 0))

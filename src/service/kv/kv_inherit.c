@@ -1,5 +1,6 @@
 /* OP_INHERIT: what a new group takes over from `default`. Its arguments are whole commands. Every member's node sends
  * it at every start; only the first is executed, so that none undoes a later change. */
+#include "service/kv/kv_meter.h"
 #include "service/kv/kv_value.h"
 
 void kv_inherit(struct kv_call *call)
@@ -11,6 +12,7 @@ void kv_inherit(struct kv_call *call)
     }
     items_insert(kv_value_edit(&mark), 0, &(struct item_key){.tail = span_string("yes")}, span_string(""));
     kv_value_done(&mark, NULL);
+    kv_meter_stand_down(call->kv); /* nobody would send it again, and `default` holds the same already */
     kv_call_array(call, call->argc);
     for (uint32_t i = 0; i < call->argc; i++) {
         struct command command;

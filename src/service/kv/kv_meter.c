@@ -64,7 +64,9 @@ static bool stop_for_work(struct kv *kv)
 {
     char error[sizeof kv->meter.error];
     struct text text = text_begin(error, sizeof error);
-    text_add(&text, "EXECABORT the transaction went over its budget (script-max-steps ");
+    text_add(&text, kv->undo.running || kv->tx.workspace != NULL
+                        ? "EXECABORT the transaction went over its budget (script-max-steps "
+                        : "ERR the command took far more work than its data explain (see script-max-steps ");
     text_add_i64(&text, kv->settings[KV_SCRIPT_STEPS]);
     text_add(&text, ") and was ended; it has changed nothing");
     kv_meter_out_of_work(kv);
@@ -123,10 +125,14 @@ bool kv_meter_has_scratch(const struct kv *kv, uint64_t bytes)
     return !is_bounded(kv) || bound_needed(kv, kv->bytes, 0, bytes) <= kv->memory.bound;
 }
 
+/* A single command has no budget, but one that names the same keys thousands of times could run for minutes. */
 static bool is_to_be_cut(const struct kv *kv)
 {
-    return kv->meter.may_cut && kv->pool.usage.work > kv->meter.work_max &&
-           !safeguard_is_off(kv->spec, SAFEGUARD_WORK_COUNTED);
+    enum { BUDGETS = 10, STEPS_A_BYTE = 32 };
+    uint64_t work = kv->pool.usage.work;
+    if (!kv->meter.running || work <= kv->meter.work_max || safeguard_is_off(kv->spec, SAFEGUARD_WORK_COUNTED))
+        return false;
+    return kv->meter.may_cut || beyond(work, STEPS_A_BYTE * kv->meter.bytes_before) / BUDGETS > kv->meter.work_max;
 }
 
 /* While a row is edited the store's count of bytes differs between members, so this goes by the one before. */
@@ -192,6 +198,7 @@ bool kv_meter_allows_work(struct kv_call *call, uint64_t steps)
     kv_work(call->kv, steps);
     if (!is_to_be_cut(call->kv))
         return true;
+    call->kv->pool.usage.work -= steps; /* they are not taken */
     (void)stop_for_work(call->kv);
     return !kv_call_failed(call, call->kv->meter.error);
 }

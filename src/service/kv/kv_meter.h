@@ -71,7 +71,7 @@ bool kv_meter_allows(struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64
 /* The same for a command that inserts items: for those that it has, and `bytes` more. It may be stopped for its work.
  */
 bool kv_meter_allows_items(struct kv_call *call, uint64_t bytes);
-/* Counts work in a loop that has changed nothing yet. False after an answered error. */
+/* Counts work before it is done, in a command that has changed nothing yet. False after an answered error. */
 bool kv_meter_allows_work(struct kv_call *call, uint64_t steps);
 
 /* These stop nothing. Could the data grow by so much, or the command take so much scratch memory? */
@@ -91,7 +91,7 @@ uint64_t kv_meter_work_left(const struct kv *kv);
 bool kv_meter_goes_on(struct kv *kv);
 /* After each. `longest` begins as 0. */
 void kv_meter_forgive(const struct kv_call *call, uint64_t work_before, uint64_t *longest);
-/* The rest of the delivered command cannot pass a limit, and must not be stopped. */
+/* The rest of the delivered command must not be stopped. */
 void kv_meter_stand_down(struct kv *kv);
 
 /* The command was stopped, has changed nothing, and may succeed when it is sent again. */

@@ -11,8 +11,10 @@ static const uint32_t MEMBERS[] = {1, 2, 3};
 
 static void grant(struct kv_test *t, uint32_t node, uint64_t bytes, uint64_t share)
 {
-    const struct memory_grant grant = {
-        .bytes = bytes, .share = share, .scratch = MIB, .answers = t->kv->memory.wanted_index};
+    const struct memory_grant grant = {.bytes = bytes,
+                                       .share = share,
+                                       .scratch = share / 8 > MIB ? share / 8 : MIB,
+                                       .answers = t->kv->memory.wanted_index};
     buffer_clear(&t->command);
     assert_true(kv_grant_propose(&grant, &t->command));
     t->origin = node;
@@ -171,6 +173,60 @@ static void scripts_pay_for_what_their_commands_look_through(void **state)
     kv_test_free(t);
 }
 
+/* MULTI, a command whose answer is too large to be built at other members, EXEC. */
+static void members_count_alike_whether_or_not_they_build_the_answer(void **state)
+{
+    static const char *const lines[] = {
+        "DUMP list",  "DUMP zset",       "LRANGE list 0 -1", "ZRANGE zset 0 -1 WITHSCORES", "SORT list",
+        "HGETALL hash", "SRANDMEMBER set -20000", "KEYS *", "XRANGE stream - +", "XINFO STREAM stream FULL COUNT 0",
+        "XREADGROUP GROUP g c STREAMS stream >", "XREADGROUP GROUP g c STREAMS stream 0",
+        "XAUTOCLAIM stream g d 0 0 COUNT 20000", "SPOP set 15000", "ZPOPMIN zset 15000", "LPOP list 15000"};
+    (void)state;
+    struct kv_test *members[] = {start(64 * MIB, 64 * MIB), start(64 * MIB, 64 * MIB)};
+    members[1]->elsewhere = true;
+    for (int i = 0; i < 2; i++) {
+        expect(members[i], "XGROUP CREATE stream g 0 MKSTREAM", "+OK|");
+        expect(
+            members[i],
+            "EVAL for\ti=1,20000\tdo\tredis.call('rpush','list',i*1000)redis.call('zadd','zset',i,i)redis.call('set',i,i)"
+            "redis.call('hset','hash',i,i)redis.call('sadd','set',i)redis.call('xadd','stream','*','a',i)end 0",
+            "_|");
+    }
+    for (size_t line = 0; line < sizeof lines / sizeof lines[0]; line++) {
+        for (int i = 0; i < 2; i++) {
+            kv_test_pass(members[i], 1000);
+            exec(members[i], "INCR n", lines[line], 1);
+        }
+        if (members[0]->reply.size <= members[1]->reply.size)
+            fail_msg("both members have built the answer of %s", lines[line]);
+        if (memcmp(&members[0]->usage, &members[1]->usage, sizeof members[0]->usage) != 0)
+            fail_msg("members count differently in %s", lines[line]);
+    }
+    assert_int_equal(kv_service.digest(members[0]->kv), kv_service.digest(members[1]->kv));
+    kv_test_free(members[0]);
+    kv_test_free(members[1]);
+}
+
+static void a_command_that_names_one_key_thousands_of_times_is_ended(void **state)
+{
+    static const char *const heads[] = {"SUNIONSTORE out", "ZUNIONSTORE out 2000", "SINTERCARD 2000",
+                                        "ZINTERCARD 2000"};
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    char line[8192];
+    expect(t, "EVAL for\ti=1,5000\tdo\tredis.call('sadd','s','m'..i)end 0", "_|");
+    expect(t, "CONFIGURE script-max-steps 100000", "+OK|");
+    expect(t, "SUNIONSTORE all s s", ":5000|");
+    for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
+        char *end = stpcpy(line, heads[i]);
+        for (int key = 0; key < 2000; key++)
+            end = stpcpy(end, " s");
+        expect_beginning(kv_test_run(t, line), "-ERR the command took far more work");
+    }
+    expect(t, "EXISTS out", ":0|");
+    kv_test_free(t);
+}
+
 static void cheap_commands_get_between_expensive_ones(void **state)
 {
     static const char endless[] = "EVAL repeat(redis.call)('BITCOUNT','bits')until(false) 0";
@@ -180,6 +236,7 @@ static void cheap_commands_get_between_expensive_ones(void **state)
     expect_beginning(kv_test_run(t, endless), "-ERR the script went over its budget");
     expect(t, endless, SERVICE_DEFERRED);
     expect(t, "BITOP NOT other bits", SERVICE_DEFERRED);
+    expect(t, "SETBIT other 40000000 1", SERVICE_DEFERRED);
     expect(t, "INCR n", ":1|");
     expect(t, "EVAL return(redis.call('INCR','n')) 0", ":2|");
 
@@ -240,6 +297,8 @@ int main(void)
         cmocka_unit_test(a_checkpoint_is_given_up_rather_than_take_too_much),
         cmocka_unit_test(a_transaction_has_one_budget_and_small_commands_are_free),
         cmocka_unit_test(scripts_pay_for_what_their_commands_look_through),
+        cmocka_unit_test(members_count_alike_whether_or_not_they_build_the_answer),
+        cmocka_unit_test(a_command_that_names_one_key_thousands_of_times_is_ended),
         cmocka_unit_test(cheap_commands_get_between_expensive_ones),
         cmocka_unit_test(below_the_level_a_transaction_goes_on_after_a_script_that_was_ended),
         cmocka_unit_test(survivors_are_moved_together_and_the_rest_goes_back),

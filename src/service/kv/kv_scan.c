@@ -201,7 +201,7 @@ void kv_randomkey(struct kv_call *call)
     /* Once around the table at most, beginning at a place drawn at random; expired keys are passed over. */
     for (uint64_t seen = 0; seen < table->count && count < RANDOM_CHOICE; seen++) {
         struct entry *entry = kv_table_next(table, &cursor);
-        kv_work(call->kv, KV_STEPS_A_KEY / 2);
+        kv_work(call->kv, KV_STEPS_A_KEY);
         if (entry == NULL) {
             kv_table_seek(table, 0, &cursor);
             entry = kv_table_next(table, &cursor);

@@ -127,6 +127,7 @@ struct kv_waiting {
     struct items stirred, marked; /* keys to be served: as they changed, and ascending */
     uint32_t stirred_databases;   /* a bit for each */
     bool serving;                 /* the command that runs is a waiter's */
+    uint64_t work_before;         /* of the pool, when the serving of waiters began */
     bool quiet;                   /* changes stir nothing */
 };
 

@@ -331,13 +331,18 @@ const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t val
     size_t old_size = exists ? entry_value_size(spot->entry) : 0;
     if (value_size > ENTRY_VALUE_SIZE_MAX)
         return KV_ERROR_SIZE;
+    bool pads = value_size > old_size && call->bytes_max != UINT64_MAX; /* what is undone must not be stopped */
+    uint64_t padding_steps = pads ? (value_size - old_size) / (KV_BYTES_A_STEP / 4) : 0;
+    if (pads && !kv_meter_allows_work(call, padding_steps))
+        return call->kv->meter.error;
     if (exists && call->kv->undo.running)
         kv_undo_note_patch(call->kv, spot, offset < value_size ? offset : value_size,
                            value_size < old_size ? old_size : size);
     struct entry *entry = shape(call->kv, spot, value_size, spot_deadline_ms(spot), exists, call->bytes_max);
-    if (entry == NULL)
+    if (entry == NULL) {
+        call->kv->pool.usage.work -= padding_steps; /* nothing was padded */
         return KV_ERROR_MEMORY;
-    kv_work(call->kv, (value_size > old_size ? value_size - old_size : 0) / (KV_BYTES_A_STEP / 4));
+    }
     if (value_size > old_size)
         memset(entry_value_bytes(entry) + old_size, 0, value_size - old_size);
     return NULL;

@@ -1,8 +1,11 @@
 /* Commands over long runs of bits: BITCOUNT, BITPOS, BITOP. */
 #include "service/kv/bits/kv_bits.h"
+#include "service/kv/kv_meter.h"
 
 /* A key may be named any number of times, so the size of the data is no bound. */
 static const uint64_t BITOP_BYTES_MAX = UINT64_C(8) << 30;
+
+enum { BITS_A_STEP = 128 }; /* that are counted or searched (kv_meter.h) */
 
 /* As it was asked for: both ends belong to it, and count from the string's end when negative. */
 struct range {
@@ -69,8 +72,8 @@ void kv_bitcount(struct kv_call *call)
     bool crossed = range.first < 0 && range.first > range.last;
     if (crossed || !range_bits(&range, bytes, &begin, &end))
         begin = end = 0;
-    kv_work(call->kv, (end - begin) / 8 / KV_BYTES_A_STEP);
-    kv_call_count(call, count_ones(bytes, begin, end));
+    if (kv_meter_allows_work(call, (end - begin) / BITS_A_STEP))
+        kv_call_count(call, count_ones(bytes, begin, end));
 }
 
 /* -1 when there is none. */
@@ -80,9 +83,13 @@ static int64_t first_bit(struct kv *kv, struct span bytes, const struct range *r
     if (!range_bits(range, bytes, &at, &end))
         return -1;
     uint64_t begin = at;
+    while (at < end && at % 8 != 0 && bit_at(bytes, at) != bit)
+        at++;
+    while (at % 8 == 0 && at + 64 <= end && load_u64(bytes.data + at / 8) == without)
+        at += 64;
     while (at < end && bit_at(bytes, at) != bit)
-        at += at % 8 == 0 && at + 64 <= end && load_u64(bytes.data + at / 8) == without ? 64 : 1;
-    kv_work(kv, (at - begin) / 8 / KV_BYTES_A_STEP);
+        at++;
+    kv_work(kv, (at - begin) / BITS_A_STEP);
     if (at < end)
         return (int64_t)at;
     return bit || range->last_given ? -1 : (int64_t)end;

@@ -95,12 +95,14 @@ static void answer_payload(struct kv_call *call, const struct kv_value *value)
     if (kv_call_failed(call, writer.counted > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : NULL) ||
         kv_answer_skips(call, strlen("$\r\n\r\n") + length.size + writer.counted))
         return;
+    struct item_usage usage = call->kv->pool.usage; /* only this member does what follows */
     writer.out = call->reply;
     rdb_write_bytes(&writer, span_string("$"));
     rdb_write_bytes(&writer, length);
     rdb_write_bytes(&writer, span_string("\r\n"));
     write_payload(&writer, value);
     rdb_write_bytes(&writer, span_string("\r\n"));
+    call->kv->pool.usage = usage;
     (void)kv_call_failed(call, writer.failed ? KV_ERROR_MEMORY : NULL);
 }
 

@@ -173,7 +173,7 @@ static bool hit_next(struct items_cursor *cursor, struct hit *out)
 
 static bool find_hits(struct kv_call *call, const struct search *search, struct items *hits)
 {
-    enum { STEPS_A_POINT = 30 };
+    enum { STEPS_A_POINT = 40 };
     const struct kv_value *zset = &search->zset;
     struct globe_range ranges[GLOBE_RANGES_MAX];
     uint64_t found = 0;

@@ -19,6 +19,7 @@ static bool next_match(struct search *search, uint64_t *rank)
     struct item item;
     while (search->steps_left > 0 && (search->from_right ? items_previous : items_next)(&search->cursor, &item)) {
         search->steps_left--;
+        search->cursor.pool->usage.work += item.value.size == search->element.size ? item.value.size / 64 : 0;
         if (span_equal(item.value, search->element)) {
             *rank = search->cursor.rank - !search->from_right;
             return true;

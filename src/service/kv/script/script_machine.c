@@ -192,18 +192,20 @@ static bool image_restore(struct script_job *job)
         if (image->prepare == job->prepare && span_equal(source, job->source)) {
             memcpy(machine->arena, image->bytes, image->size);
             job->prepare_steps = image->steps;
+            job->image_bytes = image->size;
             return true;
         }
     }
     return false;
 }
 
-static void image_keep(const struct script_job *job)
+static void image_keep(struct script_job *job)
 {
     /* After this, a short job ends before the collector's next round. */
     lua_gc(machine->arena->lua, LUA_GCCOLLECT, 0);
     size_t size = sizeof(struct arena) + heap_extent(machine->heap);
     size_t room = ((size + job->source.size) / sizeof(struct image) + 2) * sizeof(struct image);
+    job->image_bytes = size;
     if (room > IMAGES_SIZE)
         return;
     if (room > IMAGES_SIZE - machine->images_size) {

@@ -35,7 +35,8 @@ struct script_job {
     void (*act)(lua_State *lua); /* finds the stack as `prepare` left it */
 
     uint64_t steps;         /* spent in the phase that runs, or ran last */
-    uint64_t prepare_steps; /* that a successful preparation took, now or when its image was made */
+    uint64_t image_bytes;   /* of the arena after a successful preparation */
+    uint64_t prepare_steps; /* that it took, now or when its image was made */
     uint64_t random;        /* state of math.random */
     struct buffer scratch;  /* in the arena; for who calls no function of the script meanwhile */
 };

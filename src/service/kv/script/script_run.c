@@ -55,14 +55,16 @@ static void answer_over_budget(struct script *script, enum kv_setting budget)
         kv_meter_stop(call->kv, error);
 }
 
-/* A script that runs is prepared once for many calls, and pays for finding its image. One that is loaded pays for all.
+/* A script is usually prepared once for many calls, each of which pays for finding and copying its image. One that is
+ * being loaded pays for its preparation too, and so does one whose image is so large that it will not be kept for long.
  */
 static uint64_t steps_taken(const struct script *script)
 {
-    enum { STEPS_A_START = 300 };
-    bool runs = script->runs;
-    return STEPS_A_START + script->job.steps + script->job.source.size / (runs ? KV_BYTES_A_STEP : 1) +
-           (runs ? 0 : script->job.prepare_steps);
+    enum { STEPS_A_START = 100, IMAGE_BYTES_A_STEP = 128, LARGE_IMAGE_BYTES = 8 << 20 };
+    const struct script_job *job = &script->job;
+    bool prepares = !script->runs || job->image_bytes > LARGE_IMAGE_BYTES;
+    return STEPS_A_START + job->steps + job->image_bytes / IMAGE_BYTES_A_STEP +
+           (prepares ? job->prepare_steps + job->source.size : job->source.size / KV_BYTES_A_STEP);
 }
 
 bool script_work(struct script *script)

@@ -1,4 +1,5 @@
 /* Intersection, union and difference of sets. The result is a fresh set, which is answered or stored. */
+#include "service/kv/kv_meter.h"
 #include "service/kv/set/kv_set.h"
 
 struct operands {
@@ -51,6 +52,8 @@ static bool gather(struct kv_call *call, const struct kv_value *set, enum presen
 {
     struct kv_set_cursor cursor = kv_set_from(set, 0);
     for (struct span member; kv_set_next(&cursor, &member);) {
+        if (!kv_meter_allows_work(call, 0))
+            return false;
         if (!lies(member, presence, others))
             continue;
         if (!kv_call_room(call, member.size))
@@ -166,9 +169,13 @@ void kv_sintercard(struct kv_call *call)
     if (operands_find(call, (size_t)key_count, &operands)) {
         struct operands others = behind_smallest(operands);
         struct kv_set_cursor cursor = kv_set_from(&operands.sets[0], 0);
-        for (struct span member; (limit == 0 || found < limit) && kv_set_next(&cursor, &member);)
+        bool allowed = true;
+        for (struct span member; allowed && (limit == 0 || found < limit) && kv_set_next(&cursor, &member);) {
             found += lies(member, IN_ALL, others);
-        kv_call_count(call, found);
+            allowed = kv_meter_allows_work(call, 0);
+        }
+        if (allowed)
+            kv_call_count(call, found);
     }
     heap_free(call->kv->heap, operands.sets);
 }

@@ -350,6 +350,15 @@ static void wait_for_entries(struct kv_call *call, const struct reading *reading
     buffer_free(&command);
 }
 
+enum { LATE_WAITER_ENTRIES = 16, SERVING_STEPS_MAX = 10000000 };
+
+/* One write can wake any number of readers, each for all of its entries. A group with a grant has LEVEL_BOUNDS. */
+static bool has_served_much(const struct kv *kv)
+{
+    return kv->waiting.serving && kv->memory.share != 0 &&
+           kv->pool.usage.work - kv->waiting.work_before > SERVING_STEPS_MAX;
+}
+
 static void read_streams(struct kv_call *call, bool grouped)
 {
     struct reading reading = {.grouped = grouped};
@@ -360,6 +369,8 @@ static void read_streams(struct kv_call *call, bool grouped)
         kv_call_error(call, "ERR Missing GROUP option for XREADGROUP");
         return;
     }
+    if (!grouped && has_served_much(call->kv) && (reading.count <= 0 || reading.count > LATE_WAITER_ENTRIES))
+        reading.count = LATE_WAITER_ENTRIES;
     if (!sources_check(call, reading) || (grouped && !kv_answer_will_fit(call, rehearse_sources, &reading)) ||
         answer_sources(call, reading))
         return;

@@ -194,8 +194,10 @@ void kv_wait_serve(struct kv *kv)
     for (struct waiter waiter; kv_waiter_overdue(kv, &waiter);)
         time_out(kv, &waiter);
     stir_keys_of_databases(kv);
+    kv->waiting.work_before = kv->pool.usage.work;
     while (items_count(&kv->waiting.stirred) > 0)
         serve_first_key(kv);
+    kv->memory.work += kv->pool.usage.work - kv->waiting.work_before;
 }
 
 void kv_wait_hear(struct kv *kv, const struct news *news)

@@ -1,4 +1,5 @@
 /* Union, intersection and difference of sorted sets and sets; a member of a set has the score 1. */
+#include "service/kv/kv_meter.h"
 #include "service/kv/set/kv_set.h"
 #include "service/kv/zset/kv_zset.h"
 
@@ -132,7 +133,8 @@ static bool input_walk(struct kv_call *call, struct combination *all, int64_t pl
     struct kv_scored scored = {.score = 1};
     while (input.value.type == TYPE_SET ? kv_set_next(&cursor, &scored.member)
                                         : kv_zset_next(&input.value, &cursor.at, &scored))
-        if (!take(call, all, (struct kv_scored){scored.member, or_zero(scored.score * input.weight)}))
+        if (!kv_meter_allows_work(call, 0) ||
+            !take(call, all, (struct kv_scored){scored.member, or_zero(scored.score * input.weight)}))
             return false;
     return true;
 }
@@ -217,7 +219,7 @@ static void combine(struct kv_call *call, enum operation operation, enum purpose
         kv_zset_store(call, target, &all.result, call->spec->name);
         return;
     }
-    if (purpose == TO_COUNT)
+    if (purpose == TO_COUNT && call->kv->meter.end == METER_GOES_ON)
         kv_call_count(call, all.found);
     else if (whole)
         kv_zset_answer_slice(call, &all.result, (struct kv_zset_slice){.count = kv_zset_count(&all.result)},
