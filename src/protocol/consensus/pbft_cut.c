@@ -77,9 +77,24 @@ void pbft_cut_asked(struct pbft *self, uint64_t before)
     self->cut.begun = false;
 }
 
+/* The position of the oldest request that waits for a number and may yet get one. If cuts dropped these again and
+ * again, nobody would wait for one long enough to replace a silent primary. */
+static uint64_t waiting_from(struct pbft *self)
+{
+    uint64_t position = UINT64_MAX;
+    if (pbft_disk_full(self) || self->now_ns < self->cut.own_ns || !pbft_hears_quorum(self))
+        return position; /* room comes first; their origins send them again */
+    for (const struct pbft_known *at = pbft_known_open(self); at != NULL; at = pbft_known_next(self, at)) {
+        bool waits = !at->parked && !pbft_known_done(self, at) && (at->backed || at->waited <= 2 * PBFT_STAND_RESENDS);
+        position = waits && at->position < position ? at->position : position;
+    }
+    return position;
+}
+
 static uint64_t cut_reach(struct pbft *self)
 {
-    uint64_t needed = pbft_known_needed_from(self, self->executed);
+    uint64_t accepted = pbft_known_needed_from(self, self->executed), waiting = waiting_from(self);
+    uint64_t needed = accepted < waiting ? accepted : waiting;
     self->cut.pinned = needed < self->cut.before;
     return self->cut.pinned ? needed : self->cut.before;
 }
