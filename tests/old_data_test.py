@@ -11,6 +11,8 @@ format-3.tar.xz has users, markers and successions too, in the checkpoint and be
 format-4.tar.xz has topics too, and only Raft's directories.
 format-5.tar.xz has level 6: records of ONCE, locks, and transactions that are open, in doubt and half committed. Its
 clocks were fifty years ahead, and a group's time never goes back, so none of that expires.
+format-6.tar.xz has level 7, and was made in the same way: grants of memory, a record of ONCE over two groups, and a
+transaction that went over its budget.
 A later format gets an archive of its own in the same way, and a line in ARCHIVES; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
@@ -37,7 +39,7 @@ import redis
 from gateway_cluster import PROGRAM, SOURCE, Process, Up, connect, refused, status, until, works
 from transactions_test import Client, until_waiting
 
-ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3, "format-4": 4, "format-5": 5}
+ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3, "format-4": 4, "format-5": 5, "format-6": 6}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
@@ -96,6 +98,10 @@ def typed(port: int, when: str, write: bool) -> None:
             assert found == expected, f"port {port}, {when}: {question} is {found!r}, not {expected!r}"
 
 
+def once_over_groups(client: Client, when: str) -> object:
+    return client("MULTI", f"INCR both:{when}", f"INCR order:both:{when}", f"ONCE both:{when} EXEC")[-1]
+
+
 def operate(protocol: str, when: str) -> None:
     """A user, a topic, a token and a lock of that name, and a succession."""
     with connect(PORT + 1) as node:
@@ -106,6 +112,10 @@ def operate(protocol: str, when: str) -> None:
         node.execute_command("ONCE", when, "INCR", f"once:{when}")
         token = node.execute_command("LOCK.ACQUIRE", when, "TTL", 1000 * YEAR_S, "DETACHED")
         node.execute_command("GUARD", when, token, "SET", f"token:{when}", token)
+    client = Client(PORT + 1)
+    assert client("SELECT 4") == "OK" and once_over_groups(client, when) == [1, 1]
+    endless = ("EVAL", "while true do end", "0")
+    assert client.multi(f"SET undone:{when} 1", endless).startswith("-EXECABORT")
     subprocess.run([PROGRAM, "leader", "transfer", "-p", str(PORT + 1)], check=True)
     wait_served(protocol)
 
@@ -130,6 +140,13 @@ def tokens_and_locks_are_there() -> None:
         token = int(client(f"GET token:{name}"))
         assert client(f"LOCK.ACQUIRE {name} TTL 1000", f"LOCK.RELEASE {name} {token}") == [None, 1]
         assert client(f"LOCK.ACQUIRE {name} TTL 1000") > token
+
+
+def bounds_have_held() -> None:
+    client = Client(PORT + 1)
+    for name in ("before", "after"):
+        assert client("SELECT 4", f"EXISTS undone:{name}") == ["OK", 0]
+        assert once_over_groups(client, name) == [1, 1] and client(f"GET order:both:{name}") == "1"
 
 
 def transactions_have_ended() -> None:
@@ -321,6 +338,8 @@ def opens_whole(root: str, protocol: str, version: int) -> None:
         if version >= 5:
             tokens_and_locks_are_there()
             transactions_have_ended()
+        if version >= 6:
+            bounds_have_held()
         more = {"new": b"1", "order:new": b"2", "text": b"changed"}
         with connect(PORT) as client:
             for key, value in more.items():

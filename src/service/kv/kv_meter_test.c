@@ -183,7 +183,7 @@ static void members_count_alike_whether_or_not_they_build_the_answer(void **stat
         "XAUTOCLAIM stream g d 0 0 COUNT 20000", "SPOP set 15000", "ZPOPMIN zset 15000", "LPOP list 15000"};
     (void)state;
     struct kv_test *members[] = {start(64 * MIB, 64 * MIB), start(64 * MIB, 64 * MIB)};
-    members[1]->elsewhere = true;
+    members[1]->elsewhere = members[1]->unawaited = true;
     for (int i = 0; i < 2; i++) {
         expect(members[i], "XGROUP CREATE stream g 0 MKSTREAM", "+OK|");
         expect(
