@@ -368,6 +368,16 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     state->service_open = true;
 }
 
+/* Old values for the checkpoint take much of the memory that an operator has limited, or that is left. */
+static bool keeps_much(const struct member *member)
+{
+    enum { NOTICED_BYTES = 4 << 20 };
+    const struct node *node = member->node;
+    uint64_t data = member->service->bytes_used(member->service_self);
+    bool scarce = node->grants.maxmemory != 0 || node->grants.heap_bytes > node_data_share(node) / 8 * 7;
+    return scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES;
+}
+
 /* A member keeps only so many entries behind its last checkpoint, and asks for the next at half of that. It takes no
  * more writes once the other half is used up too, so seven eighths of that are spread over the data. Hurrying no sooner
  * matters, since clients feel it. */
@@ -378,7 +388,7 @@ static bool is_behind(const struct member *member)
     uint64_t eighth = member->spec->tuning.log_entries_max / 16;
     uint64_t done = state->added_bytes < state->data_bytes ? 6 * eighth * state->added_bytes / state->data_bytes
                                                            : 6 * eighth;
-    return records > eighth + done && !state->finishing; /* reading back is fast, and is done on the loop */
+    return (records > eighth + done || keeps_much(member)) && !state->finishing; /* reading back is fast, and is done on the loop */
 }
 
 /* Hands the writer what is laid out, in bounded pieces; true when nothing is left. */

@@ -269,6 +269,7 @@ static void watch_heap(struct member *member)
     uint64_t used = heap_used(member->service_heap), memory = node->options->memory_bytes;
     node->grants.heap_bytes += used - state->heap_bytes;
     state->heap_bytes = used;
+    heap_trim_above(member->service_heap, smaller(node_idle_bytes_max(node->options), 8 * MIB + used / 8));
     uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
     uint64_t room = beyond(allowed, node->grants.heap_bytes) / larger(node->checkpoints_open, 1);
     state->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
@@ -297,7 +298,6 @@ void member_grant_init(struct member *member)
     const struct service *service = member->service;
     member->grant = (struct member_grant){
         .memory = service->memory != NULL ? service->memory(member->service_self) : NULL, .next_ns = INT64_MAX};
-    heap_trim_above(member->service_heap, node_idle_bytes_max(member->node->options));
 }
 
 void member_grant_free(struct member *member)

@@ -62,8 +62,8 @@ static bool compact_database(struct kv *kv, struct database *database)
 bool kv_compact(struct kv *kv)
 {
     struct kv_compaction *state = &kv->compaction;
-    /* A checkpoint points into the blocks that it is writing. */
-    if (kv->checkpoint.running || kv->restore.running || (!state->running && !is_due(kv)))
+    /* An open checkpoint is no obstacle: it points only into shared rows and large strings, and neither is moved. */
+    if (kv->restore.running || (!state->running && !is_due(kv)))
         return false;
     state->running = true;
     if (!compact_database(kv, kv->databases[state->db]))

@@ -74,8 +74,8 @@ static void test_all_families_are_one_replicated_state(void **state)
             step(t, twin, &random);
             if (i % 50 != 0)
                 continue;
-            twin->kv->compaction.running = true;
-            while (kv_compact(twin->kv))
+            t->kv->compaction.running = true;
+            while (kv_compact(t->kv))
                 continue;
             do_and_undo(t, random);
             do_and_undo(twin, random);
