@@ -43,9 +43,9 @@ void connection_list_add(struct connection *connection, enum connection_list lis
 
 void connection_list_remove(struct connection *connection, enum connection_list list)
 {
-    struct connection_link *link = link_of(connection, list);
     if (!connection_is_in(connection, list))
         return;
+    struct connection_link *link = link_of(connection, list);
     connection->lists &= (uint16_t) ~(1u << list);
     struct connection_queue *queue = &connection->front->queues[list];
     if (link->previous != NULL)

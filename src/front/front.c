@@ -300,6 +300,7 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
     if (connection->stall != STALL_NONE) {
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
+        connection->told_full = true; /* with these bytes the host may stop reading */
         connection_list_add(connection, LIST_STALLED);
         limits_check_input(connection);
         reserve_check_input(connection);

@@ -310,7 +310,7 @@ uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
 bool front_may_submit(struct connection *connection, uint32_t group, bool read);
 /* It has handed one in: through the log, or as a read. */
 void front_submitted(struct connection *connection, uint32_t group, bool by_log);
-/* The same for the room of its answer. */
+/* Writes the room for its answer (service/kv/kv_room.h) into an encoded command. */
 void front_set_room(uint8_t *command, unsigned room);
 /* Lets a stalled connection go on with its input; not inside the node's turn. */
 void front_resume(struct connection *connection);

@@ -277,10 +277,30 @@ static void refuse_all(struct front *front)
     }
 }
 
+static bool may_read_again(const struct reserve *reserve)
+{
+    return reserve->some_unread && reserve->ahead_max > 0;
+}
+
+/* A client that sends all its commands before it reads would otherwise wait for ever. */
+static void read_again(struct front *front)
+{
+    front->reserve.some_unread = false;
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        struct connection *connection = front->places[place].connection;
+        if (connection != NULL && connection->unread && !connection->broken) {
+            connection->unread = false;
+            connection_list_add(connection, LIST_RESUMED);
+        }
+    }
+}
+
 void reserve_turn(struct front *front)
 {
     struct reserve *reserve = &front->reserve;
     struct connection *first;
+    if (may_read_again(reserve))
+        read_again(front);
     while ((first = front->queues[LIST_MEMORY].first) != NULL && has_space_for(first)) {
         reserve->moved_ns = front->now_ns;
         serve(first, false);
@@ -297,6 +317,8 @@ void reserve_turn(struct front *front)
 int64_t reserve_next_ns(const struct front *front)
 {
     const struct connection *first = front->queues[LIST_MEMORY].first;
+    if (may_read_again(&front->reserve))
+        return front->now_ns;
     if (first == NULL)
         return INT64_MAX;
     return has_space_for(first) || front->reserve.look_ns < front->now_ns ? front->now_ns : front->reserve.look_ns;
@@ -356,8 +378,10 @@ void reserve_check_input(struct connection *connection)
     else if (claim > connection->share.claimed && connection->stall == STALL_NONE)
         claim_more(connection, size, claim);
     reserve_recount(connection);
-    if (unforeseen_bytes(connection) > SPARED_BYTES && !make_space(connection->front, 0, 0))
+    if (unforeseen_bytes(connection) > SPARED_BYTES && !make_space(connection->front, 0, 0)) {
         connection->unread = connection->stall != STALL_NONE;
+        connection->front->reserve.some_unread |= connection->unread;
+    }
 }
 
 /* ---- requests ---- */

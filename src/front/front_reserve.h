@@ -28,8 +28,9 @@ struct reserve {
     uint64_t held;         /* by the buffers of all connections */
     uint64_t promised;     /* to requests that are unanswered: for their copies and their answers */
     uint64_t claimed;      /* for the copies of large requests that are still arriving */
-    uint32_t promises;     /* requests that have one */
+    uint32_t promises;     /* how many requests have bytes promised */
     uint64_t ahead_max;    /* a connection whose output is, or will be, longer than this executes nothing more */
+    bool some_unread;      /* a connection is not read because the reserve was full */
     /* One large request at a time may claim more than is free. Else several that have half arrived could all wait for
      * each other. NULL: none does. */
     struct connection *overdrawn;

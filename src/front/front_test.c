@@ -105,6 +105,61 @@ static void test_update_behind_read(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+static void send_until_not_read(struct fake_world *w, struct connection *c)
+{
+    for (int line = 0; line < 1 << 16 && connection_wants_read(c); line++)
+        client_send(w, c, "\r\n");
+    assert_false(connection_wants_read(c));
+}
+
+/* A connection stops for the second time, and its input fills up only then. The host must hear when to read again. */
+static void test_reading_resumes_after_a_second_stop(void **state)
+{
+    (void)state;
+    struct fake_world w = fake_world_create(NULL);
+    struct connection *c = client_connect(&w);
+    w.node->hold[0] = true;
+    client_send(&w, c, "GET a\r\nSET a 1\r\nWAIT 0 0\r\n");
+    fake_world_turn(&w);
+    assert_int_equal(c->stall, STALL_BARRIER);
+    assert_ptr_equal(front_next_resumed(w.front), c);
+    send_until_not_read(&w, c);
+    fake_answer(w.node, false, 1);
+    fake_world_turn(&w);
+    assert_true(connection_wants_read(c));
+    assert_ptr_equal(front_next_resumed(w.front), c);
+    assert_int_equal(fake_world_destroy(&w), 0);
+}
+
+/* A client that sends everything before it reads was stopped by a full reserve. It is read again when there is space.
+ */
+static void test_reading_resumes_when_the_reserve_has_space(void **state)
+{
+    enum { RESERVE = 1 << 20 };
+    (void)state;
+    struct front_options options;
+    front_options_default(&options);
+    options.reserve_bytes = RESERVE;
+    struct fake_world w = fake_world_create(&options);
+    struct connection *c = client_connect(&w), *other = client_connect(&w);
+    static const uint8_t value[RESERVE];
+    connection_share(other); /* so that it is not closed to make space */
+    client_send(&w, other, "*2\r\n$4\r\nECHO\r\n$2000000\r\n");
+    front_receive(w.front, other, value, sizeof value);
+    w.node->hold[0] = true;
+    client_send(&w, c, "SET a 1\r\nSET a 2\r\n");
+    assert_int_equal(c->stall, STALL_OUTPUT);
+    send_until_not_read(&w, c);
+    fake_world_turn(&w);
+    assert_null(front_next_resumed(w.front));
+    front_disconnected(w.front, other);
+    assert_true(front_next_timer_ns(w.front) <= w.now_ns);
+    fake_world_turn(&w);
+    assert_ptr_equal(front_next_resumed(w.front), c);
+    assert_true(connection_wants_read(c));
+    assert_int_equal(fake_world_destroy(&w), 0);
+}
+
 /* Reads that the node has ordered are updates: what stalled behind them goes on, and what follows goes the same way. */
 static void test_reads_are_ordered(void **state)
 {
@@ -556,6 +611,8 @@ int main(void)
         cmocka_unit_test(test_answers_in_order),
         cmocka_unit_test(test_read_behind_update),
         cmocka_unit_test(test_update_behind_read),
+        cmocka_unit_test(test_reading_resumes_after_a_second_stop),
+        cmocka_unit_test(test_reading_resumes_when_the_reserve_has_space),
         cmocka_unit_test(test_reads_are_ordered),
         cmocka_unit_test(test_no_room),
         cmocka_unit_test(test_growth_ends_a_pipeline),
