@@ -5,6 +5,7 @@
 
 Each node may use 256 MiB. The test reads the most that a node has ever had resident, which is what a container counts.
 """
+import concurrent.futures
 import sys
 import tempfile
 
@@ -69,6 +70,19 @@ def groups_share_the_memory(port, protocol):
         ask(port, "DEL", f"{prefixes[number % 3]}big:{number}")
 
 
+def large_values_come_at_all_nodes_at_once(ports):
+    """More than there is room for, so that the last ones meet full nodes."""
+    def store(number):
+        try:
+            return connect(ports[number % len(ports)], 60).set(f"value:{number}", bytes(10 * MIB))
+        except (redis.ResponseError, redis.ConnectionError):  # one that is refused while it arrives ends its connection
+            return False
+    with concurrent.futures.ThreadPoolExecutor(18) as pool:
+        stored = list(pool.map(store, range(18)))
+    assert any(stored) and not all(stored), stored
+    assert ask(ports[0], "DEL", *(f"value:{number}" for number in range(18))) >= sum(stored)
+
+
 def others_get_between_endless_scripts(port):
     """Whoever waits behind a pipeline of them is served long before its end."""
     greedy, modest, count = Line(port), connect(port, 40), 8
@@ -95,6 +109,7 @@ def main():
             port = cluster.gateway.port if protocol == "pbft" else nodes[1].port
             assert ask(port, "FLUSHALL") == "OK"
             refuses_what_is_too_large(port)
+            large_values_come_at_all_nodes_at_once([port] if protocol == "pbft" else [node.port for node in nodes])
             groups_share_the_memory(port, protocol)
             others_get_between_endless_scripts(port)
             for restarted in False, True:

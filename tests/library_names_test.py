@@ -17,7 +17,8 @@ FLOORS = ["base", "contract", "protocol", "service", "storage", "node", "host/re
 
 # A program is never told of these: only servers and gateways have what they are about.
 OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--log-size",
-              "--logfile", "--signatures", "--threads", "--vote"}
+              "--logfile", "--memory-limit", "--retry-entry", "--signatures",
+              "--threads", "--vote"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 TYPED = re.compile(r"`[^`]*`")

@@ -511,6 +511,12 @@ bool node_waits(const struct node *node, char *out, size_t size)
     return false;
 }
 
+uint64_t node_request_bytes_max(const struct node *node)
+{
+    (void)node;
+    return UINT64_MAX;
+}
+
 enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     (void)node;

@@ -221,7 +221,7 @@ static enum front_outcome submit(struct front_call *call)
     struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
     if (verdict != RESERVE_GRANTED)
-        return verdict == RESERVE_WAIT ? FRONT_STALL : reject(call, reserve_error_full(front));
+        return verdict == RESERVE_WAIT ? FRONT_STALL : reject(call, reserve_error_request(front, size));
     if (front->options.memory_bytes_max != 0 && !growth_admit(call))
         return front_stall(connection, STALL_BARRIER);
 

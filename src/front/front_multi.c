@@ -318,8 +318,9 @@ static enum front_outcome exec_submit(struct front_call *call)
     if (verdict == RESERVE_WAIT)
         return FRONT_STALL;
     if (verdict == RESERVE_REFUSED) {
+        const char *error = reserve_error_request(front, exec_size(transaction));
         front_multi_reset(connection);
-        return answer(call, reserve_error_full(front));
+        return answer(call, error);
     }
     struct buffer *bundle = node_request_begin(front->node, group, false);
     size_t command_at = bundle->size;

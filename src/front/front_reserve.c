@@ -76,15 +76,25 @@ const char *reserve_error_full(struct front *front)
     return text_of(front);
 }
 
+static uint64_t request_bytes_max(const struct front *front)
+{
+    return smaller(front->reserve.single_max, node_request_bytes_max(front->node));
+}
+
 static const char *error_request(struct front *front)
 {
     front->counters.refused_reserve++;
     buffer_clear(&front->text);
     front_print(&front->text,
-                "OOM nothing was executed: this node has memory for requests of up to %llu bytes (an eighth of its "
-                "memory); send less at once",
-                (unsigned long long)front->reserve.single_max);
+                "OOM nothing was executed: this node has memory for requests of up to %llu bytes now; send less "
+                "at once, delete keys, or give the nodes more memory",
+                (unsigned long long)request_bytes_max(front));
     return text_of(front);
+}
+
+const char *reserve_error_request(struct front *front, uint64_t size)
+{
+    return size > request_bytes_max(front) ? error_request(front) : reserve_error_full(front);
 }
 
 const char *reserve_error_answer(struct connection *connection, uint64_t size)
@@ -346,7 +356,7 @@ static void claim_more(struct connection *connection, uint64_t size, uint64_t cl
     struct reserve *reserve = &front->reserve;
     uint64_t missing = resp_parser_missing(&connection->parser);
     uint64_t more = claim - connection->share.claimed + missing;
-    if (size > reserve->single_max) {
+    if (size > request_bytes_max(front)) {
         refuse_input(connection, error_request(front));
         return;
     }
@@ -429,6 +439,8 @@ struct answer_promise reserve_share(const struct connection *connection)
 enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct answer_promise *out)
 {
     uint64_t free = free_bytes(&connection->front->reserve), copies = REQUEST_COPIES * request_size;
+    if (request_size > SMALL_BYTES && request_size > request_bytes_max(connection->front))
+        return RESERVE_REFUSED; /* the data has grown while it arrived */
     if (connection->front->queues[LIST_MEMORY].first != NULL)
         free = smaller(free, BESIDE_QUEUE_BYTES);
     uint64_t unclaimed = connection->share.claimed > 0 && request_size > SMALL_BYTES ? 0 : copies;

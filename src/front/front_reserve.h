@@ -96,6 +96,7 @@ enum reserve_verdict reserve_widen_or_wait(struct connection *connection, struct
 
 /* Errors, without "-" and line end; valid until front->text is used again. */
 const char *reserve_error_full(struct front *front);
+const char *reserve_error_request(struct front *front, uint64_t size); /* that reserve_admit has refused */
 const char *reserve_error_answer(struct connection *connection, uint64_t size);
 
 #endif

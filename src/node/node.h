@@ -396,6 +396,8 @@ bool node_request_listening(struct node *node, uint32_t group, uint64_t connecti
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other);
 /* The memory that clients' input, requests and answers may take together: a quarter of options.memory_bytes. */
 uint64_t node_reserve_bytes(const struct node *node);
+/* The size of the largest request for whose copies the members have memory beside their present data. */
+uint64_t node_request_bytes_max(const struct node *node);
 #define NODE_RESERVE_UNLIMITED (UINT64_C(1) << 50)
 /* The size of the largest request, and of the largest answer, with such a reserve. For a moment each exists twice: in
  * its connection and in the node. The added MiB is for the framing of a value whose size is a round number. */

@@ -256,7 +256,7 @@ static void stop_too_small(struct member *member)
     char what[REASON_SIZE];
     (void)snprintf(what, sizeof what,
                    "the groups' data takes over %" PRIu64 " MiB, and this node may use only %" PRIu64
-                   " MiB in all; give it twice as much memory as there is data, or see --memory-limit",
+                   " MiB in all; give it twice as much memory as there is data",
                    node->grants.heap_bytes / MIB, node->options->memory_bytes / MIB);
     node_fail(node, "%s (%s)", what, ERROR_NO_MEMORY);
 }
