@@ -19,6 +19,7 @@ FIELDS(pbft_have, PBFT_HAVE_FIELDS)
 FIELDS(pbft_recovery_reach, PBFT_RECOVERY_REACH_FIELDS)
 FIELDS(pbft_record_request, PBFT_RECORD_REQUEST_FIELDS)
 FIELDS(pbft_record_state, PBFT_RECORD_STATE_FIELDS)
+static const struct field decided_fields[] = {MESSAGE_FIELDS(pbft_record_state, PBFT_RECORD_DECIDED_STATE_FIELDS)};
 
 #define PROVEN(text, S) MESSAGE_TYPE_PROVEN(text, S, S##_fields, PROOF_MAC)
 static const struct message_type message_types[] = {
@@ -45,6 +46,7 @@ static const struct message_type record_types[] = {
     [PBFT_RECORD_ACCEPTED] = MESSAGE_TYPE("ACCEPTED", pbft_vote, pbft_vote_fields),
     [PBFT_RECORD_PREPARED] = MESSAGE_TYPE("PREPARED", pbft_vote, pbft_vote_fields),
     [PBFT_RECORD_STATE] = MESSAGE_TYPE("STATE", pbft_record_state, pbft_record_state_fields),
+    [PBFT_RECORD_DECIDED_STATE] = MESSAGE_TYPE_SINCE(LEVEL_BOUNDS, "DECIDED_STATE", pbft_record_state, decided_fields),
 };
 _Static_assert(sizeof message_types / sizeof message_types[0] == PBFT_MESSAGE_COUNT, "every message is declared");
 _Static_assert(sizeof record_types / sizeof record_types[0] == PBFT_RECORD_COUNT, "every record is declared");

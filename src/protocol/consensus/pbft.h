@@ -132,6 +132,7 @@ enum pbft_record {
     PBFT_RECORD_ACCEPTED, /* a PRE-PREPARE: stored before its PREPARE is sent */
     PBFT_RECORD_PREPARED, /* stored before its COMMIT is sent */
     PBFT_RECORD_STATE,    /* everything but requests; what was stored before it does not matter any more */
+    PBFT_RECORD_DECIDED_STATE, /* STATE with `decided`: in views after the first, from LEVEL_BOUNDS on */
     PBFT_RECORD_COUNT,
 };
 
@@ -142,7 +143,9 @@ MESSAGE_STRUCT(pbft_record_request, PBFT_RECORD_REQUEST_FIELDS)
 #define PBFT_RECORD_STATE_FIELDS(FIELD, S)                                                                             \
     FIELD(S, U64, view) FIELD(S, U8, active) FIELD(S, U8, forgot) FIELD(S, U64, vote_from) FIELD(S, U64, stable)       \
         FIELD(S, U32, change) FIELD(S, BYTES, body)
-MESSAGE_STRUCT(pbft_record_state, PBFT_RECORD_STATE_FIELDS)
+/* `decided`: the last number that the NEW-VIEW of this view covers. Both records share one structure. */
+#define PBFT_RECORD_DECIDED_STATE_FIELDS(FIELD, S) FIELD(S, U64, decided) PBFT_RECORD_STATE_FIELDS(FIELD, S)
+MESSAGE_STRUCT(pbft_record_state, PBFT_RECORD_DECIDED_STATE_FIELDS)
 
 /* Rules that the laboratory can switch off: bits of spec.ablations, in the order of pbft_protocol.ablations. */
 enum pbft_ablation {

@@ -48,11 +48,36 @@ static bool is_kept(const struct pbft *self, const struct pbft_value *value)
     return known != NULL && (!self->adopt_pending || known->position >= self->adopt_keep);
 }
 
+/* The number of backups that have sent a PREPARE for this value in the current view. */
+static uint32_t prepares_for(const struct pbft *self, const struct pbft_slot *slot, const struct pbft_value *value)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < self->member_count; i++)
+        count += i != pbft_primary_place(self, self->view) && slot->says[i].prepare.view == self->view &&
+                 pbft_value_equal(&slot->says[i].prepare.value, value);
+    return count;
+}
+
+/* An earlier view may have committed a number that the NEW-VIEW covers, and whoever accepts another value there vouches
+ * for it in later view changes (PBFT-2). A member may have no offer from the NEW-VIEW at such a number: it lies before
+ * the view's start, or was outside the window, or the member was restarted. Then the primary's word is not enough, even
+ * for a value that once prepared here. With k backups that say the same, one of the k+1 is correct. */
+static bool offer_is_safe(const struct pbft *self, const struct pbft_slot *slot)
+{
+    if (slot->offer_vouched || slot->number > self->decided)
+        return true;
+    if (slot->committed)
+        return pbft_value_equal(&slot->committed_value, &slot->offer.value);
+    return prepares_for(self, slot, &slot->offer.value) >= self->k;
+}
+
 /* A PRE-PREPARE is accepted once the request that it names is here. What a new view chose at a number that is executed
  * is the request that was executed, which a cut of the log may have dropped. */
 static void accept(struct pbft *self, struct pbft_slot *slot, struct effects *out)
 {
     if (slot->offer.view != self->view || slot->accepted.view == self->view || !pbft_votes(self))
+        return;
+    if (!offer_is_safe(self, slot))
         return;
     bool executed = slot->offer_vouched && slot->number <= self->executed;
     if (!executed && !pbft_value_null(&slot->offer.value) && !is_kept(self, &slot->offer.value))
@@ -71,11 +96,8 @@ static void prepare(struct pbft *self, struct pbft_slot *slot, struct effects *o
 {
     if (slot->accepted.view != self->view || slot->prepared.view == self->view || !pbft_votes(self))
         return;
-    uint32_t count = 0, needed = self->quorum - 1;
-    for (uint32_t i = 0; i < self->member_count; i++)
-        count += i != pbft_primary_place(self, self->view) && slot->says[i].prepare.view == self->view &&
-                 pbft_value_equal(&slot->says[i].prepare.value, &slot->accepted.value);
-    if (count < needed && !pbft_ablated(self, PBFT_ABLATION_NO_PREPARE))
+    uint32_t count = prepares_for(self, slot, &slot->accepted.value);
+    if (count < self->quorum - 1 && !pbft_ablated(self, PBFT_ABLATION_NO_PREPARE))
         return;
     if (slot->committed && !pbft_value_equal(&slot->committed_value, &slot->accepted.value)) {
         /* A later view committed it, which this member has not heard of yet: its own can decide nothing here any more. */
@@ -177,13 +199,6 @@ static bool time_sound(const struct pbft *self, const struct pbft_value *value)
     return value->time >= 0 && (value->time <= self->wall_ns || value->time - self->wall_ns <= ahead_ns);
 }
 
-/* Only a NEW-VIEW can replace what prepared at a number that it covers. A member may have no offer there, because the
- * number lies before the view's start or because it was restarted; a lying primary must not fill that gap (PBFT-2). */
-static bool contradicts(const struct pbft *self, const struct pbft_slot *slot, const struct pbft_value *value)
-{
-    return slot->number <= self->decided && slot->prepared.view != 0 && !pbft_value_equal(&slot->prepared.value, value);
-}
-
 static void hear(struct pbft_say *say, uint64_t view, const struct pbft_value *value)
 {
     if (view > say->view)
@@ -246,8 +261,7 @@ void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *
     bool primary = voted && vote->view != 0 && pbft_primary_place(self, vote->view) == from;
     switch (event->message.type) {
     case PBFT_PRE_PREPARE:
-        if (primary && vote->view == self->view && self->active && time_sound(self, &value) &&
-            !contradicts(self, slot, &value)) {
+        if (primary && vote->view == self->view && self->active && time_sound(self, &value)) {
             if (slot->offer.view != self->view)
                 note_fresh(self, slot);
             pbft_offer(self, vote->number, &value, false, out);

@@ -222,6 +222,82 @@ static void a_lying_primary_cannot_replace_what_lies_before_its_view(void **stat
     assert_int_equal(pbft_slot_known(member, 101)->accepted.view, 2);
 }
 
+static bool lose_votes_to_3(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 3 && message->type >= PBFT_PRE_PREPARE && message->type <= PBFT_COMMITTED;
+}
+
+/* Member 3 misses every vote for number 10, and enters view 2 without an offer for it. Member 2 is the primary. */
+static void leave_3_without_an_offer(void)
+{
+    begin();
+    write_at(2, 9);
+    driver->lose = lose_votes_to_3;
+    write_at(2, 1);
+    driver_crash(driver, 1);
+    driver_crash(driver, 2);
+    driver_crash(driver, 4);
+    pbft_of(3)->view = 2; /* as a NEW-VIEW that starts at number 10 leaves it */
+    pbft_of(3)->decided = 10;
+}
+
+/* A member that has accepted a value vouches for it in later view changes, where a liar can claim that it prepared. */
+static void a_decided_number_is_not_accepted_on_the_word_of_the_primary(void **state)
+{
+    (void)state;
+    leave_3_without_an_offer();
+    const struct pbft_vote vote = pbft_vote_of(2, 10, &(struct pbft_value){0});
+    say(2, 3, PBFT_PRE_PREPARE, &vote);
+    say(2, 3, PBFT_PREPARE, &vote);
+    assert_int_equal(pbft_slot_known(pbft_of(3), 10)->accept_count, 0);
+    say(4, 3, PBFT_PREPARE, &vote);
+    assert_int_equal(pbft_slot_known(pbft_of(3), 10)->accepted.view, 2);
+}
+
+/* A view that this member missed may have committed another value. */
+static void nor_because_the_same_value_once_prepared_here(void **state)
+{
+    (void)state;
+    leave_3_without_an_offer();
+    pbft_slot(pbft_of(3), 10)->prepared = (struct pbft_say){.view = 1};
+    const struct pbft_vote vote = pbft_vote_of(2, 10, &(struct pbft_value){0});
+    say(2, 3, PBFT_PRE_PREPARE, &vote);
+    assert_int_not_equal(pbft_slot_known(pbft_of(3), 10)->accepted.view, 2);
+}
+
+/* Returns the view in which the group writes again after all backups of view 2 were restarted. */
+static uint64_t view_after_restarts(uint32_t level)
+{
+    begin();
+    driver->level = level;
+    write_at(2, 10);
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_int_equal(pbft_view(pbft_of(2)), 2);
+    driver_restart(driver, 1, START_RESTARTED);
+    driver_advance(driver, NS_PER_S);
+    static const uint32_t backups[] = {1, 3, 4};
+    for (size_t i = 0; i < 3; i++) {
+        restart(backups[i]);
+        driver_advance(driver, NS_PER_S);
+        assert_true(pbft_of(backups[i])->decided >= 10);
+    }
+    write_at(2, 1);
+    driver_advance(driver, 10 * NS_PER_S);
+    assert_int_equal(chain_of(3).count, 12);
+    assert_null(driver->failed);
+    return pbft_view(pbft_of(3));
+}
+
+static void a_restarted_member_knows_which_numbers_were_decided(void **state)
+{
+    (void)state;
+    assert_int_equal(view_after_restarts(LEVEL_BOUNDS), 2);
+    assert_int_equal(view_after_restarts(LEVEL_BOUNDS - 1), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +310,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_adoption_keeps_the_accepted_requests_of_later_numbers, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_liar_moves_no_mark_and_gives_no_state, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lying_primary_cannot_replace_what_lies_before_its_view, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_decided_number_is_not_accepted_on_the_word_of_the_primary, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nor_because_the_same_value_once_prepared_here, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_restarted_member_knows_which_numbers_were_decided, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -224,7 +224,7 @@ struct pbft {
     struct pbft_saying *sayings; /* of all slots */
     uint64_t top;       /* no number above it has a slot */
     uint64_t agreed;    /* when this view began a quorum had executed everything up to here: it needs no votes of it */
-    uint64_t decided;   /* the NEW-VIEW decided all numbers up to here; UINT64_MAX after a restart, which forgets it */
+    uint64_t decided;   /* the NEW-VIEW decided all numbers up to here; UINT64_MAX: a restart has forgotten how far */
     uint64_t unsettled; /* below it, numbers of the window wait for nothing in this view (pbft_agree.c) */
     uint64_t fresh_from; /* the lowest number with a fresh offer; 0: there is none */
     struct pbft_known *known;

@@ -63,6 +63,7 @@ static void restore_state(struct pbft *self, const struct event_restore *restore
     slots_clear(self);
     self->view = record->view;
     self->active = record->active != 0;
+    self->decided = restore->type == PBFT_RECORD_DECIDED_STATE ? record->decided : self->view > 1 ? UINT64_MAX : 0;
     self->forgot = record->forgot != 0; /* what was lost before this record does not matter any more */
     self->vote_from = record->vote_from;
     self->change_size = record->change;
@@ -97,7 +98,7 @@ void pbft_restore(struct pbft *self, const struct event *event)
     if (restore->type == PBFT_RECORD_REQUEST) {
         const struct pbft_record_request *record = restore->body;
         (void)pbft_known_add(self, record->origin, record->bundle, restore->position, true, NULL);
-    } else if (restore->type == PBFT_RECORD_STATE) {
+    } else if (restore->type == PBFT_RECORD_STATE || restore->type == PBFT_RECORD_DECIDED_STATE) {
         restore_state(self, restore);
     } else {
         restore_vote(self, restore);
@@ -110,7 +111,6 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
     self->started = true;
     self->busy_ns = self->now_ns;
     self->incarnation = start->incarnation;
-    self->decided = self->view > 1 ? UINT64_MAX : 0;
     self->last_position = self->stored_position = start->position;
     bool forgot = self->forgot || self->part_lost || start->kind == START_AMNESIAC;
     self->forgot = false;

@@ -56,6 +56,7 @@ void pbft_store_state(struct pbft *self, struct effects *out)
         memcpy(self->state_body, self->change_body, change);
     uint32_t size = change + pbft_change_write(self, self->state_body + change);
     const struct pbft_record_state record = {
+        .decided = self->decided,
         .view = self->view,
         .active = self->active,
         .forgot = self->forgot,
@@ -66,7 +67,9 @@ void pbft_store_state(struct pbft *self, struct effects *out)
     };
     if (self->state_position <= self->stored_position)
         self->state_stored = self->state_position;
-    self->state_position = pbft_store(self, PBFT_RECORD_STATE, &record, out);
+    bool keeps_decided = self->view > 1 && (out->level == 0 || out->level >= LEVEL_BOUNDS);
+    uint16_t type = keeps_decided ? PBFT_RECORD_DECIDED_STATE : PBFT_RECORD_STATE;
+    self->state_position = pbft_store(self, type, &record, out);
 }
 
 static void change_keep(struct pbft *self, uint32_t place, uint64_t view, struct span body)
