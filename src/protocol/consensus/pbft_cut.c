@@ -99,6 +99,17 @@ static uint64_t cut_reach(struct pbft *self)
     return self->cut.pinned ? needed : self->cut.before;
 }
 
+/* Votes of an earlier view keep their requests until their number is executed, since a later view may still choose
+ * them. An idle group would never get there, so empty requests fill the numbers up to the last such vote. */
+static void pass_old_votes(struct pbft *self)
+{
+    for (uint64_t n = self->top; n > self->executed && n > self->hurry_to; n--) {
+        const struct pbft_slot *slot = pbft_slot_known(self, n);
+        if (slot != NULL && slot->offer.view != 0 && slot->offer.view < self->view)
+            self->hurry_to = n;
+    }
+}
+
 /* The checkpoint holds nothing of the member's own, so the log can be cut only up to a durable record of the state. */
 static void cut_begin(struct pbft *self, struct effects *out)
 {
@@ -123,6 +134,8 @@ void pbft_cut_turn(struct pbft *self, struct effects *out)
         return;
     /* Where that record finds no room, a cut up to the one before it may make some. The wish then stays. */
     uint64_t reach = cut_reach(self), oldest = pbft_keep_from(self);
+    if (cut->pinned && self->active)
+        pass_old_votes(self);
     pbft_known_forget_before(self, reach);
     if (pbft_keep_from(self) > oldest)
         cut->released_to = self->executed;

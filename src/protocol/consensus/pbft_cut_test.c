@@ -298,6 +298,31 @@ static void a_restarted_member_knows_which_numbers_were_decided(void **state)
     assert_int_equal(view_after_restarts(LEVEL_BOUNDS - 1), 3);
 }
 
+/* The request is executed at number 6 after the view change, and the votes at number 100 still name it. */
+static void a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 5);
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    struct pbft_value value = {0};
+    memcpy(value.digest, pbft_known_open(pbft_of(2))->digest, sizeof value.digest);
+    const struct pbft_vote far = pbft_vote_of(1, 100, &value);
+    say(1, 3, PBFT_PRE_PREPARE, &far);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_int_equal(pbft_executed(pbft_of(3)), 6);
+    uint64_t position = pbft_known_find(pbft_of(3), value.digest)->position;
+    cut(3);
+    driver_advance(driver, NS_PER_S);
+    assert_true(pbft_of(3)->cut.pinned);
+    cut(3);
+    driver_advance(driver, NS_PER_S);
+    assert_true(driver_member(driver, 3)->keep_from > position);
+    assert_int_equal(chain_of(3).count, 6);
+    assert_null(driver->failed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +338,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_decided_number_is_not_accepted_on_the_word_of_the_primary, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nor_because_the_same_value_once_prepared_here, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restarted_member_knows_which_numbers_were_decided, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
