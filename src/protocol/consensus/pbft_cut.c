@@ -169,7 +169,7 @@ void pbft_stable_by_numbers(struct pbft *self, struct effects *out)
     uint64_t own = pbft_newest_claim(self, self->self_place);
     uint64_t oldest = pbft_reached_by(self, self->member_count, pbft_newest_claim);
     number = own < number ? own : number;
-    if (!pbft_is_regular(self, number) && pbft_cuts_alone(self))
+    if (pbft_cuts_alone(self))
         stable_move(self, number - oldest <= self->interval / SLACK_SHARE ? oldest : number, out);
 }
 

@@ -323,6 +323,39 @@ static void a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group(
     assert_null(driver->failed);
 }
 
+static bool lose_checkpoints_of_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from == 4 && message->type == PBFT_CHECKPOINT;
+}
+
+/* Member 3 is down and member 4 withholds its checkpoints, so the window fills. Member 3 then adopts an extra
+ * checkpoint of member 1, and never has the regular one that is the newest of member 2. */
+static void the_low_water_mark_moves_to_a_regular_number_without_equal_checkpoints(void **state)
+{
+    (void)state;
+    memset(numbers, 0, sizeof numbers);
+    begin_short(0);
+    write_at(2, 5);
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        cut(node);
+    driver_crash(driver, 3);
+    driver->lose = lose_checkpoints_of_4;
+    write_at(2, 16);
+    cut(1);
+    assert_int_equal(pbft_stable(pbft_of(2)), 5);
+    driver_crash(driver, 4);
+    const struct pbft_mark mark = pbft_of(1)->marks[pbft_of(1)->mark_count - 1];
+    const uint64_t *digest = mark.seal.digest;
+    const struct pbft_checkpoint adopted = {21, mark.index, mark.seal.size, digest[0], digest[1], digest[2], digest[3]};
+    assert_int_equal(mark.number, 21);
+    for (uint32_t node = 1; node <= 2; node++) {
+        say(3, node, PBFT_CHECKPOINT, &adopted);
+        assert_int_equal(pbft_stable(pbft_of(node)), 16);
+    }
+    assert_null(driver->failed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -339,6 +372,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(nor_because_the_same_value_once_prepared_here, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restarted_member_knows_which_numbers_were_decided, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_low_water_mark_moves_to_a_regular_number_without_equal_checkpoints, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
