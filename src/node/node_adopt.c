@@ -281,7 +281,10 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
             return;
         }
     }
-    if (chunk->bytes.size == 0 || chunk->bytes.size > state->head.size - state->have) return;
+    /* Only the last chunk may be short. Otherwise a holder that lies could keep this member waiting byte by byte. */
+    uint64_t left = state->head.size - state->have;
+    if (left == 0 || chunk->bytes.size != (left < CHUNK_BYTES ? left : CHUNK_BYTES))
+        return;
     if (!buffer_append(&state->staged, chunk->bytes.data, chunk->bytes.size)) return; /* asked for again */
     state->have += chunk->bytes.size;
     state->retries = 0;

@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "base/test_seed.h"
 #include "base/time.h"
+#include "node/node_internal.h"
 #include "node/node_testing.h"
 #include "storage/checkpoint.h"
 
@@ -573,6 +574,38 @@ static void who_was_not_asked_is_not_heard(void **state)
     has_adopted(bench);
 }
 
+static bool loses_chunks_of_2(struct bench *bench, const struct header *header)
+{
+    (void)bench;
+    return header->kind == HEADER_NODE && header->type == 3 && header->sender == 2;
+}
+
+/* Node 2 sends node 1 a chunk of the wanted state that holds a single byte. */
+static void says_one_byte(struct bench *bench, uint64_t offset)
+{
+    struct node *node = bench_machine(bench, 1)->node;
+    uint8_t body[53] = {0};
+    store_u64(body, adopt_index);
+    store_u64(body + 8, offset);
+    store_u64(body + 16, adopt_seal.size);
+    store_u32(body + 48, 1);
+    member_adopt_message(node_member_of(node, BENCH_GROUP), node_peer_of(node, 2), 3, span_of(body, sizeof body));
+}
+
+static void who_sends_a_byte_at_a_time_is_passed_over(void **state)
+{
+    struct bench *bench = *state;
+    holders(bench, true);
+    seal_of(bench_machine(bench, 3), &adopt_seal);
+    bench->lose = loses_chunks_of_2;
+    give_order(bench_machine(bench, 1), ADOPT_FROM_2_OR_3);
+    for (uint64_t second = 0; second < 10; second++) {
+        says_one_byte(bench, second);
+        bench_advance(bench, NS_PER_S);
+    }
+    has_adopted(bench);
+}
+
 /* The first holder has another state of the same size, whatever digest it announces. */
 static void who_holds_another_state_is_passed_over(void **state)
 {
@@ -773,6 +806,7 @@ int main(void)
         TEST(who_no_longer_has_it_is_passed_over),
         TEST(who_is_silent_is_left_in_time),
         TEST(who_was_not_asked_is_not_heard),
+        TEST(who_sends_a_byte_at_a_time_is_passed_over),
         TEST(who_holds_another_state_is_passed_over),
         TEST(other_bytes_than_wanted_are_not_adopted),
         TEST(a_holder_is_left_while_the_disk_is_busy),
