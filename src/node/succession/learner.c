@@ -202,11 +202,16 @@ static bool offers_fail(struct member *member, const struct roster *known)
     return fail;
 }
 
-/* Not at a STOP whose instance may not have ended: who finds a roster in a checkpoint believes that it has. */
-static void write_checkpoint(struct member *member)
+/* Not at a STOP whose instance may not have ended: who finds a roster in a checkpoint believes that it has.
+ * The last checkpoint is written again if it keeps records before `cut`, since a learner with a full disk executes
+ * nothing that would lead to a later one. */
+static void write_checkpoint(struct member *member, uint64_t cut)
 {
+    bool frees_log = member->state_index > 0 && member->state_index == member->checkpoint_index &&
+                     cut > member->checkpoint_head.keep_from &&
+                     cut > wal_first_position(member->node->wal, member->spec->group);
     const struct roster *known = node_known_roster(member->node, member->spec->group);
-    if (known == NULL || !may_checkpoint(member) || member->state_index <= member->checkpoint_index ||
+    if (known == NULL || !may_checkpoint(member) || (member->state_index <= member->checkpoint_index && !frees_log) ||
         member->spec->instance > known->instance || is_to_begin(member, known))
         return;
     member->succession.learnt_bytes = 0;
@@ -227,7 +232,7 @@ void member_learner_turn(struct member *member, const struct roster *known)
         member_view_changed(member, known->instance, known->first);
     if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes &&
         state->learnt_bytes >= member_checkpoint_spacing(member))
-        write_checkpoint(member);
+        write_checkpoint(member, 0);
     if (state->ask_ns > member->node->now_ns)
         return;
     state->ask_ns = next_ask_ns(member);
@@ -266,7 +271,7 @@ void member_learner_event(struct member *member, const struct event *event)
     if (event->kind == EVENT_REQUEST && event->request.origin == 0)
         take_request(member, &event->request);
     else if (event->kind == EVENT_STORED && event->stored.cut != 0)
-        write_checkpoint(member);
+        write_checkpoint(member, event->stored.cut);
     else if (event->kind == EVENT_STATE && event->state.kind == STATE_ADOPTED)
         member->succession.ask_ns = member->succession.asks_in_vain = 0;
 }

@@ -125,11 +125,39 @@ static void one_member_makes_a_plan_only_where_none_lies(void **state)
     assert_int_equal(member_at(1)->spec->member_count, spec_proven(member_at(1)->spec) ? FOUNDERS : 1);
 }
 
+/* Returns the position before which the learner was asked to cut its log. */
+static uint64_t cut_log_of(uint32_t id)
+{
+    uint64_t cut = wal_stored_position(node_at(id)->wal, BENCH_GROUP) + 1;
+    member_wake(member_at(id));
+    member_learner_event(member_at(id), &(struct event){.kind = EVENT_STORED, .stored.cut = cut});
+    pass(500);
+    return cut;
+}
+
+/* With a full disk it could execute nothing more, so its old records would stay for ever. */
+static void a_learner_cuts_its_log_without_executing_anything(void **state)
+{
+    (void)state;
+    join(5);
+    add(5, 3);
+    (void)cut_log_of(5);
+    uint64_t index = member_at(5)->checkpoint_index;
+    member_store_role(member_at(5), RECORD_LEARN);
+    pass(100);
+    uint64_t cut = cut_log_of(5);
+    assert_int_equal(member_at(5)->checkpoint_index, index);
+    assert_int_equal(member_at(5)->checkpoint_head.keep_from, cut);
+    restart_all();
+    add(5, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_lead_is_handed_on_without_waiting_for_a_timer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(all_are_exchanged_at_once_and_serve_until_they_are_let_go, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_learner_cuts_its_log_without_executing_anything, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_was_away_finds_the_successor_and_has_forgotten_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_fetches_a_checkpoint_when_its_instance_ends_goes_on_to_the_successor,
                                         set_up, tear_down),
