@@ -230,7 +230,7 @@ static uint64_t bytes_to_fetch(const struct member *member)
 void node_leave_room(struct node *node)
 {
     uint64_t segment = node->options->wal_segment_bytes, size = node->options->log_bytes;
-    uint64_t log = wal_counters(node->wal)->segments * segment, data = 0, fetched = 0, room = 0;
+    uint64_t log = wal_counters(node->wal)->segment_bytes, data = 0, fetched = 0, room = 0;
     bool is_long = size > 0 && log > size, awaited = false, proven = false;
     for (uint32_t i = 0; i < node->member_count && (is_long || node->leaves_room); i++) {
         const struct member *member = node->members[i];

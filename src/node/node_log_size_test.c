@@ -332,6 +332,24 @@ static void a_log_beyond_its_size_leaves_room_for_a_checkpoint(void **state)
         assert_true(add(machine));
 }
 
+/* A restore writes the first segment without knowing the size that the node will use. */
+static void a_larger_segment_counts_with_its_own_size(void **state)
+{
+    struct machine *machine = bench_machine(*state, 2);
+    machine->options.wal_segment_bytes = LOG;
+    assert_int_equal(machine_start(machine, true), 0);
+    machine_settle(machine);
+    machine_stop(machine);
+    machine->options.wal_segment_bytes = SEGMENT;
+    machine->options.log_bytes = LOG;
+    assert_int_equal(machine_start(machine, false), 0);
+    machine_settle(machine);
+    machine->disk.capacity = disk_testing_bytes(&machine->disk) + LOG / 2;
+    while (add(machine))
+        ;
+    assert_true(machine->disk.capacity - disk_testing_bytes(&machine->disk) >= SEGMENT);
+}
+
 /* The record before ADOPT needs a new segment. Found by `world_locks_test 631 631`, `world_handover_test 747 747`. */
 static void a_log_beyond_its_size_leaves_room_for_an_adoption(void **state)
 {
@@ -364,6 +382,7 @@ int main(void)
         TEST(an_adoption_without_room_rests),
         TEST(a_log_beyond_its_size_leaves_room_for_a_checkpoint),
         TEST(a_log_beyond_its_size_leaves_room_for_an_adoption),
+        TEST(a_larger_segment_counts_with_its_own_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -147,6 +147,7 @@ uint64_t wal_cut(const struct wal *wal, uint32_t group, uint64_t bytes_max, uint
 
 struct wal_counters {
     uint64_t writes, bytes, records, reads_cold, segments, allocations_refused;
+    uint64_t segment_bytes;  /* of all segments in use, which need not have the same size */
     uint64_t torn_bytes_cut; /* at the last opening */
     uint64_t damaged_records;
 };

@@ -40,6 +40,7 @@ struct wal_segment *wal_segment_add(struct wal *wal, uint32_t number, uint32_t h
     segment->size = size;
     segment->seed = wal_seed(&wal->options, number);
     wal->segments[wal->segment_count++] = segment;
+    wal->counters.segment_bytes += size;
     wal->counters.segments = wal->segment_count;
     return segment;
 }
@@ -195,6 +196,7 @@ static int segment_recycle(struct wal *wal, size_t place)
     uint64_t size = segment->size;
     wal_segment_free(wal, segment);
     wal->segment_count--;
+    wal->counters.segment_bytes -= size;
     memmove(&wal->segments[place], &wal->segments[place + 1],
             (wal->segment_count - place) * sizeof(struct wal_segment *));
     wal->counters.segments = wal->segment_count;
@@ -259,6 +261,7 @@ int wal_segment_begin(struct wal *wal, uint64_t record_span)
     if (segment == NULL || wal_segment_image(wal, segment) != OK) {
         if (segment != NULL) {
             wal->counters.segments = --wal->segment_count;
+            wal->counters.segment_bytes -= size;
             heap_free(wal->heap, segment);
         }
         result = unfiled ? OK : wal_spare_recycle(wal, number, handle, size);
