@@ -129,9 +129,9 @@ MESSAGE_STRUCT(pbft_have, PBFT_HAVE_FIELDS)
 /* Places of the records in their table: append only, they lie on disks. */
 enum pbft_record {
     PBFT_RECORD_REQUEST,
-    PBFT_RECORD_ACCEPTED, /* a PRE-PREPARE: stored before its PREPARE is sent */
-    PBFT_RECORD_PREPARED, /* stored before its COMMIT is sent */
-    PBFT_RECORD_STATE,    /* everything but requests; what was stored before it does not matter any more */
+    PBFT_RECORD_ACCEPTED,      /* a PRE-PREPARE: stored before its PREPARE is sent */
+    PBFT_RECORD_PREPARED,      /* stored before its COMMIT is sent */
+    PBFT_RECORD_STATE,         /* everything but requests; what was stored before it does not matter any more */
     PBFT_RECORD_DECIDED_STATE, /* STATE with `decided`: in views after the first, from LEVEL_BOUNDS on */
     PBFT_RECORD_COUNT,
 };
