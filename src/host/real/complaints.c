@@ -153,7 +153,14 @@ static void cramped(struct real_host *host, int64_t now_ns)
 static void failed_checkpoints(struct real_host *host, int64_t now_ns)
 {
     const struct node_counters *counters = node_counters(host->node);
-    if (due(&host->failed_checkpoints, host->options.id, counters->checkpoints_failed, now_ns))
+    if (!due(&host->failed_checkpoints, host->options.id, counters->checkpoints_failed, now_ns))
+        return;
+    if (counters->checkpoint_error == ERROR_NO_MEMORY)
+        report(&host->report, REPORT_WARNING,
+               "node %" PRIu32 " gave up a checkpoint for lack of memory (%" PRIu64
+               " so far). It keeps its log and tries again; if this goes on, give the node more memory",
+               host->options.id, counters->checkpoints_failed);
+    else
         report(&host->report, REPORT_WARNING,
                "node %" PRIu32 " failed to write a checkpoint: %s (%" PRIu64
                " so far). It keeps its log and tries again; check the disk of %s",
