@@ -10,6 +10,7 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import unittest.mock
 
 from compare_client import Client, Error
 from gateway_cluster import until
@@ -162,27 +163,35 @@ def subscribers_that_do_not_read_are_closed(node):
     until("most are closed", lambda: call(client, "PUBSUB", "NUMSUB", "news")[1] < 100)
 
 
+@contextlib.contextmanager
+def running(protocol, *options):
+    with tempfile.TemporaryDirectory() as root, unittest.mock.patch("members_cluster.OPTIONS", [*OPTIONS, *options]):
+        cluster = Cluster(root, protocol)
+        try:
+            cluster.found(4 if protocol == "pbft" else 3, gateway=True)
+            yield cluster, list(cluster.nodes.values())
+        finally:
+            cluster.end()
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--protocol", default="raft")
     protocol = parser.parse_args().protocol
     pretend_container()
-    with tempfile.TemporaryDirectory() as root:
-        cluster = Cluster(root, protocol)
-        try:
-            cluster.found(4 if protocol == "pbft" else 3, gateway=True)
-            first, *others = nodes = list(cluster.nodes.values())
-            for port in first.port, cluster.gateway.port:
-                a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
-            for port in first.port, cluster.gateway.port:
-                pipelined_pops_deliver_all(port)
-            answers_are_built_at_one_node(first, others)
-            subscribers_that_do_not_read_are_closed(first)
-            many_clients_share_the_reserve(nodes)
-            nothing_is_taken_over_the_limit(first.port)
-            waiters_and_steps_ask_for_room(cluster, first.port)
-        finally:
-            cluster.end()
+    # In 512 MiB such a value is refused, because every member could bring one at the same time.
+    with running(protocol, "--memory-limit", "1gb") as (cluster, nodes):
+        for port in nodes[0].port, cluster.gateway.port:
+            a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
+    with running(protocol) as (cluster, nodes):
+        first, *others = nodes
+        for port in first.port, cluster.gateway.port:
+            pipelined_pops_deliver_all(port)
+        answers_are_built_at_one_node(first, others)
+        subscribers_that_do_not_read_are_closed(first)
+        many_clients_share_the_reserve(nodes)
+        nothing_is_taken_over_the_limit(first.port)
+        waiters_and_steps_ask_for_room(cluster, first.port)
 
 
 if __name__ == "__main__":
