@@ -32,6 +32,8 @@ bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns)
         return false;
     distance->samples_ns[distance->count++ % DISTANCE_SAMPLES] = took_ns;
     int64_t least_ns = shortest_ns(distance);
+    if (distance->count == 1 && least_ns >= NEAR_MS * NS_PER_MS)
+        return true; /* one slow answer may be a delay, so the peer is asked again first */
     distance->round_trip_ns = least_ns < NEAR_MS * NS_PER_MS ? 0 : least_ns;
     node->farthest_ns = 0;
     for (const struct peer *other = node->peers; other < node->peers + node->peer_count; other++)
