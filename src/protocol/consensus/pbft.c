@@ -214,7 +214,6 @@ static void step(void *member, const struct event *event, struct effects *out)
     self->late_ns = event->late_ns + self->overload_ns;
     self->level_cuts_alone = (event->level == 0 || event->level >= LEVEL_BOUNDS) &&
                              !safeguard_is_off(self->spec, SAFEGUARD_CUTS_ALONE);
-    self->tells_reach = event->level == 0 || event->level >= LEVEL_LIVES;
     switch (event->kind) {
     case EVENT_RESTORE:
         pbft_restore(self, event);

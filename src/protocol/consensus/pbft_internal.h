@@ -211,8 +211,7 @@ struct pbft {
     uint64_t recovery_bound; /* low water mark from which it may vote again; 0: not known */
     uint64_t recovery_reach; /* or the last number that it has to have executed; UINT64_MAX: not known */
     bool filled;             /* it has, and asks once more; up to `recovery_reach` it will say what prepared */
-    bool tells_reach;        /* the group's level has RECOVERY_REACH */
-    bool level_cuts_alone;   /* it has extra checkpoints */
+    bool level_cuts_alone;   /* the group's level has extra checkpoints */
     uint64_t vote_from;      /* first view in which it may */
 
     uint64_t view;

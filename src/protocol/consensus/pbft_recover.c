@@ -68,7 +68,7 @@ void pbft_on_recover(struct pbft *self, const struct event *event, struct effect
     uint64_t number = self->marks[self->mark_count - 1].number;
     if (self->forgot)
         return;
-    if (self->tells_reach) {
+    if (out->level == 0 || out->level >= LEVEL_LIVES) {
         const struct pbft_recovery_reach reach = {message->nonce, view, number,
                                                   reach_of(self, (uint32_t)spec_member_place(self->spec, from))};
         pbft_send(self, from, PBFT_RECOVERY_REACH, &reach, out);
