@@ -51,10 +51,10 @@ def refuses_what_is_too_large(port):
     assert is_refused(ask(port, "EVAL", "local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1e5) .. i end", 0))
 
 
-def groups_share_the_memory(port, protocol):
+def groups_share_the_memory(port, node, protocol):
     prefixes = ["", "a:", "b:"]
     for prefix in prefixes[1:]:
-        assert ask(port, "GROUP.CREATE", prefix[0], "PROTOCOL", protocol, "PREFIX", prefix) == "OK"
+        assert ask(node.port, "GROUP.CREATE", prefix[0], "PROTOCOL", protocol, "PREFIX", prefix) == "OK"
     for prefix in prefixes:
         until(f"the group of '{prefix}' serves", lambda: works(port, prefix + "works"))
     # Each can have most of it, when the others have given it back.
@@ -110,7 +110,7 @@ def main():
             assert ask(port, "FLUSHALL") == "OK"
             refuses_what_is_too_large(port)
             large_values_come_at_all_nodes_at_once([port] if protocol == "pbft" else [node.port for node in nodes])
-            groups_share_the_memory(port, protocol)
+            groups_share_the_memory(port, nodes[0], protocol)
             others_get_between_endless_scripts(port)
             for restarted in False, True:
                 peaks = [memory(node, "VmHWM") for node in nodes]

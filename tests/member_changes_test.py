@@ -141,6 +141,8 @@ def the_new_machine_dies_too(cluster):
     cluster.expect(members, 1, "one")
     assert new not in cluster.group()["members"]
     assert "remove it there first" in ask(first.port, "MEMBER.DISMISS", new)
+    # A gateway learns of new members from `default`, which is about to lose its quorum.
+    until("the gateway knows them", lambda: works(cluster.gateway.port, "one:k"))
     cluster.nodes[2].kill()  # now the node without a vote in `default` is needed for the quorum of `one`
     cluster.nodes[new].kill()
     cluster.nodes[new].start()
