@@ -18,8 +18,10 @@ enum { KV_ROOM_SMALLEST = 1, KV_ROOM_LARGEST = 15 };
  * value of a round size fits together with its framing. */
 static inline uint64_t kv_room_bytes(unsigned room)
 {
-    unsigned shift = room <= 5 ? 4 + 2 * room : 9 + room;
-    return room == 0 ? 0 : UINT64_C(65) << shift;
+    static const uint32_t bytes[KV_ROOM_LARGEST + 1] = {0,        65 << 6,  65 << 8,  65 << 10, 65 << 12, 65 << 14,
+                                                        65 << 15, 65 << 16, 65 << 17, 65 << 18, 65 << 19, 65 << 20,
+                                                        65 << 21, 65 << 22, 65 << 23, 65 << 24};
+    return bytes[room];
 }
 
 /* The largest room whose power of two is at most `bytes`, but at least the smallest. */
