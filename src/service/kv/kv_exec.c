@@ -124,6 +124,17 @@ static bool may_be_stopped(const struct kv *kv, struct span commands)
     return !kv_meter_has_room(kv, growth);
 }
 
+static bool has_script(struct span commands)
+{
+    struct command command;
+    for (struct span bytes; argument_next(&commands, &bytes) && command_next(&bytes, &command);) {
+        const struct command_spec *spec = command_by_op(command.op);
+        if (spec != NULL && spec->group == GROUP_SCRIPTING)
+            return true;
+    }
+    return false;
+}
+
 void kv_exec(struct kv_call *call)
 {
     struct span watched = kv_call_next(call);
@@ -141,6 +152,8 @@ void kv_exec(struct kv_call *call)
         kv_undo_begin(kv);
     else
         kv_meter_stand_down(kv);
+    if (undoable && has_script(call->rest))
+        kv_meter_begin_scripts(kv);
     if (undoable && kv->answer.awaited && call->built_max > call->room_end)
         call->built_max = call->room_end; /* a longer answer is refused below */
     (void)reply_array(call->reply, call->argc - 1);

@@ -193,6 +193,18 @@ uint64_t kv_meter_work_left(const struct kv *kv)
     return beyond(kv->meter.work_max, kv->pool.usage.work);
 }
 
+uint64_t kv_meter_script_budget(const struct kv *kv)
+{
+    return (uint64_t)kv->settings[KV_SCRIPT_STEPS] / factor_of(kv);
+}
+
+void kv_meter_begin_scripts(struct kv *kv)
+{
+    uint64_t usual = (uint64_t)kv_setting_specs[KV_SCRIPT_STEPS].usual / factor_of(kv);
+    if (!kv->meter.on_trial)
+        kv->meter.work_max += beyond(usual, kv_meter_script_budget(kv));
+}
+
 bool kv_meter_allows_work(struct kv_call *call, uint64_t steps)
 {
     kv_work(call->kv, steps);

@@ -86,6 +86,11 @@ void kv_meter_stop(struct kv *kv, const char *error);
 /* The budget is used up. On trial that defers the command. */
 void kv_meter_out_of_work(struct kv *kv);
 uint64_t kv_meter_work_left(const struct kv *kv);
+uint64_t kv_meter_script_budget(const struct kv *kv);
+
+/* Before a transaction that has scripts. Its budget is never below the default, so that a lowered script-max-steps
+ * applies to each of its scripts, and not to their sum. */
+void kv_meter_begin_scripts(struct kv *kv);
 
 /* Before each command of a transaction. */
 bool kv_meter_goes_on(struct kv *kv);

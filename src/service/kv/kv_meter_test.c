@@ -143,8 +143,12 @@ static void a_transaction_has_one_budget_and_small_commands_are_free(void **stat
     expect_beginning(exec(t, "DEL stream", "XADD stream * a b", 50000), "*50001|");
     expect_beginning(exec(t, "SORT list STORE sorted", "EXPIRE sorted 10", 1), "*2|:50000|:1|");
     expect_beginning(exec(t, "SET half 1", "LPOS list 2", 10), "-EXECABORT the transaction went over its budget");
-    expect_beginning(exec(t, "SET half 1", "EVAL repeat(pcall)(type,1)until(false) 0", 60), "-EXECABORT");
+    expect_beginning(exec(t, "SET half 1", "EVAL repeat(pcall)(type,1)until(false) 0", 600), "-EXECABORT");
     expect(t, "EXISTS half", ":0|");
+    /* Below the default budget a script fails alone, as long as the transaction can afford that. */
+    expect_beginning(exec(t, "SET half 1", "EVAL repeat(redis.call)('incr','half')until(false) 0", 2),
+                     "*3|+OK|-ERR the script went over its budget");
+    expect(t, "GET half", "$1|1|");
     kv_test_free(t);
 }
 

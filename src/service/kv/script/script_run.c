@@ -73,6 +73,8 @@ bool script_work(struct script *script)
     uint64_t work_before = kv->pool.usage.work, scratch = kv->memory.scratch;
     script->job.prepare_steps_max = (uint64_t)kv->settings[KV_SCRIPT_STEPS];
     script->job.steps_max = kv->meter.running ? kv_meter_work_left(kv) : script->job.prepare_steps_max;
+    if (kv->meter.running && script->job.steps_max > kv_meter_script_budget(kv))
+        script->job.steps_max = kv_meter_script_budget(kv);
     script->job.bytes_max = (uint64_t)kv->settings[KV_SCRIPT_MEMORY];
     if (scratch != 0 && scratch < script->job.bytes_max)
         script->job.bytes_max = scratch;
@@ -95,6 +97,13 @@ bool script_work(struct script *script)
     return end == SCRIPT_DONE;
 }
 
+/* Is a script of a transaction undone by itself? Only if its budget was lowered, and the transaction can afford it. */
+static bool fails_alone(const struct kv *kv)
+{
+    return kv->settings[KV_SCRIPT_STEPS] < kv_setting_specs[KV_SCRIPT_STEPS].usual &&
+           kv_meter_work_left(kv) > kv_meter_script_budget(kv);
+}
+
 void script_run(struct script *script)
 {
     struct kv_call *call = script->call;
@@ -113,7 +122,7 @@ void script_run(struct script *script)
     script->db = call->db;
     script->job.random = kv_call_random(call, UINT64_MAX);
     script->runs = true;
-    script->joins = call->kv->undo.running;
+    script->joins = call->kv->undo.running && !fails_alone(call->kv);
     if (!script->joins)
         kv_undo_begin(call->kv);
     bool within_budget = script_work(script) && kv_answer_fits(call);
