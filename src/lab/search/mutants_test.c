@@ -36,14 +36,13 @@ static void every_protocol_s_rules_are_listed_once(void **state)
 {
     (void)state;
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
-        uint32_t seen = 0, seen_of_voter = 0, seen_of_succession = 0, count = 0;
-        struct mutant mutant, found;
+        uint32_t count = 0;
+        struct mutant mutant, found, other;
         while (mutant_at(*at, count, &mutant)) {
-            uint32_t *bits = strcmp(mutant.owner, "voter") == 0 ? &seen_of_voter : &seen;
-            if (strcmp(mutant.owner, "succession") == 0)
-                bits = &seen_of_succession;
-            assert_int_equal(*bits & mutant.ablation, 0);
-            *bits |= mutant.ablation;
+            struct world_options options = {0};
+            mutant_apply(&mutant, &options);
+            for (uint32_t place = 0; mutant_at(*at, place, &other); place++)
+                assert_int_equal(mutant_is_applied(&other, &options), place == count);
             assert_true(mutant_find(*at, mutant.rule, &found));
             assert_int_equal(found.ablation, mutant.ablation);
             count++;
