@@ -436,7 +436,8 @@ struct answer_promise reserve_share(const struct connection *connection)
     return (struct answer_promise){kv_room_bytes(room), (uint8_t)room};
 }
 
-enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct answer_promise *out)
+__attribute__((noinline)) static enum reserve_verdict admit_anew(struct connection *connection, uint64_t request_size,
+                                                                 struct answer_promise *out)
 {
     uint64_t free = free_bytes(&connection->front->reserve), copies = REQUEST_COPIES * request_size;
     if (request_size > SMALL_BYTES && request_size > request_bytes_max(connection->front))
@@ -459,6 +460,23 @@ enum reserve_verdict reserve_admit(struct connection *connection, uint64_t reque
             return verdict;
     }
     *out = (struct answer_promise){copies + kv_room_bytes(room), (uint8_t)room};
+    return RESERVE_GRANTED;
+}
+
+/* In a pipeline a small request gets the room of the one before it, while that is still within its share. The share of
+ * the connection halves only when the number of its requests reaches a power of two. */
+enum reserve_verdict reserve_admit(struct connection *connection, uint64_t request_size, struct answer_promise *out)
+{
+    const struct front *front = connection->front;
+    uint32_t before = connection_unanswered(connection);
+    if ((before & (before - 1)) == 0 || request_size > TINY_BYTES || front->queues[LIST_MEMORY].first != NULL)
+        return admit_anew(connection, request_size, out);
+    uint8_t room = connection_slot(connection, connection->tail - 1)->room;
+    uint64_t bytes = kv_room_bytes(room);
+    if (connection->answer_size >= bytes || 16 * bytes * (front->reserve.promises + 1) > free_bytes(&front->reserve) ||
+        8 * bytes * before > output_left(connection))
+        return admit_anew(connection, request_size, out);
+    *out = (struct answer_promise){REQUEST_COPIES * request_size + bytes, room};
     return RESERVE_GRANTED;
 }
 

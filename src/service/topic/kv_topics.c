@@ -8,7 +8,7 @@ static const char by_name[] = "topics", by_prefix[] = "topic prefixes";
 
 static struct items row_of(struct kv *kv, const char *name)
 {
-    return kv != NULL ? kv_value_own(kv, name).items : (struct items){0};
+    return kv != NULL && kv_has_own_rows(kv) ? kv_value_own(kv, name).items : (struct items){0};
 }
 
 static struct topic topic_of_item(const char *row, struct item item)

@@ -27,7 +27,7 @@ uint32_t users_count(struct span list)
 uint64_t kv_users_version(void *self)
 {
     struct kv *kv = self;
-    if (kv->databases[KV_OWN]->table->count == 0) /* fronts ask in every turn */
+    if (!kv_has_own_rows(kv)) /* fronts ask in every turn */
         return 0;
     struct kv_value row = kv_value_own(kv, "users-version");
     return items_count(&row.items) > 0 ? item_key_number(items_at(&row.items, 0).key, 0, USERS_VERSION_SIZE) : 0;
