@@ -21,7 +21,7 @@ import xml.etree.ElementTree as ElementTree
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 SVG = "{http://www.w3.org/2000/svg}"
 SOURCE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-RUN = ["sim", "raft", "--nodes", "3", "--seed", "3", "--time", "2s"]
+RUN = ["sim", "raft", "--nodes", "3", "--seed", "10", "--time", "2s"]  # short enough for one diagram
 
 
 def lockstep(*arguments, status=0, input_bytes=None):

@@ -26,6 +26,7 @@
 #include "host/world/world_adversary.h"
 #include "host/world/world_attack.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_greed.h"
 #include "host/world/world_state.h"
 
 enum {
@@ -247,6 +248,7 @@ static void draw_disks(struct world *world)
     /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger
      * ones. */
     bool small = !world->options.calm && world->options.protocol->order == ORDER_TOTAL && random_chance(&random, 1, 4);
+    small &= !greed_is_drawn(world); /* its data alone would not fit */
     for (uint32_t i = 0; i < world->node_count && small; i++)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES;
 }
