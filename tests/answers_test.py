@@ -126,13 +126,21 @@ def answers_are_built_at_one_node(first, others):
     call(client, "FLUSHALL")
 
 
-def a_large_value_costs_three_times_its_size(nodes, port):
-    value = bytes(60 * MIB)
-    with growth_within("a value of 60 MiB", 3 * len(value) + SLACK, nodes):
+def a_large_value_costs_three_times_its_size(members, gateway, port):
+    nodes, size = [*members, gateway], 60 * MIB
+    value = bytes(size)
+
+    def settle():
+        for node in nodes:
+            until("only the value stays", lambda: memory(node, "VmRSS") < size + 2 * SLACK)
+
+    with growth_within("writing 60 MiB", 3 * size + SLACK, nodes):
         assert call(Client(port), "SET", "large", value) == "OK"
+    settle()  # else the log's copy from the write could add to those of the read
+    with growth_within("reading 60 MiB", 2 * size + SLACK, members), \
+            growth_within("passing on 60 MiB", 3 * size + SLACK, [gateway]):
         assert call(Client(port), "GET", "large") == value
-    for node in nodes:
-        until("only the value stays", lambda: memory(node, "VmRSS") < len(value) + 2 * SLACK)
+    settle()
     call(Client(port), "FLUSHALL")
     for node in nodes:
         until("that goes too", lambda: memory(node, "VmRSS") < 2 * SLACK)
@@ -182,7 +190,7 @@ def main():
     # In 512 MiB such a value is refused, because every member could bring one at the same time.
     with running(protocol, "--memory-limit", "1gb") as (cluster, nodes):
         for port in nodes[0].port, cluster.gateway.port:
-            a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
+            a_large_value_costs_three_times_its_size(nodes, cluster.gateway, port)
     with running(protocol) as (cluster, nodes):
         first, *others = nodes
         for port in first.port, cluster.gateway.port:
