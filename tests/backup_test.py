@@ -414,7 +414,7 @@ def members_change(site):
 
 def rights(site):
     port = site.serve(site.folder())
-    needed = re.search(r"`(\+group.*)`", pathlib.Path(SOURCE, "docs", "backup.md").read_text())[1].split()
+    needed = re.search(r"`(\+group.*)`", pathlib.Path(SOURCE, "docs", "operating", "backup.md").read_text())[1].split()
     ask(port, "ACL", "SETUSER", "saver", "on", ">sesame", *needed)
     ask(port, "ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all", "-@admin")
     for user, word in [("app", "NOPERM"), ("saver", "saved")]:

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # test: quick computes
-"""Checks that docs/commands.md is what tools/gen_commands.py makes of the command table, and that a change would be
-noticed. usage: commands_doc_test.py"""
+"""Checks that docs/reference/commands.md is what tools/gen_commands.py makes of the command table, and that a change
+would be noticed. usage: commands_doc_test.py"""
 import os
 import shutil
 import subprocess
@@ -9,7 +9,7 @@ import sys
 import tempfile
 
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-FILES = ["src/service/commands.def", "tools/commands.md.in", "tools/gen_commands.py", "docs/commands.md"]
+FILES = ["src/service/commands.def", "tools/commands.md.in", "tools/gen_commands.py", "docs/reference/commands.md"]
 
 
 def check(root, output=None):

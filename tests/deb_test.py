@@ -4,7 +4,8 @@
 
 usage: deb_test.py [FOLDER]    with the packages that `make deb` left there, instead
 
-One machine lives through a package's life, one builds programs, and four follow docs/installing.md as it is written.
+One machine lives through a package's life, one builds programs, and four follow docs/operating/installing.md as it is
+written.
 Where there can be no machines, only lintian judges, and the status is 77.
 """
 import contextlib
@@ -72,7 +73,7 @@ def installing_starts_nothing(machine):
 def all_parts_are_found(machine):
     assert machine.run("dpkg-query -W -f '${Version}' lockstep").split("+")[0] in machine.run("lockstep version")
     assert "mpi" not in machine.run("dpkg-query -W -f '${Depends}' lockstep")
-    machine.run("man -w 1 lockstep; man -w 5 lockstep.conf; test -f /usr/share/doc/lockstep/installing.md")
+    machine.run("man -w 1 lockstep; man -w 5 lockstep.conf; test -f /usr/share/doc/lockstep/operating/installing.md")
     machine.run(f"lockstep run {min(SOURCE.glob('scenarios/raft*.lua')).stem}")
     assert machine.run("""set +e; . /usr/share/bash-completion/bash_completion; _completion_loader lockstep
         COMP_WORDS=(lockstep server --logf) COMP_CWORD=2; _lockstep lockstep; echo ${COMPREPLY[*]}""") == "--logfile"
@@ -213,7 +214,7 @@ def the_page(packages):
     with contextlib.ExitStack() as stack:
         three = [stack.enter_context(machine_with(packages, number)) for number in (1, 2, 3)]
         first = three[0]
-        page = (SOURCE / "docs/installing.md").read_text()
+        page = (SOURCE / "docs/operating/installing.md").read_text()
         for where, script in STEP.findall(page):
             if where == "the client's":
                 trial = f'redis-cli() {{ command redis-cli -e "$@"; }}\n{script}'

@@ -1,5 +1,5 @@
 """Locks on three real nodes: turns across nodes, fencing, clients that go, nodes that die or hand over, a restore
-(docs/locks.md).
+(docs/using/locks.md).
 
 A node that a busy machine starves may be given up, which ends the leases bound to it; so leases are DETACHED unless
 that is what is tried.

@@ -206,7 +206,7 @@ def main():
         enter_own_network()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     failed = False
-    sets = {"--readme": [*SOURCE.glob("*.md")], "--docs": [*SOURCE.glob("docs/*.md")]}
+    sets = {"--readme": [*SOURCE.glob("*.md")], "--docs": [*SOURCE.glob("docs/**/*.md")]}
     for page in [page for name in sys.argv[1:] or sets for page in sets.get(name, [Path(name).resolve()])]:
         began = time.monotonic()
         try:

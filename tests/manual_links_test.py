@@ -1,13 +1,13 @@
 #!/usr/bin/python3
 # test: quick computes
-"""Checks that the pages' links, anchors and paths lead somewhere, that README.md lists every page, and that every page
+"""Checks that the pages' links, anchors and paths lead somewhere, that the index lists every page, and that every page
 that code, messages or tests name is there. usage: manual_links_test.py"""
 import re
 import unittest
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent
-PAGES = sorted(SOURCE.glob("docs/*.md"))
+PAGES = sorted(SOURCE.glob("docs/**/*.md"))
 FOLDERS = "bench cmake docs examples fuzz include packaging plugins scenarios src tests tools web".split()
 
 
@@ -37,20 +37,22 @@ def dead_ends(text, folder):
 class Links(unittest.TestCase):
     def test_links_lead_somewhere(self):
         for page in [*SOURCE.glob("*.md"), *PAGES]:
-            with self.subTest(page.name):
+            with self.subTest(str(page)):
                 self.assertEqual(list(dead_ends(read(page), page.parent)), [])
 
     def test_dead_ends_are_noticed(self):
         text = "# A `b`, c\n[1](#a-b-c) [2](#d) [3](gone.md) [4](README.md#lockstep) [5](README.md#e) `src/gone.c`"
         self.assertEqual(list(dead_ends(text, SOURCE)), ["#d", "gone.md", "README.md#e", "src/gone.c"])
 
-    def test_the_readme_lists_every_page(self):
-        self.assertEqual([page.name for page in PAGES if f"(docs/{page.name})" not in read(SOURCE / "README.md")], [])
+    def test_the_index_lists_every_page(self):
+        index = SOURCE / "docs/README.md"
+        names = [page.relative_to(index.parent) for page in PAGES if page != index]
+        self.assertEqual([str(name) for name in names if f"]({name})" not in read(index)], [])
 
     def test_pages_that_are_named_exist(self):
         paths = [*SOURCE.glob("*.md"), *(path for folder in FOLDERS for path in (SOURCE / folder).rglob("*"))]
         files = [path for path in paths if path.is_file() and not {"node_modules", "__pycache__"} & set(path.parts)]
-        named = [(str(file), page) for file in files for page in re.findall(r"docs/[\w-]+\.md", read(file))]
+        named = [(str(file), page) for file in files for page in re.findall(r"docs/[\w/-]+\.md", read(file))]
         self.assertTrue(named)
         self.assertEqual([(file, page) for file, page in named if not (SOURCE / page).exists()], [])
 

@@ -1,5 +1,6 @@
 # test: long needs=lockstep_postgresql
-"""Outside participants, with Debian's PostgreSQL and the module of examples/: what docs/participants.md promises."""
+"""Outside participants, with Debian's PostgreSQL and the module of examples/: what docs/using/participants.md
+promises."""
 import os
 import socket
 import subprocess

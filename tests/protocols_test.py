@@ -6,7 +6,7 @@
 usage: protocols_test.py [--self-test]
 
 Each line of src/protocol/protocol_list.h needs code, header and test below src/protocol/, an exhibit in
-src/lab/exhibit/, timers, a scenario whose group runs it, and a section of docs/protocols.md that says more than its
+src/lab/exhibit/, timers, a scenario whose group runs it, and a section of protocols.md that says more than its
 card. With LOCKSTEP_PROGRAM, the cards must be what tools/gen_protocols.py makes of that program.
 """
 
@@ -67,9 +67,9 @@ def complaints(names, page):
             yield f"{people}: no scenario in scenarios/ runs it: which figure or claim does it stand for?"
         section = re.search(rf"^## {people}\n(.*?)(?=^## |\Z)", page, re.MULTILINE | re.DOTALL)
         if section is None:
-            yield f"{people}: docs/protocols.md has no section for it: tools/gen_protocols.py PROGRAM adds one"
+            yield f"{people}: protocols.md has no section for it: tools/gen_protocols.py PROGRAM adds one"
         elif not section[1].rpartition("<!-- end -->")[2].strip():
-            yield f"{people}: docs/protocols.md says nothing below its card: the paper, the tags, deviations, limits"
+            yield f"{people}: protocols.md says nothing below its card: the paper, the tags, deviations, limits"
 
 
 def self_test(page):
@@ -86,7 +86,7 @@ def self_test(page):
 
 
 def main():
-    page = read_all("docs/protocols.md")["docs/protocols.md"]
+    page = read_all("docs/reference/protocols.md")["docs/reference/protocols.md"]
     if "--self-test" in sys.argv[1:]:
         self_test(page)
         return

@@ -160,18 +160,18 @@ def found_where_installed(folder):
 
 
 def documentation_is_real():
-    text = open(os.path.join(SOURCE, "docs", "scenarios.md"), encoding="utf-8").read()
+    text = open(os.path.join(SOURCE, "docs", "laboratory", "scenarios.md"), encoding="utf-8").read()
     name = "raft-leader-crash-before-replication"
     script = open(os.path.join(SOURCE, "scenarios", name + ".lua"), encoding="utf-8").read()
-    check(f"```lua\n{script}```" in text, "docs/scenarios.md does not show the script as it is")
+    check(f"```lua\n{script}```" in text, "docs/laboratory/scenarios.md does not show the script as it is")
     output = "\n".join(line.rstrip() for line in run(name)[1].splitlines())
     # Up to its numbers: what is drawn from the seed may change with the world.
     masked = [re.sub(r"[0-9]+", "0", part) for part in (f"```\n{output}\n```", text)]
-    check(masked[0] in masked[1], f"docs/scenarios.md does not show the output as it is:\n{output}")
+    check(masked[0] in masked[1], f"docs/laboratory/scenarios.md does not show the output as it is:\n{output}")
     plan = open(os.path.join(SOURCE, "src", "host", "world", "world_plan.h"), encoding="utf-8").read()
     for kind in re.findall(r'^    X\([A-Z_]+, "([a-z-]+)"', plan, re.M):
         if kind not in ("request", "leave"):
-            check(kind.replace("-", "_") in text, f"docs/scenarios.md does not tell of {kind}")
+            check(kind.replace("-", "_") in text, f"docs/laboratory/scenarios.md does not tell of {kind}")
 
 
 def main():

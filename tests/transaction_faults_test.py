@@ -295,7 +295,7 @@ def backups(shop):
 
 
 def the_recipe_of_the_page(shop):
-    page = pathlib.Path(SOURCE, "docs", "transactions.md").read_text(encoding="utf-8")
+    page = pathlib.Path(SOURCE, "docs", "using", "transactions.md").read_text(encoding="utf-8")
     names, keys = {}, pair()
     exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
     pool = connect(shop.nodes[1].port, 40)

@@ -1,4 +1,4 @@
-"""Transactions over groups and those that stay open, on a real cluster: what docs/transactions.md promises."""
+"""Transactions over groups and those that stay open, on a real cluster: what docs/using/transactions.md promises."""
 import socket
 import threading
 

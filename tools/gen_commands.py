@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Makes docs/commands.md from the command table.
+"""Makes docs/reference/commands.md from the command table.
 
-    gen_commands.py            writes docs/commands.md
+    gen_commands.py            writes docs/reference/commands.md
     gen_commands.py --check    fails when it is not what would be written
 
 The table is src/service/commands.def; the words around it are tools/commands.md.in, with @TABLE@ where it goes.
@@ -13,7 +13,7 @@ import sys
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 DEFINITION = os.path.join(SOURCE, "src/service/commands.def")
 TEMPLATE = os.path.join(SOURCE, "tools/commands.md.in")
-DOCUMENT = os.path.join(SOURCE, "docs/commands.md")
+DOCUMENT = os.path.join(SOURCE, "docs/reference/commands.md")
 COLUMNS = ["op", "kind", "arity", "flags", "first", "last", "step", "acl", "tips", "key_flags", "group", "since",
            "complexity", "summary"]
 TITLES = {"connection": "Connections", "server": "Server", "string": "Strings", "generic": "Keys",
@@ -112,7 +112,7 @@ def main():
         present = ""
     if present == wanted:
         return 0
-    print("docs/commands.md is not what tools/gen_commands.py makes of the command table: run it")
+    print("docs/reference/commands.md is not what tools/gen_commands.py makes of the command table: run it")
     return 1
 
 

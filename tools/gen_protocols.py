@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the table and the cards of docs/protocols.md from what the program's protocols declare.
+"""Makes the table and the cards of docs/reference/protocols.md from what the program's protocols declare.
 
     gen_protocols.py PROGRAM            writes them; a new protocol gets a section at the end
     gen_protocols.py PROGRAM --check    fails when they are not what would be written
@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, Iterable
 
 SOURCE = Path(os.environ.get("LOCKSTEP_SOURCE") or Path(__file__).resolve().parent.parent)
-PAGE = SOURCE / "docs/protocols.md"
+PAGE = SOURCE / "docs/reference/protocols.md"
 BLOCK = re.compile(r"^<!-- generated: (\S+) -->\n.*?^<!-- end -->\n", re.MULTILINE | re.DOTALL)
 
 Protocol = dict[str, Any]
@@ -32,7 +32,7 @@ def files_with(pattern: str, text: str) -> list[Path]:
 
 
 def link(label: str, path: Path) -> str:
-    return f"[{label}](../{path.relative_to(SOURCE)})"
+    return f"[{label}](../../{path.relative_to(SOURCE)})"
 
 
 def words(names: Iterable[str]) -> str:
@@ -73,7 +73,7 @@ def updated(page: str, protocols: list[Protocol]) -> str:
     present = BLOCK.findall(page)
     for name in present:
         if name not in blocks:
-            sys.exit(f"docs/protocols.md has a card of {name}, which the program lacks: rebuild, or remove the section")
+            sys.exit(f"{PAGE.name} has a card of {name}, which the program lacks: rebuild, or remove the section")
     page = BLOCK.sub(lambda found: blocks[found[1]], page)
     return page + "".join(f"\n## {name}\n\n{block}" for name, block in blocks.items() if name not in present)
 
@@ -88,7 +88,7 @@ def main() -> None:
     if not options.check:
         PAGE.write_text(wanted, encoding="utf-8")
     elif wanted != page:
-        sys.exit(f"docs/protocols.md is out of date: run tools/gen_protocols.py {options.program}")
+        sys.exit(f"docs/reference/protocols.md is out of date: run tools/gen_protocols.py {options.program}")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 /* lockstep check: is a recorded history right?
  *
  * Reads each file whole, finds out what it holds, has it checked and prints one line. check/history/read_history.h
- * describes the formats, check/check.c says who checks what, docs/check.md is the manual. */
+ * describes the formats, check/check.c says who checks what, docs/laboratory/check.md is the manual. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
@@ -45,7 +45,7 @@ static void print_models(void)
     check_promise_help(stdout);
     puts("\n"
          "Exit status: 0 all are ok, 1 some are illegal, 2 none is, but some are unknown or no history.\n"
-         "docs/check.md describes formats, models and verdicts.");
+         "docs/laboratory/check.md describes formats, models and verdicts.");
 }
 
 /* ---- one file ---- */

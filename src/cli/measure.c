@@ -56,7 +56,7 @@ static int measure(int argc, char **argv)
 static const struct option options[] = {
     {"quick", 0, OPTION_ON, NULL, AT(options.quick), .help = "small groups only: seconds instead of minutes"},
     {"seed", 0, OPTION_NUMBER, "S", AT(options.seed), 0, UINT64_MAX, .help = "the same seed gives the same figures"},
-    {"markdown", 0, OPTION_ON, NULL, AT(options.markdown), .help = "tables in Markdown, as in docs/measurements.md"},
+    {"markdown", 0, OPTION_ON, NULL, AT(options.markdown), .help = "tables in Markdown, as in the manual"},
     {"plot", 0, OPTION_TEXT, "FILE", AT(plot), 1, .help = "also draw the figures, as SVG"},
     {0}};
 

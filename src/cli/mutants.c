@@ -155,7 +155,7 @@ static const struct option options[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(options.node_count), 1, 64,
      .help = "nodes (default: 5, or 4 where 3k+1 are needed; where members agree in rounds, as few as mask a failure)"},
     {"jobs", 0, OPTION_NUMBER, "N", AT(options.jobs), 1, 256, .help = "processes that share the seeds"},
-    {"markdown", 0, OPTION_ON, NULL, AT(markdown), .help = "the table in Markdown, as in docs/measurements.md"},
+    {"markdown", 0, OPTION_ON, NULL, AT(markdown), .help = "the table in Markdown, as in the manual"},
     {0}};
 
 const struct subcommand cli_mutants = {

@@ -1,6 +1,6 @@
 /* What systemd is told (sd_notify(3)). Where it has not started this process, nothing here does anything.
  *
- * docs/upgrading.md says what a unit needs. */
+ * docs/operating/upgrading.md says what a unit needs. */
 #ifndef LOCKSTEP_CLI_SYSTEMD_H
 #define LOCKSTEP_CLI_SYSTEMD_H
 

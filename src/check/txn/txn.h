@@ -9,7 +9,7 @@
  * graph of Adya, Liskov and O'Neil ("Generalized isolation level definitions", ICDE 2000) can be drawn from outside,
  * and its cycles are the anomalies. Snapshot isolation is decided on a graph with a start and a commit for each
  * transaction, which is acyclic if and only if no cycle is free of adjacent anti-dependencies (Cerone and Gotsman,
- * "Analysing snapshot isolation", PODC 2016). docs/check.md says which anomaly each level
+ * "Analysing snapshot isolation", PODC 2016). docs/laboratory/check.md says which anomaly each level
  * forbids. */
 #ifndef LOCKSTEP_CHECK_TXN_H
 #define LOCKSTEP_CHECK_TXN_H

@@ -1,5 +1,5 @@
 /* What is wrong with a cluster, and what to do: a function of its nodes' figures (survey.h). Every threshold of
- * `doctor`, `top`, the dashboard and the probes is in findings*.c; docs/watching.md lists them. */
+ * `doctor`, `top`, the dashboard and the probes is in findings*.c; docs/operating/watching.md lists them. */
 #ifndef LOCKSTEP_CLI_WATCH_FINDINGS_H
 #define LOCKSTEP_CLI_WATCH_FINDINGS_H
 

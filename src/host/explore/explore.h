@@ -37,7 +37,7 @@
  * explored. So that it is a function of what traitors could know, the list may use what was sent to them.
  *
  * Limits (each is named by the error that it causes): EXPLORE_NODES_MAX members; no checkpoints with crashes, no
- * adoption, no connection events, no reads; see docs/explore.md. */
+ * adoption, no connection events, no reads; see docs/laboratory/explore.md. */
 #ifndef LOCKSTEP_HOST_EXPLORE_EXPLORE_H
 #define LOCKSTEP_HOST_EXPLORE_EXPLORE_H
 

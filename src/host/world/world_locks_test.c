@@ -1,4 +1,4 @@
-/* Locks under all faults and across restarts (world_sites_testing.h): what docs/locks.md promises.
+/* Locks under all faults and across restarts (world_sites_testing.h): what docs/using/locks.md promises.
  *
  * Each connection is a worker. It waits for a lock, renews it, reads a counter, at times sleeps beyond its lease,
  * writes the counter and a journal under GUARD, and releases the lock or forgets to. It *counts on* a lease for half

@@ -1,5 +1,5 @@
 /* The clients of world_transactions_test.c. Each draws a *program*, the requests of a few deeds (tx_deeds_testing.h),
- * and sends it at once, or one request after the other. What the answers mean is as docs/transactions.md says. */
+ * and sends it at once, or one request after the other. What the answers mean is as docs/using/transactions.md says. */
 #ifndef LOCKSTEP_LAB_JUDGE_TX_CLIENTS_TESTING_H
 #define LOCKSTEP_LAB_JUDGE_TX_CLIENTS_TESTING_H
 

@@ -1,5 +1,5 @@
 /* Scenarios: Lua scripts that set up a group in the world, say what is asked and what fails and when, and state what
- * must be seen. docs/scenarios.md describes the language.
+ * must be seen. docs/laboratory/scenarios.md describes the language.
  *
  * A script is one coroutine. Its `wait` leaves it, and the world runs on until what it waits for is seen; the script
  * goes on at that very instant, so what it does then happens between two events of the run. Scripts are deterministic:

@@ -1,4 +1,5 @@
-/* Writing a run down as a script: its options and every item of its plan, exactly (docs/scenarios.md shows one). */
+/* Writing a run down as a script: its options and every item of its plan, exactly (docs/laboratory/scenarios.md shows
+ * one). */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>

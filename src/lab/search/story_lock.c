@@ -1,5 +1,5 @@
 /* Two clients, at nodes that do not lead, each want to count once: take the lock, read the counter, add to it under
- * GUARD, release. After any error they begin again. What docs/locks.md promises:
+ * GUARD, release. After any error they begin again. What docs/using/locks.md promises:
  *
  *     FENCE     nobody else has written between a client's read and its write
  *     RISE      a token is higher than all that were answered before it was asked for

@@ -1,6 +1,6 @@
 /* One MULTI counts a key in each of two groups. Node 1 leads the first, node 2 the second, and node 3 coordinates, so
  * that each can fail alone. As soon as a node has committed a part, a client there reads both keys. What
- * docs/transactions.md promises:
+ * docs/using/transactions.md promises:
  *
  *     ATOMIC    both keys are counted once or not at all, as the answer to EXEC says if there is one
  *     SERIAL    nobody reads the old value of one key when the other has its new one

@@ -1,4 +1,4 @@
-/* Traces in files: JSON Lines, one object an item. docs/diagrams.md describes the form.
+/* Traces in files: JSON Lines, one object an item. docs/laboratory/diagrams.md describes the form.
  *
  * What is written and read again is the same trace: arrows are found anew from the keys that are stored with sendings
  * and receptions. */

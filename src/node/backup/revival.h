@@ -63,9 +63,9 @@ bool revival_awaits_younger_group(struct revival *revival);
  * revival itself if it lives in a salvaged node. */
 struct revival *revival_put_aside(struct revival *revival);
 
-/* Forgets all that names a node, a start or a call of the former cluster (docs/backup.md has the list), ends all
- * transactions, and takes the members of that roster of version 0. The first group gets the directory; false: there is
- * no memory for it. */
+/* Forgets all that names a node, a start or a call of the former cluster (docs/operating/backup.md has the list), ends
+ * all transactions, and takes the members of that roster of version 0. The first group gets the directory; false: there
+ * is no memory for it. */
 bool revival_refound(struct revival *revival, const struct roster *roster, const struct refounding *refounding,
                      struct tx_settled *settled);
 

@@ -1,4 +1,5 @@
-/* Paxos: invariants of a member's state, and of its step from the one that was checked last (tags: docs/protocols.md).
+/* Paxos: invariants of a member's state, and of its step from the one that was checked last (tags:
+ * docs/reference/protocols.md).
  *
  * Runs after every step of the simulator, so it looks only at what changed. What only a view across members can tell
  * (PAX-1, PAX-3, PAX-4, MPX-1) is the laboratory's, through the accessors in paxos.h. */

@@ -1,4 +1,5 @@
-/* Raft: invariants of a member's state, and of its step from the one that was checked last (tags: docs/protocols.md).
+/* Raft: invariants of a member's state, and of its step from the one that was checked last (tags:
+ * docs/reference/protocols.md).
  *
  * Runs after every step of the simulator, so it looks only at what changed. What only a view across members can tell
  * (RAFT-1, 3, 4, 5) is the laboratory's, through the accessors in raft.h. */

@@ -1,5 +1,5 @@
-/* The key-value service: values under keys, with Redis' commands (commands.def has the table, docs/commands.md the
- * deviations). */
+/* The key-value service: values under keys, with Redis' commands (commands.def has the table,
+ * docs/reference/commands.md the deviations). */
 #ifndef LOCKSTEP_SERVICE_KV_KV_H
 #define LOCKSTEP_SERVICE_KV_KV_H
 

@@ -1,4 +1,4 @@
-/* Locks, semaphores, elections and barriers (docs/locks.md).
+/* Locks, semaphores, elections and barriers (docs/using/locks.md).
  *
  * One model is beneath them. A name has *leases* (kv_lease.h), all with the same number of permits: 1 for a lock or a
  * leader, n for a semaphore, any number for readers. A claim is granted when nobody waits before it, and the name is

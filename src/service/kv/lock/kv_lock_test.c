@@ -1,4 +1,4 @@
-/* What docs/locks.md promises, of the service alone. Time stands at second 1700000000 until it is passed. */
+/* What docs/using/locks.md promises, of the service alone. Time stands at second 1700000000 until it is passed. */
 #include "service/kv/wait/kv_wait_test.h"
 
 #define T(number) "170000000000000" #number /* the tokens that are given before any time has passed */

@@ -1,4 +1,4 @@
-/* Commands that may be repeated, and execute once (docs/once.md).
+/* Commands that may be repeated, and execute once (docs/using/once.md).
  *
  *     ONCE      token, user, the command encoded whole. Answers as that command did when the token was first seen
  *     ONCE.ACK  key, user, tokens. Forgets those that are the user's, and answers how many that were

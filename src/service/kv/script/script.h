@@ -1,5 +1,5 @@
 /* Scripts and functions: what their files share. Every member runs every script that may write, on the machine of
- * script_machine.h; docs/scripts.md says what users may rely on. */
+ * script_machine.h; docs/using/scripts.md says what users may rely on. */
 #ifndef LOCKSTEP_SERVICE_KV_SCRIPT_H
 #define LOCKSTEP_SERVICE_KV_SCRIPT_H
 
