@@ -59,12 +59,12 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
         Client(other.port()).ask("CONFIG SET auto-aof-rewrite-percentage 0")
         found = [rounds(bench, [own.port(), other.port()], pipeline) for pipeline in PIPELINES]
     bench.section("The commands of redis-benchmark",
-                  f"Requests a second over {CONNECTIONS} connections: three nodes of lockstep, and one Redis with "
-                  f"`appendfsync always`. Medians of {bench.options.rounds} turns of about "
-                  f"{bench.options.seconds / TURNS_A_POINT:.2f} s, one system right after the other. \"Relative\" is "
-                  "a write's ratio over that of SET, or a read's over that of GET: below 1, the command is further "
-                  "from Redis than they are. SADD, SPOP, ZADD and ZPOPMIN change nothing in this list: neither "
-                  "system writes them to its disk.",
+                  f"The table shows requests per second of redis-benchmark's default tests over {CONNECTIONS} "
+                  "connections, without and with pipelining. lockstep runs three nodes, and Redis is one server with "
+                  f"`appendfsync always`. The two alternate for {bench.options.rounds} runs of about "
+                  f"{bench.options.seconds / TURNS_A_POINT:.2f} s, and the figures are medians. *Relative* divides a "
+                  "write's ratio by that of SET, and a read's by that of GET. In these tests SADD, SPOP, ZADD and "
+                  "ZPOPMIN change nothing, so neither system writes them to disk.",
                   ["command"] + [cell for pipeline in PIPELINES
                                  for cell in (f"lockstep, -P {pipeline}", "redis", "ratio", "relative")],
                   [[test] + [cell for rates in found for cell in cells(rates, test)] for test in TESTS])

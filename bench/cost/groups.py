@@ -204,13 +204,13 @@ def speed(bench: Bench, folder: str) -> None:
                      f"{ratio:.2f}", *times])
     bench.section(
         "Process groups",
-        "Three processes on loopback multicast messages of 1 KiB, each with 256 on their way: one program for libcpg, "
-        "linked with Corosync's library or with ours. Messages that each member delivers a second; that over "
-        "Corosync's, which has agreed order alone; and p50 / p99 in milliseconds from sending to delivery at another "
-        "member, under that load and with one message at a time. Corosync runs three daemons on knet, with "
-        "`window_size` 300 and `max_messages` 100, at the priority of the rest. Neither side encrypts unless the line "
-        "says so: then AES-256 with HMAC-SHA-256 there, and XChaCha20-Poly1305 here. "
-        f"Medians of {bench.options.rounds} turns of {seconds:g} s, one right after the other.",
+        "Three processes on loopback multicast messages of 1 KiB, each with 256 in flight. They run the same libcpg "
+        "program, linked with either Corosync's library or lockstep's. The table shows the messages that each member "
+        "delivers per second, and their ratio to Corosync's, which has only agreed order. It also shows p50 / p99 in "
+        "milliseconds from sending to delivery at another member, under that load and with one message at a time. "
+        "Corosync runs three daemons on knet with `window_size` 300 and `max_messages` 100, at normal priority. In "
+        "the encrypted rows Corosync uses AES-256 with HMAC-SHA-256, and lockstep uses XChaCha20-Poly1305. The "
+        f"systems alternate for {bench.options.rounds} runs of {seconds:g} s, and the figures are medians.",
         ["system, order", "messages/s", "/ corosync", "loaded", "one at a time"], rows)
 
 
@@ -263,11 +263,12 @@ def views(bench: Bench, folder: str) -> None:
         rows.append([str(kind), *(f"{ms:.2f}" for ms in (killed, gone, trip)), f"{stopped:,.0f}", *packets])
     bench.section(
         "Views of process groups",
-        "Milliseconds from kill -9 of a member until both others have the view without it (median of "
-        f"{bench.options.strikes}), beside the time until the kernel has closed its descriptors, and twice the time of "
-        "one delivery. Over UDP the next heartbeat, within 100 ms, finds the closed port; Corosync's daemon lives on "
-        "and tells the others. Then the same for a node that falls silent, with default timeouts (SIGSTOP; median of "
-        "3, and once of Corosync's daemon). Last, packets a second among all three while nothing is sent.",
+        "*kill -9* is the time in milliseconds from killing a member until both others have a view without it "
+        f"(median of {bench.options.strikes}). For comparison, *closed* is the time until the kernel has closed that "
+        "member's sockets, and *round trip* is twice the time of one delivery. Over UDP the next heartbeat finds the "
+        "closed port, within 100 ms. Corosync's daemon survives and tells the others. *SIGSTOP* is the same time for "
+        "a node that goes silent, with default timeouts (median of 3; one trial for Corosync's daemon). The *idle* "
+        "columns count packets per second among all three members while nothing is multicast.",
         ["system", "kill -9", "closed", "round trip", "SIGSTOP", "idle, 1 group", f"idle, {MANY_GROUPS:,} groups"],
         rows)
 

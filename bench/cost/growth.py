@@ -42,10 +42,9 @@ def turn(bench: Bench, port: int, name: str, connections: int, keys: int) -> dic
 
 # ---- beside a cluster that does not grow ----
 
-HEAD = [cell for name, count in LOADS for cell in (f"{name.upper()}, {count}", "ratio")]
-METHOD = ("p50 in milliseconds of SET and GET over 1 or 64 connections to the leader of three nodes, and its ratio to "
-          f"that of a second cluster with one key in one group. Medians of {TURNS} turns, in which one is measured "
-          "right after the other, and each comes first in every second one.")
+HEAD = [f"{name.upper()}, {count}" for name, count in LOADS]
+METHOD = ("The table shows the median latency at the leader of three nodes over 1 or 64 connections, relative to a "
+          f"second cluster that has one key in one group. The two clusters alternate for {TURNS} runs.")
 
 
 def compare(bench: Bench, grown: System, keys: int, least: System) -> list[str]:
@@ -57,8 +56,7 @@ def compare(bench: Bench, grown: System, keys: int, least: System) -> list[str]:
             order = [(own, keys), (other, 1)][::1 if number % 2 else -1]
             found = {port: turn(bench, port, name, count, among)["p50"] for port, among in order}
             pairs.append((found[own], found[other]))
-        cells += [f"{statistics.median(p50 for p50, _ in pairs) / 1e3:.2f}",
-                  f"{statistics.median(p50 / base for p50, base in pairs):.2f}"]
+        cells.append(f"{statistics.median(p50 / base for p50, base in pairs):.2f}")
     return cells
 
 
@@ -68,16 +66,19 @@ def more_keys(bench: Bench, system: System, least: System) -> None:
         bench.say(f"growth: keys: {keys:,}")
         load(bench, system.port(), "fill", 16, keys, "-P", "512")
         wait_for_checkpoints(system)
-        rows.append([f"{keys:,}", *compare(bench, system, keys, least), f"{system.resident_mib():,.0f}"])
+        rows.append([f"{keys:,}", *compare(bench, system, keys, least), f"{system.resident_mib():,.0f}" * (keys == most)])
     wait_for_checkpoints(system)
     for port in system.ports:
         Client(port).ask("BGSAVE")
     during = compare(bench, system, most, least)
     if Client(system.port()).is_saving():
         rows.append([f"{most:,}, in a checkpoint", *during, f"{system.resident_mib():,.0f}"])
-    bench.section("Growth: keys", f"{METHOD} Values have 100 bytes, and keys are drawn from all. MiB: resident memory "
-                  "of a node. A checkpoint is written by all nodes at once, and both clusters feel it: they share "
-                  "cores and disk.", ["keys", *HEAD, "MiB"], rows)
+    bench.section(
+        "More keys",
+        f"{METHOD} Values have 100 bytes, and the load draws from all keys. MiB is the resident memory of one node. "
+        "All nodes write their checkpoints at the same time, which slows both clusters because they share the cores "
+        "and the disk.",
+        ["keys", *HEAD, "MiB"], rows)
 
 
 def add_groups(port: int, count: int, goal: int) -> int:
@@ -124,10 +125,12 @@ def more_groups(bench: Bench, system: System, least: System) -> None:
             without = messages
         idle = [f"{added_mib * 1024 / count:,.0f}", f"{max(messages - without, 0) / count:,.2f}"] if count else ["", ""]
         rows.append([f"{count:,}", *compare(bench, system, 1, least), *idle])
-    bench.section("Growth: groups", f"{METHOD} The load goes to `default`; the Raft groups beside it have one key and "
-                  f"are idle{f' (a cluster takes at most {count:,})' * (count < GROUPS[-1])}. What each of those adds: "
-                  "KiB of resident memory to a node, and messages a second to all nodes together.",
-                  ["idle groups", *HEAD, "KiB", "messages"], rows)
+    bench.section(
+        "More groups",
+        f"{METHOD} The load goes to `default`. The other groups run Raft, hold one key each, and are idle. The last "
+        "two columns show what each of them adds: resident memory at one node, and messages per second among all "
+        "nodes.",
+        ["idle groups", *HEAD, "KiB", "messages"], rows)
 
 
 # ---- members ----
@@ -161,24 +164,22 @@ def more_members(bench: Bench, kind: Kind) -> None:
     with bench.running(kind(1)) as system:
         alone = costs(system)[1]
         trip = statistics.median(turn(bench, system.ports[0], "get", 1, 1)["p50"] for _ in range(TURNS))
-    rows = []
+    found = []
     for count in MEMBERS:
         with bench.running(kind(count)) as system:
             many, one = costs(system)
-        rows.append([str(count), f"{many.leader:.1f}", f"{many.followers / (count - 1):.1f}",
-                     f"{many.leader + many.followers:.1f}", f"{one.leader:.0f}", f"{one.followers / (count - 1):.0f}",
-                     f"{one.p50 / 1e3:.2f}", f"{(alone.p50 + trip + one.leader - alone.leader) / 1e3:.2f}"])
-    bench.section("Growth: members",
-                  "Microseconds of processor time for a SET under Raft, over 64 connections and over 1; and p50 in "
-                  "milliseconds over 1, where all share cores and disk. Here and below nodes have `--poll-time 0`. "
-                  "The last column is a model, not a "
-                  "measurement. On machines of their own the followers work at the same time, and each is to the "
-                  "leader what a cluster of one is to its client. So a SET takes as long as there "
-                  f"({alone.p50:.0f} µs), one more round trip ({trip:.0f} µs, a GET there), and the processor time "
-                  f"that the leader needs beyond that node's ({alone.leader:.0f} µs). Add two round trips of your "
-                  "network.",
-                  ["members", "64: leader", "a follower", "all", "1: leader", "a follower", "p50",
-                   "p50, own machines"], rows)
+        modelled = alone.p50 + trip + one.leader - alone.leader
+        found.append([many.leader, many.leader + many.followers, one.leader, one.p50, modelled])
+    rows = [[str(count), *(f"{own / least:.2f}" for own, least in zip(figures, found[0]))]
+            for count, figures in zip(MEMBERS[1:], found[1:])]
+    bench.section(
+        "More members",
+        "The table shows the cost of a SET under Raft over 64 connections and over 1, relative to a cluster of "
+        "three. All nodes share the cores and the disk, and in this and the next two tables they run with "
+        "`--poll-time 0`. The last column is a model of nodes on separate machines, not a measurement. There the "
+        "followers work in parallel, so a SET takes as long as on a single node, plus one round trip, plus the "
+        "leader's additional processor time. The model leaves out the delay of the network.",
+        ["members", "leader CPU, 64", "total CPU, 64", "leader CPU, 1", "p50, 1", "p50, 1, modelled"], rows)
 
 
 def measure(bench: Bench, kind: Kind) -> None:

@@ -160,14 +160,15 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
             trials[-1].run()
     own, other = trials
     bench.section("Large values and the other clients",
-                  f"A list, then a set, of {bench.options.elements:,} elements, on three nodes of lockstep and on "
-                  "one Redis (`appendfsync always`, no lazy freeing). Another client sends "
-                  f"{REQUESTS_A_SECOND:,} SETs and GETs a second: its p99.9 in milliseconds, counted from when each "
-                  f"was due, during a whole event and for {own.window_s:.1f} s at least. A checkpoint is BGSAVE on all "
-                  "nodes at once. The rise is the median of an event's runs less that of the quiet windows, one "
-                  f"before each run: {own.noise()} for lockstep, {other.noise()} for Redis, which runs each event "
-                  "once. Checkpoints and the expiry of many keys take about ten seconds, and so meet more of the "
-                  "disk's own stalls than a quiet window: \"nothing\" shows what those alone do.",
+                  "Three nodes of lockstep and one Redis (`appendfsync always`, no lazy freeing) each work on a "
+                  f"list, and then a set, of {bench.options.elements:,} elements. Meanwhile another client sends "
+                  f"{REQUESTS_A_SECOND:,} SETs and GETs per second. The table shows that client's 99.9th percentile "
+                  "of latency in milliseconds, counted from when each request was due. It covers the whole event, "
+                  f"and at least {own.window_s:.1f} s. The *rise* is the median of an event's runs minus the median "
+                  f"of the quiet periods before the runs. That was {own.noise()} for lockstep and {other.noise()} for "
+                  "Redis, which runs each event once. A checkpoint is BGSAVE on all nodes at once. Checkpoints and "
+                  "the expiry of many keys take about ten seconds, so they run into more stalls of the disk than a "
+                  "quiet period does. The row *nothing* shows the effect of those stalls alone.",
                   ["event", "lockstep, each run", "rise", "redis, rise"],
                   [[name, " / ".join(f"{each:,.1f}" for each in runs), own.rise(name), other.rise(name)]
                    for name, runs in own.events.items()])

@@ -30,7 +30,9 @@ def measure(bench: Bench, kind: type[System]) -> None:
                 for wrapped in random.sample(list(waits), 2):  # a fixed order would fall into step with the disk
                     waits[wrapped].append(wait_us(client, f"ONCE {uuid.uuid4()} {line}" if wrapped else line))
             plain, once = statistics.median(waits[False]), statistics.median(waits[True])
-            rows.append([name, f"{plain:.0f}", f"{once:.0f}", f"{once / plain:.2f}"])
-    bench.section("ONCE", "One client at the leader of three nodes sends in turn a write alone and under a new token, "
-                  "which it never acknowledges. The median wait in microseconds.",
-                  ["write", "alone", "under ONCE", "ratio"], rows)
+            rows.append([name, f"{once / plain:.2f}"])
+    bench.section(
+        "ONCE",
+        "One client at the leader of three nodes alternates between a plain write and the same write with a new "
+        "token, which it never acknowledges. The table shows the ratio of their median latencies.",
+        ["write", "with ONCE / without"], rows)

@@ -39,12 +39,15 @@ def measure(bench: Bench, kind: Callable[[list[str]], type[System]]) -> None:
                         samples.setdefault((whose, count), []).append(bench.figures(
                             [bench.options.program, "bench", "-p", str(port), "-t", "set", "-c", str(count), "-q", "-s",
                              str(bench.options.seconds / 2 / TURNS)]))
-    table: dict[str, list[str]] = {}
-    for (whose, _), found in samples.items():
-        rate, p50, p99 = (statistics.median(figures[name] for figures in found) for name in ("ops", "p50", "p99"))
-        table.setdefault(whose, [whose]).extend([f"{rate:,.0f}", f"{p50 / 1e3:.2f} / {p99 / 1e3:.2f}"])
-    bench.section("A slow disk", f"Each write to the disk of some of three nodes takes {DELAY_MS} ms longer, from just "
-                  "before the load. SETs a second at the leader, and p50 / p99 in milliseconds; medians of "
-                  f"{bench.options.rounds * TURNS} turns.",
-                  ["slow disk", *(cell for count in CONNECTIONS for cell in (f"{count} at a time", "p50 / p99"))],
-                  list(table.values()))
+
+    def median(whose: str, count: int, name: str) -> float:
+        return statistics.median(figures[name] for figures in samples[whose, count])
+
+    rows = [[whose, *(f"{median(whose, count, name) / median('none', count, name):.2f}"
+                      for count in CONNECTIONS for name in ("ops", "p50"))] for whose in WHOSE if whose != "none"]
+    bench.section(
+        "A slow disk",
+        f"Every disk write at one or two of three nodes is delayed by {DELAY_MS} ms, starting just before the load. "
+        "Clients send SETs to the leader over 1 or 64 connections. The table shows throughput and median latency "
+        f"relative to the same cluster without a slow disk, from the medians of {bench.options.rounds * TURNS} runs.",
+        ["slow disk", *(f"{name}, {count}" for count in CONNECTIONS for name in ("throughput", "p50"))], rows)

@@ -41,6 +41,6 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
         for own, other in zip(*found):
             rows[-1] += [f"{own:,.0f}", f"{other:,.0f}", f"{own / other:.2f}" if other > 0 else ""]
     bench.section("Memory of small values",
-                  f"Resident memory of one fresh server with {bench.options.million:,} keys of {len(KEY)} bytes, and "
-                  "how much each key of the second half added to it.",
+                  f"One fresh server holds {bench.options.million:,} keys with names of {len(KEY)} bytes. The table "
+                  "shows its resident memory, and the bytes that each key of the second half added.",
                   ["value", "lockstep, MiB", "redis", "ratio", "lockstep, bytes a key", "redis", "ratio"], rows)

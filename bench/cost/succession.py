@@ -17,7 +17,7 @@ SETTLE_S = 0.3
 
 
 def writer(port: int, parent: Connection) -> None:
-    """Counts until the parent speaks, then sends it the usual and the longest wait for an answer, in milliseconds."""
+    """Counts until the parent speaks, then sends it the longest wait for an answer, in milliseconds."""
     client, waits = Client(port), []
     count = client.ask("INCR pause")
     parent.send(None)
@@ -25,7 +25,7 @@ def writer(port: int, parent: Connection) -> None:
         begin, count = time.monotonic(), count + 1
         client.expect("INCR pause", count)
         waits.append((time.monotonic() - begin) * 1e3)
-    parent.send((statistics.median(waits), max(waits)))
+    parent.send(max(waits))
 
 
 class Trial:
@@ -35,7 +35,6 @@ class Trial:
         self.program, self.system = bench.options.program, system
         self.pauses: dict[str, list[float]] = defaultdict(list)
         self.baselines: dict[str, list[float]] = defaultdict(list)
-        self.usual: list[float] = []
 
     def do(self, *words: object) -> str:
         run = subprocess.run([self.program, *map(str, words), "-p", str(self.system.base)], capture_output=True,
@@ -57,11 +56,10 @@ class Trial:
             time.sleep(max(SETTLE_S, begin + least_s - time.monotonic()))
             took_s = time.monotonic() - begin
             ours.send(None)
-            usual, longest = ours.recv()
+            longest = ours.recv()
         except (EOFError, ConnectionError) as error:
             raise Failure(f"{' '.join(map(str, words))}: the client got an error") from error
         child.join()
-        self.usual.append(usual)
         return longest, took_s
 
     def watch(self, name: str, *words: object) -> None:
@@ -102,10 +100,11 @@ def measure(bench: Bench, kinds: list[Any], free_port: Callable[[], int]) -> Non
         for name, pauses in trial.pauses.items():
             cells[name] += [f"{statistics.median(waits):.1f} ({max(waits):.1f})"
                             for waits in (pauses, trial.baselines[name])]
-        cells["a usual write"] += [f"{statistics.median(trial.usual):.1f}", ""]
-    bench.section("Succession", "One client increments a counter without a break, and checks each answer. Its longest "
-                  f"wait in milliseconds during a change: the median (and the most) of {bench.options.strikes}. "
-                  "*Calm* is the same for an equally long time right afterwards, in which nothing changes: that much "
-                  "is the machine's, whose one disk all nodes share.",
-                  ["change", *(title for kind in kinds for title in (kind.name, "calm"))],
-                  [[name, *row] for name, row in cells.items()])
+    bench.section(
+        "Reconfiguration",
+        "One client increments a counter continuously and checks each reply. The table shows its longest wait during "
+        f"a change, in milliseconds: the median of {bench.options.strikes} trials, and the maximum in parentheses. "
+        "The columns *no change* show the same for an equally long period right afterwards. That much of the wait is "
+        "due to the machine, where all nodes share one disk.",
+        ["change", *(title for kind in kinds for title in (kind.name, "no change"))],
+        [[name, *row] for name, row in cells.items()])

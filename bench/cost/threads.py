@@ -140,8 +140,7 @@ def ratios_of(pairs: Iterable[tuple[float, float]]) -> list[float]:
 
 
 def rows_of(samples: Samples) -> list[list[str]]:
-    return [[title, *(f"{statistics.mean(rates):,.0f}" for rates in zip(*pairs)), *ratio_cells(ratios_of(pairs))]
-            for title, pairs in samples.items()]
+    return [[title, *ratio_cells(ratios_of(pairs))] for title, pairs in samples.items()]
 
 
 def measure(bench: Bench, clusters: list[Kind], single: Kind | None) -> None:
@@ -154,12 +153,19 @@ def measure(bench: Bench, clusters: list[Kind], single: Kind | None) -> None:
         if single is not None:
             groups_round(bench, single, grouped)
     rounds = [statistics.geometric_mean(ratios_of(pairs)) for pairs in zip(*crowded.values())]
-    together = ["all of these", "", "", *ratio_cells(rounds)]
-    bench.section("Threads", "Operations a second of three nodes each, which share the cores with their load, so that "
-                  f"none is free. Two clusters are loaded in turns of {TURN_S * 1e3:.0f} ms. The geometric mean of the "
-                  f"ratios of {len(rounds)} rounds with fresh processes, and two standard errors around it.",
-                  ["load", "--threads 4", "one thread", "ratio", "interval"], [*rows_of(crowded), together])
+    together = ["all of these", *ratio_cells(rounds)]
+    bench.section(
+        "Threads",
+        "The table shows the throughput of three nodes with `--threads 4`, relative to three nodes with one thread "
+        "each. Nodes and clients share the cores, so no core is free and the figures show only the overhead of "
+        f"threads. The load alternates between the two clusters every {TURN_S * 1e3:.0f} ms. The ratio is the "
+        f"geometric mean over {len(rounds)} rounds with fresh processes, and the interval is two standard errors "
+        "around it.",
+        ["load", "ratio", "interval"], [*rows_of(crowded), together])
     if grouped:
-        bench.section("Groups on several cores", f"The same for one node with {len(PREFIXES)} groups, each under a "
-                      "redis-benchmark of its own with 8 connections.",
-                      ["load", f"--threads {bench.options.cores}", "one thread", "ratio", "interval"], rows_of(grouped))
+        bench.section(
+            "Groups on several cores",
+            f"Here one node hosts {len(PREFIXES)} groups, and each group has its own redis-benchmark with 8 "
+            f"connections. The table shows the throughput with `--threads {bench.options.cores}` relative to one "
+            "thread, measured in the same way.",
+            ["load", "ratio", "interval"], rows_of(grouped))

@@ -37,9 +37,9 @@ def in_turns(bench: Bench, port: int, connections: int, loads: list[str]) -> dic
 
 
 def cells(turns: Turns, plain: Turns) -> list[str]:
-    rate, p50 = (statistics.median(turn[field] for turn in turns) for field in ("ops", "p50"))
+    rate, plain_rate = (statistics.median(turn["ops"] for turn in each) for each in (turns, plain))
     ratio = statistics.median(turn["p50"] / other["p50"] for turn, other in zip(turns, plain))
-    return [f"{rate:,.0f}", f"{p50 / 1e3:.2f}", f"{ratio:.2f}"]
+    return [f"{rate / plain_rate:.2f}", f"{ratio:.2f}"]
 
 
 def measure(bench: Bench, kinds: list[type[System]]) -> None:
@@ -55,10 +55,12 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
                 bench.say(f"transactions: {kind.name}, {count} at once")
                 found = in_turns(bench, port, count, list(LOADS)[:None if grouped else -1])
                 for load in LOADS:
-                    rows[count, load] += cells(found[load], found["SET"]) if load in found else [""] * 3
-    bench.section("Transactions", "A SET of 100 bytes, and MULTI, two SETs of 50 bytes and EXEC, sent at once: how "
-                  "many a second, p50 in milliseconds, and its ratio to the SET's. lockstep: three nodes; connections "
-                  "go to the one that leads both groups. redis: one server that syncs every write. Medians of "
-                  f"{TURNS * bench.options.rounds} turns, in which one load is measured right after the other.",
-                  ["load", *(cell for kind in kinds for cell in (kind.name, "p50", "p50 / SET's"))],
-                  list(rows.values()))
+                    rows[count, load] += cells(found[load], found["SET"]) if load in found else [""] * 2
+    bench.section(
+        "Transactions",
+        "A transaction is MULTI, two SETs of 50 bytes and EXEC, sent together. The table shows its throughput and "
+        "median latency relative to one SET of 100 bytes on the same system. lockstep runs three nodes, and clients "
+        "connect to the node that leads both groups. Redis is one server that syncs every write. The loads alternate "
+        f"for {TURNS * bench.options.rounds} runs, and the figures are medians.",
+        ["load", *(cell for kind in kinds for cell in (f"{kind.name}: throughput", "p50"))],
+        [row for (_, load), row in rows.items() if load != "SET"])
