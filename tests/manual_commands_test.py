@@ -6,6 +6,8 @@
 
 usage: manual_commands_test.py [--self-test | --readme | --docs | PAGE...]
 
+--readme takes the pages beside README.md, the index and the tutorial; --docs takes the folders of docs/.
+
 Each page gets a temporary directory that looks like a built checkout. The pages name fixed ports and addresses, so the
 test has a network namespace of its own; where it cannot have one, sections with servers are left out and it exits with
 77. Commands that are not run (marked ones, those inside sentences, those of the other files beside README.md) still
@@ -183,11 +185,14 @@ def check_page(text, run=True):
         shutil.copy(SOURCE / "Makefile", folder)
         for build in ("build", "build-release"):
             (folder / build).symlink_to(PROGRAM.parent)
-        return sum(run_section(section, folder) for section in text.split("\n## "))
+        sections = [text] if "<!-- one terminal -->" in text else text.split("\n## ")
+        return sum(run_section(section, folder) for section in sections)
 
 
 def self_test():
     assert check_page("```console\n$ seq 3\n...\n3\n$ echo AC1; false # exit 1: AC1\nA...\n```\n") == 2
+    sections = "```sh\nexport A=1\n```\n\n## Next\n\n```console\n$ echo A$A\n{}\n```\n"
+    assert check_page(sections.format("A")) == check_page("<!-- one terminal -->\n" + sections.format("A1")) == 2
     assert check_page("<!-- not run: it fails -->\n```sh\nfalse\n```\n") == 0
     for text in ("```sh\ntrue\nfalse\n```\n", "```sh\ntrue # exit 1\n```\n", "```sh\nfalse # exit 1: AC1\n```\n",
                  "```console\n$ echo 152210\n152211\n```\n", "```console\n$ seq 2\n1\n```\n",
@@ -206,7 +211,7 @@ def main():
         enter_own_network()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     failed = False
-    sets = {"--readme": [*SOURCE.glob("*.md")], "--docs": [*SOURCE.glob("docs/**/*.md")]}
+    sets = {"--readme": [*SOURCE.glob("*.md"), *SOURCE.glob("docs/*.md")], "--docs": [*SOURCE.glob("docs/*/*.md")]}
     for page in [page for name in sys.argv[1:] or sets for page in sets.get(name, [Path(name).resolve()])]:
         began = time.monotonic()
         try:

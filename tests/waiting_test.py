@@ -1,4 +1,4 @@
-"""Commands that wait, on three real nodes: order, timeouts, clients that go, nodes that die (docs/using/waiting.md)."""
+"""Commands that wait, on three real nodes: order, timeouts, clients that go, nodes that die (docs/using/data.md)."""
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 
