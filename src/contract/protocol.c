@@ -12,8 +12,50 @@ const char *order_name(enum order order)
         return "causal";
     case ORDER_TOTAL:
         return "total";
+    case ORDER_FIFO_TOTAL:
+        return "FIFO-total";
+    case ORDER_CAUSAL_TOTAL:
+        return "causal-total";
     }
     return "?";
+}
+
+bool protocol_keeps_order(const struct protocol *protocol, enum order wanted)
+{
+    enum { FIFO = 1, CAUSAL = FIFO | 2, TOTAL = 4 };
+    static const uint8_t promises[] = {[ORDER_FIFO] = FIFO,
+                                       [ORDER_CAUSAL] = CAUSAL,
+                                       [ORDER_TOTAL] = TOTAL,
+                                       [ORDER_FIFO_TOTAL] = FIFO | TOTAL,
+                                       [ORDER_CAUSAL_TOTAL] = CAUSAL | TOTAL};
+    return protocol->traits.one_log || (promises[protocol->order] & promises[wanted]) == promises[wanted];
+}
+
+uint32_t protocol_faults_masked(const struct protocol *protocol, uint32_t members)
+{
+    uint32_t others = members > 0 ? members - 1 : 0;
+    switch (protocol->members_for_k) {
+    case MEMBERS_ANY:
+        break;
+    case MEMBERS_K_PLUS_1:
+        return others;
+    case MEMBERS_2K_PLUS_1:
+        return others / 2;
+    case MEMBERS_3K_PLUS_1:
+        return others / 3;
+    }
+    return 0;
+}
+
+uint32_t quorum_majority(uint32_t members, uint32_t k)
+{
+    (void)k;
+    return members / 2 + 1;
+}
+
+uint32_t quorum_byzantine(uint32_t members, uint32_t k)
+{
+    return (members + k) / 2 + 1;
 }
 
 const char *failure_model_name(enum failure_model model)

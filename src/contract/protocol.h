@@ -16,10 +16,13 @@
 #include "contract/event.h"
 #include "contract/message.h"
 #include "contract/spec.h"
+#include "contract/traits.h"
 
 struct text; /* contract/text.h */
 
-enum order { ORDER_NONE, ORDER_FIFO, ORDER_CAUSAL, ORDER_TOTAL };
+/* In which order members deliver. Causal order includes FIFO order. Total order only says that all members deliver in
+ * the same order, so it can be combined with either. */
+enum order { ORDER_NONE, ORDER_FIFO, ORDER_CAUSAL, ORDER_TOTAL, ORDER_FIFO_TOTAL, ORDER_CAUSAL_TOTAL };
 enum failure_model { MASKS_NOTHING, MASKS_CRASH, MASKS_OMISSION, MASKS_TIMING, MASKS_VALUE, MASKS_ARBITRARY };
 enum members_for_k { MEMBERS_ANY, MEMBERS_K_PLUS_1, MEMBERS_2K_PLUS_1, MEMBERS_3K_PLUS_1 };
 enum maturity { MATURITY_LAB, MATURITY_PRODUCTION };
@@ -72,7 +75,7 @@ struct protocol {
     const char *name;
     const char *question; /* the folder: "consensus" */
     const char *summary;  /* one sentence */
-    enum order order;
+    enum order order; /* for people; the node goes by `traits` */
     bool atomic;
     bool durable;
     bool rests; /* an idle group may do without steps: it knows PEER_RESTED, and `progress` tells what others have */
@@ -81,6 +84,7 @@ struct protocol {
     enum members_for_k members_for_k;
     uint32_t members_max; /* 0: it has no bound of its own */
     enum maturity maturity;
+    struct traits traits;
 
     struct message_table messages; /* of slot 0; protocol_message() knows all */
     struct message_table records;
@@ -114,6 +118,19 @@ struct protocol {
     /* The canonical state, for the explorer. */
     void (*canonical)(const void *self, struct canon *out);
 };
+
+/* Do its deliveries keep that order? One log keeps every order. */
+bool protocol_keeps_order(const struct protocol *protocol, enum order wanted);
+
+/* Does it replicate one log by quorums, as Raft, Paxos and PBFT do? Only such a group can change its members, be backed
+ * up, or have a service that calls other groups. */
+static inline bool protocol_is_consensus(const struct protocol *protocol)
+{
+    return protocol->traits.one_log && protocol->traits.quorum != NULL;
+}
+
+/* The largest k that so many members can mask. */
+uint32_t protocol_faults_masked(const struct protocol *protocol, uint32_t members);
 
 /* The message of that slot and type, or NULL: none is declared. Both numbers may come from anywhere. */
 static inline const struct message_type *protocol_message(const struct protocol *protocol, uint8_t slot, uint16_t type)

@@ -134,7 +134,7 @@ enum { SERVICE_FORESEEN = 16 };
 
 struct service {
     const char *name;
-    enum order needs_order;
+    enum order needs_order; /* ORDER_TOTAL: it needs one log (traits.h) */
     bool needs_atomic;
     bool needs_durable;
 

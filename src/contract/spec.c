@@ -114,6 +114,10 @@ static const char *order_needed_name(enum order order)
         return "causal order";
     case ORDER_TOTAL:
         return "total order";
+    case ORDER_FIFO_TOTAL:
+        return "FIFO total order";
+    case ORDER_CAUSAL_TOTAL:
+        return "causal total order";
     }
     return "?";
 }
@@ -126,10 +130,12 @@ int spec_check(const struct group_spec *spec, char *why, size_t why_size)
     int status = check_members(spec, why, why_size);
     if (status != OK || spec->service == NULL)
         return status;
-    /* The orders are declared from the weakest to the strongest, and each implies the ones before it. */
-    if (spec->protocol->order < spec->service->needs_order)
+    if (!protocol_keeps_order(spec->protocol, spec->service->needs_order))
         return refuse_need(spec, order_needed_name(spec->service->needs_order),
                            order_needed_name(spec->protocol->order), why, why_size);
+    if (spec->service->needs_order == ORDER_TOTAL && !spec->protocol->traits.one_log)
+        return refuse_need(spec, "total order in one log that every member has from its beginning",
+                           "it only among members that stay together", why, why_size);
     if (spec->service->needs_atomic && !spec->protocol->atomic)
         return refuse_need(spec, "atomic delivery", "none", why, why_size);
     if (spec->service->needs_durable && !spec->protocol->durable)

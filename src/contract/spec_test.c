@@ -26,6 +26,7 @@ static void example_init(struct example *example)
     *example = (struct example){
         .protocol = {.name = "ring",
                      .order = ORDER_TOTAL,
+                     .traits = TRAITS_OF_LOG(quorum_majority),
                      .atomic = true,
                      .durable = true,
                      .members_for_k = MEMBERS_2K_PLUS_1},
@@ -75,6 +76,7 @@ static void missing_requirement_is_named(void **state)
     struct example example;
     example_init(&example);
     example.protocol.order = ORDER_FIFO;
+    example.protocol.traits = (struct traits){0};
     assert_refused(&example, "group g: service bank needs total order, and protocol ring gives FIFO order");
     example_init(&example);
     example.protocol.atomic = false;

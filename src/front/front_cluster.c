@@ -179,7 +179,7 @@ void front_cluster_info(struct front_call *call, struct buffer *reply)
 {
     struct node_group_status status = {0};
     (void)node_group_status(call->front->node, 0, &status);
-    bool needs_orderer = status.spec != NULL && status.spec->protocol->order == ORDER_TOTAL;
+    bool needs_orderer = status.spec != NULL && status.spec->protocol->traits.needs_leader;
     bool serves = !needs_orderer || status.member.orderer != 0;
     uint32_t count;
     (void)master_of(call, &count);

@@ -422,7 +422,7 @@ static void test_cluster(void **state)
                          "*4\r\n$9\r\n127.0.0.1\r\n:7001\r\n" NODE_ONE);
     HAS("CLUSTER SHARDS", "role\r\n$6\r\nmaster\r\n$6\r\nhealth\r\n$6\r\nonline\r\n*14\r\n");
     HAS("CLUSTER INFO", "cluster_state:ok\r\ncluster_slots_assigned:16384\r\n");
-    f.w.node->protocol.order = ORDER_TOTAL;
+    f.w.node->protocol.traits.needs_leader = true;
     f.w.node->leaderless = true;
     HAS("CLUSTER INFO", "cluster_state:fail\r\n");
     HAS("CLUSTER SLOTS", ":7001\r\n" NODE_ONE "*4\r\n"); /* the lowest number */

@@ -22,7 +22,5 @@ bool front_group_node(struct span word, uint32_t *node);
 bool front_group_key(struct span word, uint8_t key[DIRECTORY_KEY_SIZE]);
 /* "3,1,2" in ascending order. NULL, or the error. */
 const char *front_group_members(struct span text, uint32_t members[DIRECTORY_MEMBERS_MAX], uint32_t *count);
-/* The most faults that so many members can mask by that rule; 0 where the rule names none. */
-uint32_t front_most_faults(enum members_for_k rule, uint32_t members);
 
 #endif

@@ -95,7 +95,7 @@ static void put_default(struct front *front, struct buffer *reply)
     struct card card = {.name = spec->name,
                         .protocol = protocol->name,
                         .service = asks ? kv_groups_service.name : spec->service->name, /* it has a directory */
-                        .k = asks ? front_most_faults(protocol->members_for_k, spec->member_count) : spec->k,
+                        .k = asks ? protocol_faults_masked(protocol, spec->member_count) : spec->k,
                         .member_count = spec->member_count,
                         .members = spec->members,
                         .around = ""};

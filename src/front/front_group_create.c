@@ -108,21 +108,6 @@ static const char *unknown_service(struct front *front, const char *name)
     return front_error_text(front);
 }
 
-uint32_t front_most_faults(enum members_for_k rule, uint32_t members)
-{
-    switch (rule) {
-    case MEMBERS_ANY:
-        return 0;
-    case MEMBERS_K_PLUS_1:
-        return members - 1;
-    case MEMBERS_2K_PLUS_1:
-        return (members - 1) / 2;
-    case MEMBERS_3K_PLUS_1:
-        return (members - 1) / 3;
-    }
-    return 0;
-}
-
 /* May this protocol be used here at all? First what no option changes. */
 static const char *check_protocol(struct front *front, const struct group_spec *first, const struct protocol *protocol)
 {
@@ -149,7 +134,7 @@ static const char *check_protocol(struct front *front, const struct group_spec *
 static const char *check_spec(struct front *front, struct wish *wish)
 {
     struct group_spec *spec = &wish->spec;
-    uint32_t most = front_most_faults(spec->protocol->members_for_k, spec->member_count);
+    uint32_t most = protocol_faults_masked(spec->protocol, spec->member_count);
     spec->k = wish->has_k ? (uint32_t)wish->k : most;
     /* Who asks for a protocol that masks liars means to mask one at least: a group that masks none is to be asked for. */
     bool too_few = !wish->has_k && spec->k == 0 && spec->protocol->masks == MASKS_ARBITRARY;

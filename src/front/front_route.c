@@ -73,7 +73,7 @@ static const char *not_asked(struct connection *asker, const struct group_spec *
     uint32_t members = node_roster(front->node, group->number, &roster) ? roster_list(&roster, SEAT_MEMBER, NULL) : 0;
     struct buffer *text = &front->text;
     buffer_clear(text);
-    if (protocol != NULL && protocol->order < ORDER_TOTAL)
+    if (protocol != NULL && !protocol->traits.one_log)
         front_print(text, "ERR group '%s' runs %s, whose members have no common order and answer each from a state of its "
                     "own, so a gateway cannot compare their answers", group->name, protocol->name);
     else if (members < first->vote)

@@ -174,7 +174,7 @@ static bool are_apart(const struct group_spec *one, const struct group_spec *oth
 
 static bool orders_by_quorums(const struct group_spec *spec)
 {
-    return speech_suits(spec->served_by != NULL ? spec->served_by : spec->protocol);
+    return protocol_is_consensus(spec->served_by != NULL ? spec->served_by : spec->protocol);
 }
 
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other)
@@ -204,7 +204,7 @@ static void make_call(struct member *member, struct row *call)
         return;
     if ((call->who & SPEECH_CONNECTOR) != 0)
         call_connector(member, call);
-    else if (known && !speech_suits(callee.protocol))
+    else if (known && !protocol_is_consensus(callee.protocol))
         say_answer(member, call->who, call->number, span_string(unordered));
     else if (doubted && are_apart(member->spec, &callee))
         say_answer(member, call->who, call->number, span_string(apart));

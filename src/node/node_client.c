@@ -260,7 +260,7 @@ static enum reject judge_bundle(const struct member *member, const struct header
 
 static enum reject judge_type(const struct member *member, uint16_t type)
 {
-    bool ordered = member->protocol->order == ORDER_TOTAL;
+    bool ordered = member->protocol->traits.sessions == SESSIONS_BY_NODE;
     bool known = type == CLIENT_REQUEST || (type == CLIENT_LOOK && spec_proven(member->spec));
     return ordered && known ? REJECT_NONE : REJECT_TYPE;
 }

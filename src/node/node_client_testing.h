@@ -129,6 +129,7 @@ static struct protocol asker_protocol = {
     .question = "replica",
     .summary = "asks members",
     .order = ORDER_TOTAL,
+    .traits = TRAITS_OF_LOG(NULL),
     .atomic = true,
     .durable = true,
     .masks = MASKS_ARBITRARY,

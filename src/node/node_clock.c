@@ -110,12 +110,9 @@ void member_time_begin(struct member *member)
 uint32_t member_quorum(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
-    const struct protocol *protocol = spec->protocol;
-    if (spec->served_by != NULL || protocol->order != ORDER_TOTAL)
+    if (spec->served_by != NULL || !protocol_is_consensus(spec->protocol))
         return 0;
-    if (protocol->members_for_k == MEMBERS_3K_PLUS_1)
-        return (spec->member_count + spec->k) / 2 + 1;
-    return protocol->members_for_k == MEMBERS_2K_PLUS_1 ? spec->member_count / 2 + 1 : 0;
+    return spec->protocol->traits.quorum(spec->member_count, spec->k);
 }
 
 /* How many of its members' clocks it takes; 0: the own one is enough. */

@@ -30,6 +30,7 @@ static int set_up(void **state)
 {
     majority = puppet_protocol;
     majority.members_for_k = MEMBERS_2K_PLUS_1;
+    majority.traits.quorum = quorum_majority;
     *state = bench_create(3, &majority, &tally_service);
     return 0;
 }

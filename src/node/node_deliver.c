@@ -90,7 +90,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
     buffer_clear(&member->reply);
-    if (delivery->command.op == OP_LEVEL && member->protocol->order == ORDER_TOTAL) {
+    if (delivery->command.op == OP_LEVEL && member->protocol->traits.one_log) {
         if (spec_member_place(member->spec, delivery->origin) >= 0)
             member_level_raise(member, &delivery->command);
         invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
@@ -261,7 +261,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
         return;
     }
     /* A question (a vote, say) changes nothing, so it is no matter of the session's. */
-    bool ordered = member->protocol->order == ORDER_TOTAL && deliver->kind == DELIVER_UPDATE;
+    bool ordered = member->protocol->traits.sessions == SESSIONS_BY_NODE && deliver->kind == DELIVER_UPDATE;
     /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
     bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->succession.plan.roster.departed ||
                     member_seats(member, bundle.node);

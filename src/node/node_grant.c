@@ -108,7 +108,7 @@ static uint64_t available(const struct member *member)
 static bool grants(const struct member *member)
 {
     return member->grant.memory != NULL && member->spec->served_by == NULL && !member_learns(member) &&
-           member->protocol->order == ORDER_TOTAL && member_level(member) >= LEVEL_BOUNDS;
+           member->protocol->traits.one_log && member_level(member) >= LEVEL_BOUNDS;
 }
 
 /* Has the other groups give up what they do not use: all of it if `urgent`, else only where that is a lot. True while

@@ -36,7 +36,7 @@ void node_learn_spec(const struct node *node, const struct directory_group *grou
 bool node_learn_suits(const struct node *node, const struct directory_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
-    return protocol != NULL && protocol->order == ORDER_TOTAL && group->member_count >= node->options->groups[0].vote;
+    return protocol != NULL && protocol->traits.one_log && group->member_count >= node->options->groups[0].vote;
 }
 
 /* ---- asking ---- */

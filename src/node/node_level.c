@@ -17,7 +17,7 @@ enum { PROPOSE_AGAIN_S = 1, NOTE_AGAIN_S = 1 };
 
 uint32_t member_level(const struct member *member)
 {
-    return member->protocol->order == ORDER_TOTAL ? member->sessions.level : member->node->identity.birth_level;
+    return member->protocol->traits.one_log ? member->sessions.level : member->node->identity.birth_level;
 }
 
 uint32_t member_level_written(const struct member *member)

@@ -30,7 +30,7 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
 bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
 {
     struct member *member = node_member_of(node, group);
-    if (member == NULL || member->protocol->order != ORDER_TOTAL)
+    if (member == NULL || !member->protocol->traits.one_log)
         return member == NULL;
     member->noticed_index = index;
     return member_executed_index(member) <= index;

@@ -268,7 +268,7 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
  * it reaches enough members. */
 static bool may_hand_in(const struct member *member)
 {
-    bool needs_orderer = member->protocol->order == ORDER_TOTAL || member->spec->served_by != NULL;
+    bool needs_orderer = member->protocol->traits.needs_leader || member->spec->served_by != NULL;
     return member->adopting.phase == ADOPT_NONE && (member->orderer != 0 || !needs_orderer);
 }
 

@@ -299,6 +299,7 @@ static void what_nobody_can_order_is_refused_at_once(void **state)
     static struct protocol majority;
     majority = puppet_protocol;
     majority.members_for_k = MEMBERS_2K_PLUS_1;
+    majority.traits.quorum = quorum_majority;
     bench_free(*state);
     struct bench *bench = *state = bench_create(3, &majority, &tally_service);
     puppet_orders_at_start = false;

@@ -55,8 +55,6 @@ static inline bool member_lacks(const struct member *member, enum ablation rule)
 }
 
 /* node_speech.c */
-/* Does it order by quorums, so that words can be said under it? */
-bool speech_suits(const struct protocol *protocol);
 /* Has the group agreed on words? */
 bool member_takes_words(const struct member *member);
 /* Has this node anything to say for the service? */

@@ -255,6 +255,7 @@ const struct protocol puppet_protocol = {
     .question = "consensus",
     .summary = "does as a test tells it",
     .order = ORDER_TOTAL,
+    .traits = TRAITS_OF_LOG(NULL),
     .atomic = true,
     .durable = true,
     .masks = MASKS_CRASH,

@@ -166,5 +166,5 @@ bool listed_group_masks_lies(const struct listed_group *group)
 bool listed_group_can_change(const struct listed_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
-    return protocol != NULL && speech_suits(protocol);
+    return protocol != NULL && protocol_is_consensus(protocol);
 }

@@ -51,7 +51,7 @@ static uint64_t commands_behind(const struct front *front)
     uint64_t behind = 0;
     for (uint32_t i = 0; i < handover->mark_count; i++) {
         const struct handover_mark *mark = &handover->marks[i];
-        if (node_group_status(front->node, mark->group, &status) && status.spec->protocol->order == ORDER_TOTAL &&
+        if (node_group_status(front->node, mark->group, &status) && status.spec->protocol->traits.one_log &&
             status.state_index < mark->index)
             behind += mark->index - status.state_index;
     }

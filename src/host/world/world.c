@@ -209,9 +209,7 @@ static void draw_distance(struct world *world)
     const struct world_options *options = &world->options;
     struct network *network = &world->network;
     struct random random = world_dice(options->seed, KEY_NETWORK, 1, 0);
-    enum members_for_k members = options->protocol->members_for_k;
-    bool serves = options->protocol->order == ORDER_TOTAL && strcmp(options->service->name, "kv") == 0 &&
-                  (members == MEMBERS_2K_PLUS_1 || members == MEMBERS_3K_PLUS_1);
+    bool serves = protocol_is_consensus(options->protocol) && strcmp(options->service->name, "kv") == 0;
     if (options->calm || !serves || options->client_count == 0 || !random_chance(&random, 1, DISTANT_ONE_IN))
         return;
     int64_t round_trip_ms = random_chance(&random, 1, 2) ? ROUND_TRIP_MS_MAX
@@ -247,7 +245,7 @@ static void draw_disks(struct world *world)
     }
     /* On small ones a log must be cut, or it fills them. Where members keep what others lack, that takes larger
      * ones. */
-    bool small = !world->options.calm && world->options.protocol->order == ORDER_TOTAL && random_chance(&random, 1, 4);
+    bool small = !world->options.calm && world->options.protocol->traits.one_log && random_chance(&random, 1, 4);
     small &= !greed_is_drawn(world); /* its data alone would not fit */
     for (uint32_t i = 0; i < world->node_count && small; i++)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES;

@@ -37,7 +37,7 @@ static void fill_full(struct world *world, struct plan_item *item)
     item->amount = chance(world, 2) ? 0 : faults_log(world, 4096, 1 << 20);
     item->draw = chance(world, 3) ? DISK_FULL_COPIES : 0;
     const struct protocol *protocol = world->options.protocol;
-    bool spared = protocol->order != ORDER_TOTAL || world->raw || item->node > world->member_count;
+    bool spared = !protocol->traits.one_log || world->raw || item->node > world->member_count;
     /* A member that forgot must then hear from all. */
     spared |= protocol->masks == MASKS_ARBITRARY && faults_drawn(world, WORLD_AMNESIA | WORLD_ROT);
     if (!spared && chance(world, 2) && faults_may_last(world)) {

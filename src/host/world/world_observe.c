@@ -292,7 +292,7 @@ static void check_reads_served(struct world *world)
 
 void observe_end(struct world *world)
 {
-    if (world->options.protocol->order != ORDER_TOTAL || world->raw)
+    if (!world->options.protocol->traits.one_log || world->raw)
         return;
     for (uint32_t i = 0; i < world->client_count && !world->stopped; i++)
         if (!world->clients[i].wrote_after_heal && (world->desk == NULL || desk_asks_progress(&world->clients[i])))

@@ -85,9 +85,9 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
     }
     if (world_process_count(options) > WORLD_NODES_MAX)
         what = "there are at most 64 nodes and gateways";
-    else if (options->gateways > 0 && (protocol->order != ORDER_TOTAL || strcmp(options->service->name, "kv") != 0))
+    else if (options->gateways > 0 && (!protocol->traits.one_log || strcmp(options->service->name, "kv") != 0))
         what = "gateways are for protocols that replicate the keyspace, such as raft, paxos and pbft";
-    else if (options->founders > 0 && (protocol->order != ORDER_TOTAL || strcmp(options->service->name, "kv") != 0))
+    else if (options->founders > 0 && (!protocol->traits.one_log || strcmp(options->service->name, "kv") != 0))
         what = "members change under protocols that replicate the keyspace, such as raft, paxos and pbft";
     else if (options->founders > options->node_count ||
              (options->founders > 0 && options->node_count > ROSTER_MEMBERS_MAX))

@@ -22,7 +22,7 @@ void slip_died(struct process *process)
     struct world *world = process->world;
     const struct world_options *options = &world->options;
     struct random dice = world_dice(options->seed, KEY_SLIP, process->place, process->boots);
-    if (options->plan != NULL || !faults_drawn(world, WORLD_CRASH) || options->protocol->order != ORDER_TOTAL ||
+    if (options->plan != NULL || !faults_drawn(world, WORLD_CRASH) || !options->protocol->traits.one_log ||
         !options->protocol->durable || process->twin_of != NULL || !random_chance(&dice, 1, SLIPS_ONE_IN))
         return;
     uint64_t others = (UINT64_C(1) << world->member_count % 64) - 1;

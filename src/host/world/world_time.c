@@ -14,9 +14,7 @@ enum {
 
 static bool agrees_on_time(const struct world *world)
 {
-    const struct protocol *protocol = world->options.protocol;
-    return protocol->order == ORDER_TOTAL && !world->raw &&
-           (protocol->members_for_k == MEMBERS_2K_PLUS_1 || protocol->members_for_k == MEMBERS_3K_PLUS_1);
+    return protocol_is_consensus(world->options.protocol) && !world->raw;
 }
 
 /* The latest that others may believe of a clock. */

@@ -78,7 +78,7 @@ static bool lacks(const struct plan_question *question, const struct exhibit_ter
         say(out, PLAN_NO, PLAN_SKEEN, "It waits for every member: one that is down blocks it until it is back.");
     } else if (terms->purpose == PURPOSE_COMMITS_OR_ABORTS && question->k > 0) {
         say(out, PLAN_NO, PLAN_THEOREM_NONE, "Every member must vote: while one is down, the others abort all.");
-    } else if (question->order > protocol->order) {
+    } else if (!protocol_keeps_order(protocol, question->order)) {
         snprintf(out->why, sizeof out->why, "It delivers in %s order, and %s order is wanted.",
                  named_order(protocol->order), named_order(question->order));
         out->can = PLAN_NO;

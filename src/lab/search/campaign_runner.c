@@ -166,7 +166,7 @@ static void run_guarded(struct campaign_runner *runner, const struct world_optio
         facts_run_finish(runner->facts, runner->made);
     if (!result->world.violated && healed && runner->judge != NULL && runner->exhibit->judge.finish != NULL)
         runner->exhibit->judge.finish(runner->judge, runner->made);
-    if (!result->world.violated && options->protocol->order == ORDER_TOTAL)
+    if (!result->world.violated && options->protocol->traits.one_log)
         judge_agreement_finish(&runner->agreement, runner->made);
     if (!result->world.violated && runner->history != NULL)
         result->undecided = !judge_history_check(runner->history, runner->made, history_tag(runner, options));
@@ -187,7 +187,7 @@ static struct world_watch watch_all(struct campaign_runner *runner, const struct
     }
     if (runner->history != NULL)
         watch_list_add(list, judge_history_begin(runner->history));
-    if (options->protocol->order == ORDER_TOTAL) { /* else nothing is promised of what clients ask */
+    if (options->protocol->traits.one_log) { /* else nothing is promised of what clients ask */
         watch_list_add(list, judge_agreement_begin(&runner->agreement));
         watch_list_add(
             list, liveness_watch_begin(&runner->liveness, &runner->made, options->node_count, options->client_count));
@@ -210,5 +210,5 @@ void campaign_runner_run(struct campaign_runner *runner, const struct world_opti
     limit_time(RUN_CPU_SECONDS_MAX);
     run_guarded(runner, &judged, result);
     limit_time(0);
-    result->liveness_steps = options->protocol->order == ORDER_TOTAL ? runner->liveness.steps : 0;
+    result->liveness_steps = options->protocol->traits.one_log ? runner->liveness.steps : 0;
 }

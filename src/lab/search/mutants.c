@@ -60,7 +60,7 @@ static bool is_safeguard(const struct mutant *mutant)
 
 static bool has_gateways(const struct protocol *protocol)
 {
-    return protocol->order == ORDER_TOTAL && strcmp(exhibit_find(protocol->name)->service, "kv") == 0;
+    return protocol->traits.one_log && strcmp(exhibit_find(protocol->name)->service, "kv") == 0;
 }
 
 static bool of_speech(const struct mutant *mutant)
@@ -178,8 +178,7 @@ void campaign_defaults(const struct protocol *protocol, struct world_options *ou
 
 static const char *why_not_needed(const struct protocol *protocol, const struct mutant *mutant)
 {
-    bool quorums = protocol->members_for_k == MEMBERS_2K_PLUS_1 || protocol->members_for_k == MEMBERS_3K_PLUS_1;
-    if (mutant->ablation == ABLATION_OWN_CLOCK && (protocol->order != ORDER_TOTAL || !quorums))
+    if (mutant->ablation == ABLATION_OWN_CLOCK && !protocol_is_consensus(protocol))
         return "each member goes by its own clock";
     const struct exhibit_spare *at = exhibit_find(protocol->name)->spares;
     for (; at != NULL && at->rule != NULL; at++)

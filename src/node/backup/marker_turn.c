@@ -8,7 +8,7 @@ enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30 };
 bool group_has_stream(const struct directory_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
-    return protocol != NULL && speech_suits(protocol);
+    return protocol != NULL && protocol_is_consensus(protocol);
 }
 
 bool directory_needs_markers(const struct directory *directory)

@@ -16,7 +16,7 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
     struct roster roster;
     if (member == NULL)
         return ERROR_NOT_FOUND;
-    if (!speech_suits(member->protocol) || !node_roster(node, group, &roster))
+    if (!protocol_is_consensus(member->protocol) || !node_roster(node, group, &roster))
         return ERROR_INVALID;
     const struct group_spec *spec = member->spec;
     *out = (struct backup_offer){.origin = {.cluster = node->identity.cluster,

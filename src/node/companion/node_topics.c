@@ -37,7 +37,7 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
     *out = (struct view_now){.instance = member->spec->instance,
                              .number = member->view_number,
                              .orderer = member->orderer,
-                             .works = member->orderer != 0 || member->protocol->order != ORDER_TOTAL,
+                             .works = member->orderer != 0 || !member->protocol->traits.needs_leader,
                              .member_count = member->spec->member_count};
     memcpy(out->members, member->spec->members, out->member_count * sizeof *out->members);
     return true;

@@ -14,12 +14,20 @@ enum label { LABEL_STOP = 0x504f5453, LABEL_KNOW = 0x574f4e4b };
 
 /* ---- signatures ---- */
 
-static bool is_proven(const struct node *node, uint32_t group)
+/* The protocol that the group's members run, or NULL if this node does not know it. */
+static const struct protocol *protocol_of(const struct node *node, uint32_t group)
 {
     const struct member *member = node_member_of(node, group);
+    if (member != NULL)
+        return member->spec->served_by != NULL ? member->spec->served_by : member->spec->protocol;
     const struct directory_group *listed = directory_find_number(&node->directory, group);
-    const struct protocol *protocol = listed != NULL ? protocol_find(listed->protocol) : NULL;
-    return member != NULL ? spec_proven(member->spec) : protocol != NULL && protocol->masks == MASKS_ARBITRARY;
+    return listed != NULL ? protocol_find(listed->protocol) : NULL;
+}
+
+static bool is_proven(const struct node *node, uint32_t group)
+{
+    const struct protocol *protocol = protocol_of(node, group);
+    return protocol != NULL && protocol->masks == MASKS_ARBITRARY;
 }
 
 /* A node without keys has no part in such a group, and only tells clients where it is. */
@@ -120,7 +128,7 @@ bool node_take_certificate(struct node *node, uint32_t group, struct span *rest)
     if (!certificate_next(rest, &certificate) || !node_roster(node, group, &known))
         return false;
     bool proven = is_proven(node, group);
-    uint32_t quorum = quorum_among(roster_list(&known, SEAT_MEMBER, NULL), proven);
+    uint32_t quorum = quorum_among(protocol_of(node, group), roster_list(&known, SEAT_MEMBER, NULL));
     if (node_lacks(node, SUCCESSION_ENDS_ALONE))
         quorum = 1;
     if (certificate.roster.instance != known.instance + 1 || certificate.count < quorum ||

@@ -137,7 +137,7 @@ static bool enough_are_up(const struct member *member, const struct roster *rost
         else if (planned[i] == roster->planned_first || !roster_has(roster, planned[i], SEAT_MEMBER))
             return refuse(why, "ERR node %u cannot be reached; start it first", planned[i]);
     }
-    uint32_t quorum = quorum_among(count, spec_proven(member->spec));
+    uint32_t quorum = quorum_among(member->protocol, count);
     return up >= quorum ||
            refuse(
                why,

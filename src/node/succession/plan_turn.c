@@ -45,7 +45,7 @@ static uint32_t first_of_successor(const struct member *member)
             return 0;
         }
     }
-    if (ready < quorum_among(count, spec_proven(member->spec)))
+    if (ready < quorum_among(member->protocol, count))
         return 0;
     if (is_ready(member, roster->planned_first))
         return roster->planned_first;

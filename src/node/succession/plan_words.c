@@ -101,7 +101,7 @@ static void execute_stop(struct member *member, const struct word *word)
     for (uint32_t i = 0; i < count; i++)
         ready += plan->ready[i] != 0 || node_lacks(member->node, SUCCESSION_NOT_FILLED);
     if (word->number == plan->index && planned_place(plan, word->who) >= 0 &&
-        ready >= quorum_among(count, spec_proven(member->spec)) && member_believes(member, word))
+        ready >= quorum_among(member->protocol, count) && member_believes(member, word))
         member->succession.stopping = word->who;
 }
 

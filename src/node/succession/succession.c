@@ -22,7 +22,7 @@ void member_succession_init(struct member *member)
     state->early.heap = state->part.heap = state->replay.heap = heap;
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
         state->fellows[i].batch.heap = heap;
-    member->trail.kept = member->spec->served_by == NULL && speech_suits(member->protocol);
+    member->trail.kept = member->spec->served_by == NULL && protocol_is_consensus(member->protocol);
 }
 
 void member_succession_free(struct member *member)

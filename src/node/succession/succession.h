@@ -90,9 +90,13 @@ static inline uint32_t liars_among(uint32_t count, bool proven)
 {
     return proven && count > 0 ? (count - 1) / 3 : 0;
 }
-static inline uint32_t quorum_among(uint32_t count, bool proven)
+/* The quorum of `count` members that mask as many faults as they can. A node may know the members of a group whose
+ * protocol it lacks (NULL), and goes by a majority then. */
+static inline uint32_t quorum_among(const struct protocol *protocol, uint32_t count)
 {
-    return (count + liars_among(count, proven)) / 2 + 1;
+    if (protocol == NULL || !protocol_is_consensus(protocol))
+        return quorum_majority(count, 0);
+    return protocol->traits.quorum(count, protocol_faults_masked(protocol, count));
 }
 static inline uint32_t masked_among(uint32_t count, bool proven)
 {

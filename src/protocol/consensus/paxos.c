@@ -380,6 +380,7 @@ const struct protocol paxos_protocol = {
     .question = "consensus",
     .summary = "The proposer with the highest ballot that a majority promised fills slots that a majority accepts.",
     .order = ORDER_TOTAL,
+    .traits = TRAITS_OF_LOG(quorum_majority),
     .atomic = true,
     .durable = true,
     .rests = true,

@@ -475,6 +475,7 @@ const struct protocol pbft_protocol = {
     .question = "consensus",
     .summary = "A primary orders and 2k+1 of 3k+1 members agree to it, though k of them may lie.",
     .order = ORDER_TOTAL,
+    .traits = TRAITS_OF_LOG(quorum_byzantine),
     .atomic = true,
     .durable = true,
     .masks = MASKS_ARBITRARY,

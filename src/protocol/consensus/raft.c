@@ -413,6 +413,7 @@ const struct protocol raft_protocol = {
     .question = "consensus",
     .summary = "One leader a term orders commands in a log that a majority keeps on disk.",
     .order = ORDER_TOTAL,
+    .traits = TRAITS_OF_LOG(quorum_majority),
     .atomic = true,
     .durable = true,
     .rests = true,
