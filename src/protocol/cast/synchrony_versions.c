@@ -38,7 +38,6 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
         return create(heap, spec, seed, (struct synchrony_version){manner, orderer, partitionable});                   \
     }
 
-/* `order` is the first switch. None is ORDER_TOTAL, which is one log that every member has from its beginning. */
 #define TABLE(version)                                                                                                 \
     .question = "cast", .members_max = SYNCHRONY_MEMBERS_MAX, .atomic = true, .masks = MASKS_TIMING,                   \
     .messages = {synchrony_messages, SYNCHRONY_MESSAGES}, .parts = {[DETECTOR_SLOT] = &heartbeat_detector.part},       \
@@ -85,7 +84,7 @@ const struct protocol atomic_multicast_protocol = {
     TABLE(atomic),
     .name = "atomic-multicast",
     .summary = "Reliable multicast in one order at all members, as a sequencer received it.",
-    .order = ORDER_NONE,
+    .order = ORDER_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
     .timers = synchrony_timers,
@@ -96,7 +95,7 @@ const struct protocol fifo_atomic_multicast_protocol = {
     TABLE(fifo_atomic),
     .name = "fifo-atomic-multicast",
     .summary = "Atomic multicast whose order keeps that of each sender.",
-    .order = ORDER_FIFO,
+    .order = ORDER_FIFO_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
     .timers = synchrony_timers,
@@ -107,7 +106,7 @@ const struct protocol causal_atomic_multicast_protocol = {
     TABLE(causal_atomic),
     .name = "causal-atomic-multicast",
     .summary = "Atomic multicast whose order keeps causality.",
-    .order = ORDER_CAUSAL,
+    .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
     .timers = synchrony_timers,
@@ -118,7 +117,7 @@ const struct protocol token_ring_multicast_protocol = {
     TABLE(token_ring),
     .name = "token-ring-multicast",
     .summary = "Causal atomic multicast in which each sender orders its own messages while it holds a token.",
-    .order = ORDER_CAUSAL,
+    .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_LAB,
     .timers = synchrony_timers,
@@ -129,7 +128,7 @@ const struct protocol lamport_multicast_protocol = {
     TABLE(lamport),
     .name = "lamport-multicast",
     .summary = "Causal atomic multicast by logical clocks, in which every member acknowledges to all.",
-    .order = ORDER_CAUSAL,
+    .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_LAB,
     .timers = synchrony_timers,
@@ -141,7 +140,7 @@ const struct protocol virtual_synchrony_protocol = {
     TABLE(virtual),
     .name = "virtual-synchrony",
     .summary = "Views of a majority, and multicasts in one order that all survivors deliver if anybody does.",
-    .order = ORDER_CAUSAL,
+    .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
     .timers = synchrony_timers,
@@ -152,7 +151,7 @@ const struct protocol partitionable_synchrony_protocol = {
     TABLE(partitionable),
     .name = "partitionable-synchrony",
     .summary = "Virtual synchrony in which every part of a network goes on, and parts merge.",
-    .order = ORDER_CAUSAL,
+    .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
     .timers = synchrony_timers,

@@ -284,6 +284,7 @@ static const char *const ablations[] = {
 const struct protocol membership_server_protocol = {
     FOOTING_PROTOCOL,
     .name = "membership-server",
+    .order = ORDER_TOTAL,
     .summary = "A server puts joins, leaves and messages into one stream; after all were down, the last to fail go on.",
     .masks = MASKS_NOTHING, /* it waits for its server */
     .messages = {messages, MEMBERSHIP_MESSAGES},
