@@ -31,6 +31,7 @@ enum {
     LEVEL_RESTS = 6,
     LEVEL_BOUNDS = 7,
     LEVEL_DISTANCE = 7, /* gateways measure round trips; markers and the deadlock rule allow for them */
+    LEVEL_SETTINGS = 8,
     LEVEL_NEWEST = 7,
 };
 

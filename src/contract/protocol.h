@@ -92,6 +92,11 @@ struct protocol {
     const struct part *parts[PROTOCOL_SLOTS]; /* by slot; NULL: none */
     const char *const *ablations; /* names, in the order of their bits; ends with NULL */
 
+    const char *const *settings; /* the names that it takes (settings.h); ends with NULL. NULL: none */
+    /* Do the values of the settings, given or left out, suit the rest of the specification? If not, it adds a sentence
+     * to `why`. Members are made only of specifications that have passed. May be NULL. */
+    bool (*check_settings)(const struct group_spec *spec, struct text *why);
+
     /* Bytes of heap that a member needs: a function of the specification alone. */
     size_t (*heap_size)(const struct group_spec *spec);
     /* Most effects and scratch bytes that one step can write. */

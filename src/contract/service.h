@@ -137,6 +137,7 @@ struct service {
     enum order needs_order; /* ORDER_TOTAL: it needs one log (traits.h) */
     bool needs_atomic;
     bool needs_durable;
+    enum reads_manner needs_reads; /* READS_WITH_BYTES: it has no state, since the protocol keeps the data */
 
     void *(*create)(struct heap *heap, const struct group_spec *spec);
     /* Called once on each member that starts for the first time, so that it may make the first calls; may be NULL. */

@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "contract/protocol.h"
 #include "contract/service.h"
+#include "contract/settings.h"
 #include "contract/text.h"
 
 static const uint64_t MIB = UINT64_C(1) << 20;
@@ -87,6 +88,37 @@ static int check_members(const struct group_spec *spec, char *why, size_t why_si
     return ERROR_INVALID;
 }
 
+static int refuse_setting(const struct group_spec *spec, struct span name, char *why, size_t why_size)
+{
+    const char *const *known = spec->protocol->settings;
+    struct text text = refusal(spec, why, why_size);
+    text_add(&text, "protocol ");
+    text_add(&text, spec->protocol->name);
+    text_add(&text, " has no setting '");
+    text_add_bytes(&text, (const char *)name.data, name.size);
+    text_add(&text, known != NULL ? "'; it takes " : "'; it takes none");
+    for (uint32_t i = 0; known != NULL && known[i] != NULL; i++) {
+        text_add(&text, i > 0 ? ", " : "");
+        text_add(&text, known[i]);
+    }
+    return ERROR_INVALID;
+}
+
+static int check_settings(const struct group_spec *spec, char *why, size_t why_size)
+{
+    struct span rest = span_string(spec->settings != NULL ? spec->settings : ""), name, value;
+    while (settings_next(&rest, &name, &value))
+        if (!settings_name_is_among(name, spec->protocol->settings))
+            return refuse_setting(spec, name, why, why_size);
+    if (spec->protocol->check_settings == NULL)
+        return OK;
+    struct text text = refusal(spec, why, why_size);
+    if (!spec->protocol->check_settings(spec, &text))
+        return ERROR_INVALID;
+    (void)text_begin(why, why_size);
+    return OK;
+}
+
 /* One requirement of the service that the protocol does not meet. */
 static int refuse_need(const struct group_spec *spec, const char *needed, const char *given, char *why,
                        size_t why_size)
@@ -128,8 +160,14 @@ int spec_check(const struct group_spec *spec, char *why, size_t why_size)
     if (spec->protocol == NULL)
         return refuse(spec, "it has no protocol", why, why_size);
     int status = check_members(spec, why, why_size);
+    if (status == OK && spec->served_by == NULL) /* the settings are for the members' protocol */
+        status = check_settings(spec, why, why_size);
     if (status != OK || spec->service == NULL)
         return status;
+    if (spec->service->needs_reads != spec->protocol->traits.reads)
+        return spec->service->needs_reads == READS_WITH_BYTES
+                   ? refuse_need(spec, "a protocol that keeps the data itself", "commands to the service", why, why_size)
+                   : refuse_need(spec, "commands delivered", "it none: it keeps the data itself", why, why_size);
     if (!protocol_keeps_order(spec->protocol, spec->service->needs_order))
         return refuse_need(spec, order_needed_name(spec->service->needs_order),
                            order_needed_name(spec->protocol->order), why, why_size);

@@ -66,6 +66,7 @@ struct group_spec {
                                          `protocol` is its own; NULL: this is a member */
     uint32_t vote;                    /* of a client: members asked at first (2k+1); 0: all of them */
     const struct service *service;
+    const char *settings; /* for the protocol (settings.h); NULL or empty: none */
     uint64_t hash_key[2]; /* of the service's hash tables; the same on all members */
     struct tuning tuning;
     uint32_t ablations;      /* enum ablation */
@@ -75,8 +76,8 @@ struct group_spec {
 /* Fills in the tuning of production. */
 void spec_defaults(struct tuning *out);
 
-/* Checks that the group's service gets from its protocol what it needs and that there are members enough for k.
- * Returns 0, or ERROR_INVALID with a sentence that names the missing requirement in `why`. */
+/* Checks that there are members enough for k, that the protocol accepts the settings, and that the service gets from
+ * the protocol what it needs. Returns 0, or ERROR_INVALID with a sentence in `why` that names what is missing. */
 int spec_check(const struct group_spec *spec, char *why, size_t why_size);
 
 /* Do the members bear proofs, and their clients too? True where the members' protocol masks arbitrary failures. */

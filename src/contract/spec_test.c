@@ -39,7 +39,7 @@ static void example_init(struct example *example)
 
 static void assert_refused(const struct example *example, const char *sentence)
 {
-    char why[160];
+    char why[192];
     assert_int_equal(spec_check(&example->spec, why, sizeof why), ERROR_INVALID);
     assert_string_equal(why, sentence);
 }
@@ -78,6 +78,16 @@ static void missing_requirement_is_named(void **state)
     example.protocol.order = ORDER_FIFO;
     example.protocol.traits = (struct traits){0};
     assert_refused(&example, "group g: service bank needs total order, and protocol ring gives FIFO order");
+    example.protocol.order = ORDER_CAUSAL_TOTAL;
+    assert_refused(&example, "group g: service bank needs total order in one log that every member has from its "
+                             "beginning, and protocol ring gives it only among members that stay together");
+    example.protocol.order = ORDER_TOTAL;
+    example.service.needs_order = ORDER_FIFO;
+    assert_refused(&example, "group g: service bank needs FIFO order, and protocol ring gives total order");
+    example_init(&example);
+    example.protocol.traits.reads = READS_WITH_BYTES;
+    assert_refused(&example, "group g: service bank needs commands delivered, and protocol ring gives it none: it "
+                             "keeps the data itself");
     example_init(&example);
     example.protocol.atomic = false;
     assert_refused(&example, "group g: service bank needs atomic delivery, and protocol ring gives none");

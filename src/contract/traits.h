@@ -15,6 +15,12 @@ enum sessions_keeper {
     SESSIONS_BY_NODE, /* the node passes each delivery through its session table, which needs `one_log` */
 };
 
+/* How a read gets its answer. */
+enum reads_manner {
+    READS_BY_NUMBER,  /* the protocol says when the read is safe, and the node executes it on the service */
+    READS_WITH_BYTES, /* the protocol keeps the data itself, so it looks at the command and answers it */
+};
+
 struct traits {
     /* All members execute one sequence of commands from its beginning, so an index means the same state everywhere.
      * The node then uses that log itself, for example to agree on a level, and gateways can compare answers. */
@@ -22,6 +28,7 @@ struct traits {
     /* Requests wait until a VIEW names the member that takes them. */
     bool needs_leader;
     enum sessions_keeper sessions;
+    enum reads_manner reads;
     /* How many of `members` must take part in each decision when k faults are to be masked. NULL if the protocol has
      * no such number: it needs all members, or one, or members count differently. */
     uint32_t (*quorum)(uint32_t members, uint32_t k);
