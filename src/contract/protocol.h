@@ -75,7 +75,7 @@ struct protocol {
     const char *name;
     const char *question; /* the folder: "consensus" */
     const char *summary;  /* one sentence */
-    enum order order; /* for people; the node goes by `traits` */
+    enum order order;     /* for people; the node goes by `traits` */
     bool atomic;
     bool durable;
     bool rests; /* an idle group may do without steps: it knows PEER_RESTED, and `progress` tells what others have */

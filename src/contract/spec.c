@@ -166,7 +166,8 @@ int spec_check(const struct group_spec *spec, char *why, size_t why_size)
         return status;
     if (spec->service->needs_reads != spec->protocol->traits.reads)
         return spec->service->needs_reads == READS_WITH_BYTES
-                   ? refuse_need(spec, "a protocol that keeps the data itself", "commands to the service", why, why_size)
+                   ? refuse_need(spec, "a protocol that keeps the data itself", "commands to the service", why,
+                                 why_size)
                    : refuse_need(spec, "commands delivered", "it none: it keeps the data itself", why, why_size);
     if (!protocol_keeps_order(spec->protocol, spec->service->needs_order))
         return refuse_need(spec, order_needed_name(spec->service->needs_order),

@@ -330,8 +330,8 @@ static bool is_foreseeable(const struct effect *effect)
 /* How many of its effects a job is to look at; 0: it has none. */
 static uint32_t effects_ahead(const struct member *member)
 {
-    if (member->service->keeps_quiet == NULL || !member->protocol->traits.one_log ||
-        member->succession.stopping != 0 || member->succession.stopped || member->marking.last.phase == MARKER_OPEN ||
+    if (member->service->keeps_quiet == NULL || !member->protocol->traits.one_log || member->succession.stopping != 0 ||
+        member->succession.stopped || member->marking.last.phase == MARKER_OPEN ||
         (member_hears(member) && !member_takes_words(member)))
         return 0;
     uint32_t count = 0;

@@ -14,7 +14,8 @@ enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
 
 bool member_takes_words(const struct member *member)
 {
-    return member->spec->served_by == NULL && protocol_is_consensus(member->protocol) && member_level(member) >= LEVEL_SPEECH;
+    return member->spec->served_by == NULL && protocol_is_consensus(member->protocol) &&
+           member_level(member) >= LEVEL_SPEECH;
 }
 
 static bool may_speak(const struct member *member)

@@ -20,8 +20,8 @@ void birth_draw(struct world *world)
 {
     const struct world_options *options = &world->options;
     struct random dice = world_dice(options->seed, KEY_BIRTH, 0, 0);
-    bool fits = options->protocol->traits.one_log && options->protocol->durable && !world->raw &&
-                !options->calm && options->dead == 0 && options->founders == 0 && faults_drawn(world, WORLD_AMNESIA);
+    bool fits = options->protocol->traits.one_log && options->protocol->durable && !world->raw && !options->calm &&
+                options->dead == 0 && options->founders == 0 && faults_drawn(world, WORLD_AMNESIA);
     if (!fits || !random_chance(&dice, 1, 2))
         return;
     int64_t within_ns = 128 * NS_PER_MS << random_below(&dice, COME_WITHIN_DOUBLINGS + 1), last_ns = 0;

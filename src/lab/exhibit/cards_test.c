@@ -18,12 +18,15 @@
 enum { NODES = 4, SEEDS = 3, RUN_S = 6, HEAP_SIZE = 32 << 20 };
 
 static _Alignas(HEAP_ALIGNMENT) uint8_t heap_region[HEAP_SIZE];
+static uint32_t mismatches; /* all are printed before a test fails */
 
 static void expect(const struct protocol *protocol, bool on_card, bool judged, const char *promise)
 {
-    if (on_card != judged)
-        fail_msg("the card of %s %s %s, and the simulator %s", protocol->name, on_card ? "promises" : "denies", promise,
-                 judged ? "finds that it holds" : "does not");
+    if (on_card == judged)
+        return;
+    print_error("the card of %s %s %s, and its exhibit %s\n", protocol->name, on_card ? "promises" : "denies", promise,
+                judged ? "shows it" : "does not show it");
+    mismatches++;
 }
 
 static void failures_on_the_card_are_injected(void **state)
@@ -33,13 +36,14 @@ static void failures_on_the_card_are_injected(void **state)
         const struct protocol *protocol = (*at)->protocol;
         uint32_t faults = (*at)->faults, timing = WORLD_OMISSION | WORLD_TIMING_FAULTS | WORLD_PARTITION;
         expect(protocol, protocol->masks == MASKS_ARBITRARY, (faults & WORLD_BYZANTINE) != 0, "arbitrary failures");
-        if (protocol->masks == MASKS_CRASH || protocol->masks == MASKS_TIMING)
-            expect(protocol, protocol->masks == MASKS_TIMING, (faults & timing) == timing, "timing failures");
-        if (protocol->masks == MASKS_CRASH || protocol->masks == MASKS_TIMING)
+        if (protocol->masks == MASKS_CRASH || protocol->masks == MASKS_TIMING) {
             expect(protocol, true, (faults & WORLD_CRASH) != 0, "crash failures");
+            expect(protocol, protocol->masks == MASKS_TIMING, (faults & timing) == timing, "timing failures");
+        }
         if (protocol->durable)
             expect(protocol, true, (faults & WORLD_POWER) != 0 && protocol->records.count > 0, "durability");
     }
+    assert_int_equal(mismatches, 0);
 }
 
 /* ---- the order of deliveries ---- */
@@ -127,7 +131,9 @@ static void orders_on_the_card_are_those_that_are_judged(void **state)
             run(*at, seed, &deliveries);
         if (fifo)
             expect(protocol, true, !deliveries.overtaken, "FIFO order");
-        if (total || shows_order(&deliveries))
+        /* An elected coordinator gives everybody the same order in these runs, but only because it never fails. */
+        bool elects = (*at)->terms.purpose == PURPOSE_GATHERS;
+        if (total || (shows_order(&deliveries) && !elects))
             expect(protocol, total, shows_order(&deliveries) && !deliveries.disagreed, "total order");
         ordered += total;
         unordered += deliveries.disagreed;
@@ -140,6 +146,7 @@ static void orders_on_the_card_are_those_that_are_judged(void **state)
                "causal order");
         expect(protocol, protocol->atomic, manner_has(manner, MANNER_RELIABLE), "atomic delivery");
     }
+    assert_int_equal(mismatches, 0);
     assert_true(ordered > 0 && unordered > 0);
 }
 

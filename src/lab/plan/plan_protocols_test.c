@@ -100,8 +100,11 @@ static const struct protocol vectors = {.name = "byzantine-vectors", .order = OR
                                         .members_for_k = MEMBERS_3K_PLUS_1};
 static const struct protocol early = {.name = "flooding-early", .order = ORDER_NONE, .masks = MASKS_CRASH,
                                       .members_for_k = MEMBERS_K_PLUS_1};
-static const struct protocol pbft = {.name = "pbft", .order = ORDER_TOTAL, .masks = MASKS_ARBITRARY,
-                                     .members_for_k = MEMBERS_3K_PLUS_1, .traits = TRAITS_OF_LOG(quorum_byzantine)};
+static const struct protocol pbft = {.name = "pbft",
+                                     .order = ORDER_TOTAL,
+                                     .masks = MASKS_ARBITRARY,
+                                     .members_for_k = MEMBERS_3K_PLUS_1,
+                                     .traits = TRAITS_OF_LOG(quorum_byzantine)};
 static const struct protocol generals = {.name = "two-generals"};
 
 static void test_rounds(void **state)

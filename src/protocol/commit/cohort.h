@@ -196,10 +196,9 @@ extern const struct timer_kind cohort_timers[];
 /* Nothing is masked, since nothing commits while a member is down. */
 #define COHORT_PROTOCOL                                                                                                \
     .question = "commit", .order = ORDER_TOTAL, .atomic = true, .durable = true, .masks = MASKS_NOTHING,               \
-    .traits = TRAITS_OF_LOG(NULL),                                                                                     \
-    .members_for_k = MEMBERS_ANY, .members_max = COHORT_MEMBERS_MAX, .maturity = MATURITY_LAB,                         \
-    .heap_size = cohort_heap_size, .effects_max = cohort_effects_max, .scratch_max = cohort_scratch_max,               \
-    .step = cohort_step, .check = cohort_check, .status = cohort_status, .progress = no_progress,                      \
-    .print = cohort_print, .canonical = cohort_canonical
+    .traits = TRAITS_OF_LOG(NULL), .members_for_k = MEMBERS_ANY, .members_max = COHORT_MEMBERS_MAX,                    \
+    .maturity = MATURITY_LAB, .heap_size = cohort_heap_size, .effects_max = cohort_effects_max,                        \
+    .scratch_max = cohort_scratch_max, .step = cohort_step, .check = cohort_check, .status = cohort_status,            \
+    .progress = no_progress, .print = cohort_print, .canonical = cohort_canonical
 
 #endif

@@ -254,11 +254,11 @@ static const char *const presumed_commit_rules[] = {
 
 #define TABLE(variant)                                                                                                 \
     .question = "commit", .order = ORDER_TOTAL, .atomic = true, .durable = true, .masks = MASKS_NOTHING,               \
-    .traits = TRAITS_OF_LOG(NULL),                                                                                     \
-    .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB, .messages = {tpc_message_types, TPC_MESSAGES},             \
-    .records = {tpc_record_types, TPC_RECORDS}, .heap_size = heap_bytes, .effects_max = effects_max,                   \
-    .scratch_max = scratch_max, .create = variant##_create, .step = step, .check = tpc_check, .status = status,        \
-    .progress = no_progress, .print = tpc_print, .canonical = tpc_canonical
+    .traits = TRAITS_OF_LOG(NULL), .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,                             \
+    .messages = {tpc_message_types, TPC_MESSAGES}, .records = {tpc_record_types, TPC_RECORDS},                         \
+    .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = scratch_max, .create = variant##_create,       \
+    .step = step, .check = tpc_check, .status = status, .progress = no_progress, .print = tpc_print,                   \
+    .canonical = tpc_canonical
 
 VARIANT(basic, TRANSACTION_INIT)
 const struct protocol two_phase_commit_protocol = {

@@ -86,8 +86,7 @@ void footing_canonical(const struct footing *self, struct canon *out);
 
 /* What is the same in the tables of all who stand on it. */
 #define FOOTING_PROTOCOL                                                                                               \
-    .question = "group", .members_max = FOOTING_MEMBERS_MAX, .members_for_k = MEMBERS_ANY,                             \
-    .maturity = MATURITY_LAB,                                                                                          \
+    .question = "group", .members_max = FOOTING_MEMBERS_MAX, .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,   \
     .parts = {[DETECTOR_SLOT] = &adaptive_heartbeat_detector.part, [FOOTING_CHANNEL_SLOT] = &fifo_part},               \
     .heap_size = footing_heap_size, .effects_max = footing_effects_max, .scratch_max = footing_scratch_max,            \
     .progress = no_progress
