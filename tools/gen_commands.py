@@ -18,7 +18,7 @@ COLUMNS = ["op", "kind", "arity", "flags", "first", "last", "step", "acl", "tips
            "complexity", "summary"]
 TITLES = {"connection": "Connections", "server": "Server", "string": "Strings", "generic": "Keys",
           "transactions": "Transactions", "groups": "Groups", "list": "Lists", "hash": "Hashes", "set": "Sets",
-          "sorted_set": "Sorted sets", "geo": "Places", "stream": "Streams", "bitmap": "Bitmaps",
+          "sorted_set": "Sorted sets", "geo": "Geospatial indexes", "stream": "Streams", "bitmap": "Bitmaps",
           "hyperloglog": "HyperLogLog", "scripting": "Scripts and functions", "pubsub": "Publish and subscribe",
           "locks": "Locks"}
 

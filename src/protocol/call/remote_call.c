@@ -304,7 +304,7 @@ const struct protocol remote_call_protocol = {
     .name = "remote-call",
     .question = "call",
     .summary =
-        "Calls a procedure at another member maybe, at least once, at most once or exactly once, and ends orphans.",
+        "Remote procedure calls with maybe, at-least-once, at-most-once or exactly-once semantics.",
     .order = ORDER_NONE,
     .atomic = false,
     .durable = true,

@@ -56,7 +56,7 @@ static const char *const ablations[] = {RELIABLE_ABLATIONS, "no-session", "early
 const struct protocol nak_multicast_protocol = {
     RELIABLE_PROTOCOL,
     .name = "nak-multicast",
-    .summary = "Receivers ask for what they miss; the sender never waits, and who asks too late is told what it lost.",
+    .summary = "Receivers request missing messages. The sender never waits, so a late receiver can lose some.",
     .masks = MASKS_TIMING,
     .messages = {messages, sizeof messages / sizeof messages[0]},
     .timers = timers,

@@ -251,7 +251,7 @@ static const char *const ablations[] = {
 const struct protocol srm_protocol = {
     RELIABLE_PROTOCOL,
     .name = "srm",
-    .summary = "Who misses a message asks everybody after a random wait, unless another asks first; anybody repairs.",
+    .summary = "A receiver multicasts its request after a random wait, unless another does first. Anyone repairs.",
     .masks = MASKS_TIMING,
     .messages = {messages, sizeof messages / sizeof messages[0]},
     .timers = timers,

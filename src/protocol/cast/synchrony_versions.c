@@ -72,7 +72,7 @@ VERSION(causal, MANNER_CAUSAL, ORDERER_SEQUENCER, false, "causal-not-held")
 const struct protocol causal_multicast_protocol = {
     TABLE(causal),
     .name = "causal-multicast",
-    .summary = "Reliable multicast in which no answer overtakes its question, by vector clocks.",
+    .summary = "Reliable multicast that uses vector clocks to deliver every message after its causes.",
     .order = ORDER_CAUSAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
@@ -83,7 +83,7 @@ VERSION(atomic, MANNER_TOTAL, ORDERER_SEQUENCER, false, "total-on-receipt", "res
 const struct protocol atomic_multicast_protocol = {
     TABLE(atomic),
     .name = "atomic-multicast",
-    .summary = "Reliable multicast in one order at all members, as a sequencer received it.",
+    .summary = "Reliable multicast in the same order at all members, which a sequencer chooses.",
     .order = ORDER_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
@@ -139,7 +139,7 @@ VERSION(virtual, MANNER_CAUSAL | MANNER_TOTAL | MANNER_SAFE, ORDERER_SEQUENCER, 
 const struct protocol virtual_synchrony_protocol = {
     TABLE(virtual),
     .name = "virtual-synchrony",
-    .summary = "Views of a majority, and multicasts in one order that all survivors deliver if anybody does.",
+    .summary = "Majority views, with totally ordered multicasts that all survivors deliver if any member does.",
     .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
@@ -150,7 +150,7 @@ VERSION(partitionable, MANNER_CAUSAL | MANNER_TOTAL, ORDERER_SEQUENCER, true, "n
 const struct protocol partitionable_synchrony_protocol = {
     TABLE(partitionable),
     .name = "partitionable-synchrony",
-    .summary = "Virtual synchrony in which every part of a network goes on, and parts merge.",
+    .summary = "Virtual synchrony in which every partition continues, and partitions merge when they reconnect.",
     .order = ORDER_CAUSAL_TOTAL,
     .members_for_k = MEMBERS_K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,

@@ -243,7 +243,7 @@ static void canonical(const void *state, struct canon *out)
 const struct protocol one_phase_commit_protocol = {
     .name = "one-phase-commit",
     .question = "commit",
-    .summary = "A coordinator tells all members to do a command; one that cannot has no way to say so.",
+    .summary = "A coordinator tells all members to execute a command, and none of them can refuse.",
     .order = ORDER_FIFO_TOTAL, /* the coordinator's, in which members do the commands that they can do */
     .masks = MASKS_NOTHING,
     .members_for_k = MEMBERS_ANY,

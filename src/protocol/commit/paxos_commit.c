@@ -275,7 +275,7 @@ static const char *const ablations[] = {
 const struct protocol paxos_commit_protocol = {
     COHORT_PROTOCOL,
     .name = "paxos-commit",
-    .summary = "All members deliver a command or none does; a majority decides which, without the coordinator.",
+    .summary = "Atomic commit in which a majority can decide the outcome without the coordinator.",
     .messages = {.types = messages, .count = PAXOS_COMMIT_MESSAGES},
     .records = {.types = records, .count = RECORDS},
     .timers = cohort_timers,

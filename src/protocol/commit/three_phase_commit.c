@@ -240,7 +240,7 @@ static const char *const ablations[] = {
 const struct protocol three_phase_commit_protocol = {
     COHORT_PROTOCOL,
     .name = "three-phase-commit",
-    .summary = "All members deliver a command or none does; survivors decide alone, as long as silence proves a crash.",
+    .summary = "Atomic commit that does not block on crashes, as long as a timeout proves a crash.",
     .messages = {.types = messages, .count = THREE_PHASE_MESSAGES},
     .records = {.types = records, .count = RECORDS},
     .timers = cohort_timers,

@@ -264,7 +264,7 @@ VARIANT(basic, TRANSACTION_INIT)
 const struct protocol two_phase_commit_protocol = {
     TABLE(basic),
     .name = "two-phase-commit",
-    .summary = "All members deliver a command or none does; one that is down, or undecided, makes the others wait.",
+    .summary = "All members execute a command or none does. A member that is down or undecided blocks the rest.",
     .timers = timers,
     .ablations = rules,
 };

@@ -315,7 +315,7 @@ static const char *const early_ablations[] = {
 
 const struct protocol flooding_protocol = {
     .name = "flooding",
-    .summary = "All decide the same proposal after k+1 rounds of telling each other everything; crashes are for ever.",
+    .summary = "Consensus in k+1 rounds in which all members exchange all they know. Crashes are permanent.",
     .timers = rounds_timers,
     .ablations = ablations,
     .create = create,
@@ -324,7 +324,7 @@ const struct protocol flooding_protocol = {
 
 const struct protocol flooding_early_protocol = {
     .name = "flooding-early",
-    .summary = "Flooding that decides in the first quiet round: correct members agree, one that crashes may differ.",
+    .summary = "Flooding that decides in the first round without a crash. Only correct members must agree.",
     .timers = rounds_timers,
     .ablations = early_ablations,
     .create = create_early,

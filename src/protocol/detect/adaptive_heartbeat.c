@@ -94,7 +94,7 @@ static const char *const ablations[] = {
 const struct protocol adaptive_heartbeat_protocol = {
     MONITOR_PROTOCOL(adaptive_heartbeat_detector),
     .name = "adaptive-heartbeat",
-    .summary = "Each wrong suspicion lengthens the timeout: all who crash are suspected, and in the end nobody else.",
+    .summary = "Lengthens the timeout after each false suspicion, so that it is eventually accurate.",
     .masks = MASKS_TIMING,
     .timers = monitor_timers,
     .ablations = ablations,

@@ -232,7 +232,7 @@ static const char *const ablations[] = {
 const struct protocol gossip_protocol = {
     MONITOR_PROTOCOL(gossip_detector),
     .name = "gossip",
-    .summary = "Counters of heartbeats spread from member to member: one message a period, and no cut link misleads.",
+    .summary = "Heartbeat counters spread by gossip, with one message per period. A broken link is tolerated.",
     .masks = MASKS_TIMING,
     .timers = monitor_timers,
     .ablations = ablations,

@@ -127,7 +127,7 @@ static const char *const ablations[] = {
 const struct protocol heartbeat_protocol = {
     MONITOR_PROTOCOL(heartbeat_detector),
     .name = "heartbeat",
-    .summary = "Who is silent for a fixed time is suspected: all who crash, and nobody else while delays are bounded.",
+    .summary = "Suspects a member that is silent for a fixed time. It is accurate while delays are bounded.",
     .masks = MASKS_CRASH,
     .timers = monitor_timers,
     .ablations = ablations,

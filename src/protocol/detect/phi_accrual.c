@@ -198,7 +198,7 @@ static const char *const ablations[] = {
 const struct protocol phi_accrual_protocol = {
     MONITOR_PROTOCOL(phi_accrual_detector),
     .name = "phi-accrual",
-    .summary = "Suspicion grows with how unlikely a silence is, by the intervals that were seen.",
+    .summary = "Suspicion grows with how unlikely a silence is, given the intervals observed so far.",
     .masks = MASKS_TIMING,
     .timers = monitor_timers,
     .ablations = ablations,

@@ -125,7 +125,7 @@ static const char *const ablations[] = {
 const struct protocol ping_protocol = {
     MONITOR_PROTOCOL(ping_detector),
     .name = "ping",
-    .summary = "Who does not answer in a fixed time is suspected: all who crash, and all who are slow or deaf.",
+    .summary = "Suspects a member that does not respond in a fixed time: crashed, slow or unable to receive.",
     .masks = MASKS_CRASH,
     .timers = monitor_timers,
     .ablations = ablations,

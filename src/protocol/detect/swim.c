@@ -257,7 +257,7 @@ static const char *const ablations[] = {
 const struct protocol swim_protocol = {
     MONITOR_PROTOCOL(swim_detector),
     .name = "swim",
-    .summary = "Each member probes one other a period, through others if need be; the accused have time to object.",
+    .summary = "Each member probes one other per period, through helpers if needed. A suspect can refute.",
     .masks = MASKS_TIMING,
     .timers = monitor_timers,
     .ablations = ablations,

@@ -63,7 +63,7 @@ static const struct message_type messages[BULLY_MESSAGES] = {
 const struct protocol bully_protocol = {
     HIERARCHY_PROTOCOL,
     .name = "bully",
-    .summary = "The highest member that answers coordinates, and its epoch fences the orders of those before it.",
+    .summary = "The highest responding member becomes coordinator, and its epoch fences earlier coordinators.",
     .messages = {messages, BULLY_MESSAGES},
     .timers = hierarchy_timers,
     .create = create,

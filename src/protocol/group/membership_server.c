@@ -285,7 +285,7 @@ const struct protocol membership_server_protocol = {
     FOOTING_PROTOCOL,
     .name = "membership-server",
     .order = ORDER_TOTAL,
-    .summary = "A server puts joins, leaves and messages into one stream; after all were down, the last to fail go on.",
+    .summary = "A server orders joins, leaves and messages. After a total failure, the last to fail resume.",
     .masks = MASKS_NOTHING, /* it waits for its server */
     .messages = {messages, MEMBERSHIP_MESSAGES},
     .records = {records, 1},

@@ -73,7 +73,7 @@ const struct protocol ring_election_protocol = {
     HIERARCHY_PROTOCOL,
     .name = "ring-election",
     .summary =
-        "The candidate that gets round the ring coordinates, and its epoch fences the orders of those before it.",
+        "The candidate that travels round the ring wins, and its epoch fences earlier coordinators.",
     .messages = {messages, RING_MESSAGES},
     .timers = hierarchy_timers,
     .create = create,
