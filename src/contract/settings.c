@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#include "contract/protocol.h"
+#include "contract/text.h"
+
 static uint8_t lower(uint8_t letter)
 {
     return letter >= 'A' && letter <= 'Z' ? (uint8_t)(letter - 'A' + 'a') : letter;
@@ -95,4 +98,13 @@ const char *settings_add_all(char settings[SETTINGS_SIZE], struct span text)
     while (error == NULL && settings_next(&text, &name, &value))
         error = settings_add(settings, name, value);
     return error;
+}
+
+uint32_t settings_most_faults(const struct group_spec *spec)
+{
+    struct group_spec tried = *spec;
+    struct text unused = text_begin(NULL, 0);
+    while (tried.k > 0 && spec->protocol->check_settings != NULL && !spec->protocol->check_settings(&tried, &unused))
+        tried.k--;
+    return tried.k;
 }

@@ -10,6 +10,8 @@
 
 #include "base/bytes.h"
 
+struct group_spec; /* contract/spec.h */
+
 enum { SETTINGS_SIZE = 128 }; /* bytes of the text, with the zero that ends it */
 
 /* Appends one setting to the text. Returns NULL, or a sentence that says why it cannot; then nothing has changed. */
@@ -23,5 +25,9 @@ bool settings_next(struct span *rest, struct span *name, struct span *value);
 bool settings_find(const char *settings, const char *name, struct span *value);
 /* Is the name one of a list that ends with NULL? The list may be NULL. */
 bool settings_name_is_among(struct span name, const char *const *names);
+
+/* The largest k, up to that of the specification, that its protocol accepts with these settings; 0 if there is none.
+ * It is the k of a group for which nobody has named one. */
+uint32_t settings_most_faults(const struct group_spec *spec);
 
 #endif

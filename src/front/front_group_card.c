@@ -20,7 +20,7 @@ static void put_number(struct buffer *reply, const char *name, uint64_t number)
 
 /* What a group's card says beside its protocol's properties. */
 struct card {
-    const char *name, *protocol, *service;
+    const char *name, *protocol, *service, *settings;
     uint32_t number, k, member_count;
     const uint32_t *members;
     struct span prefix;
@@ -71,7 +71,7 @@ static void put_members(const struct front *front, const struct card *card, stru
 
 static void put_card(struct front *front, const struct card *card, struct buffer *reply)
 {
-    (void)reply_map(reply, 18);
+    (void)reply_map(reply, 19);
     put_text(reply, "name", card->name);
     put_number(reply, "number", card->number);
     put_text(reply, "protocol", card->protocol);
@@ -82,6 +82,7 @@ static void put_card(struct front *front, const struct card *card, struct buffer
     put_text(reply, "within", card->around);
     put_protocol(reply, protocol_find(card->protocol));
     put_here(front, card->number, reply);
+    put_text(reply, "settings", card->settings != NULL ? card->settings : "");
 }
 
 /* What a gateway's own specification of it names is how it asks, not what is asked. */
@@ -118,6 +119,7 @@ static void put_info(struct front *front, const struct directory *directory, con
         struct card card = {.name = group->name,
                             .protocol = group->protocol,
                             .service = group->service,
+                            .settings = group->settings,
                             .number = group->number,
                             .k = group->k,
                             .member_count = group->member_count,

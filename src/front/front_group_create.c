@@ -7,11 +7,12 @@
 #include "front/topics/topics.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
+#include "service/register/register.h"
 #include "service/registry.h"
 
 static const char usage[] =
-    "ERR syntax error; it is GROUP.CREATE name PROTOCOL name [K k] [MEMBERS 1,2,3] [PREFIX p:] [SERVICE kv], or name "
-    "SERVICE topic PREFIX p: [ORDER causal]";
+    "ERR syntax error; it is GROUP.CREATE name PROTOCOL name [K k] [MEMBERS 1,2,3] [PREFIX p:] [SERVICE kv] "
+    "[WITH setting value]..., or name SERVICE topic PREFIX p: [ORDER causal]";
 
 /* What GROUP.CREATE asks for, and its specification as far as it can be checked here. */
 struct wish {
@@ -20,20 +21,42 @@ struct wish {
     uint64_t k;
     uint32_t members[DIRECTORY_MEMBERS_MAX];
     char texts[3][DIRECTORY_TEXT_SIZE_MAX + 1];
+    char settings[SETTINGS_SIZE];
     struct group_spec spec;
 };
 
 /* ---- reading the words ---- */
 
+static const char *read_setting(struct front *front, struct wish *wish, struct span name, struct span value)
+{
+    const char *why = settings_add(wish->settings, name, value);
+    if (why == NULL)
+        return NULL;
+    buffer_clear(&front->text);
+    front_print(&front->text, "ERR %s", why);
+    return front_error_text(front);
+}
+
+/* The service of a group for which none is named. */
+static struct span usual_service(struct span protocol_name)
+{
+    char name[DIRECTORY_TEXT_SIZE_MAX + 1];
+    const struct protocol *protocol = front_group_name(protocol_name, name) ? protocol_find(name) : NULL;
+    return span_string(protocol != NULL && protocol->traits.reads == READS_WITH_BYTES ? register_service.name : "kv");
+}
+
 static const char *read_words(const struct front_call *call, struct wish *wish)
 {
     wish->name = call_argument(call, 1);
-    wish->service = span_string("kv");
-    if (call->words.count % 2 != 0)
-        return usage;
     for (uint32_t i = 2; i < call->words.count; i += 2) {
+        if (i + 1 == call->words.count)
+            return usage;
         struct span word = call_argument(call, i), value = call_argument(call, i + 1);
-        if (front_same(word, "PROTOCOL"))
+        if (front_same(word, "WITH") && i + 2 < call->words.count) {
+            const char *error = read_setting(call->front, wish, value, call_argument(call, ++i + 1));
+            if (error != NULL)
+                return error;
+        } else if (front_same(word, "PROTOCOL"))
             wish->protocol = value;
         else if (front_same(word, "SERVICE"))
             wish->service = value;
@@ -46,6 +69,8 @@ static const char *read_words(const struct front_call *call, struct wish *wish)
         else
             return usage;
     }
+    if (wish->service.data == NULL)
+        wish->service = usual_service(wish->protocol);
     return wish->protocol.size > 0 ? NULL : usage;
 }
 
@@ -134,8 +159,9 @@ static const char *check_protocol(struct front *front, const struct group_spec *
 static const char *check_spec(struct front *front, struct wish *wish)
 {
     struct group_spec *spec = &wish->spec;
-    uint32_t most = protocol_faults_masked(spec->protocol, spec->member_count);
-    spec->k = wish->has_k ? (uint32_t)wish->k : most;
+    spec->settings = wish->settings;
+    spec->k = protocol_faults_masked(spec->protocol, spec->member_count);
+    spec->k = wish->has_k ? (uint32_t)wish->k : settings_most_faults(spec);
     /* Who asks for a protocol that masks liars means to mask one at least: a group that masks none is to be asked for. */
     bool too_few = !wish->has_k && spec->k == 0 && spec->protocol->masks == MASKS_ARBITRARY;
     if (too_few)
@@ -183,7 +209,13 @@ static const char *check(struct front_call *call, struct wish *wish)
     error = read_members(front, wish);
     if (error == NULL)
         error = check_protocol(front, status.spec, wish->spec.protocol);
-    return error != NULL ? error : check_spec(front, wish);
+    if (error == NULL)
+        error = check_spec(front, wish);
+    if (error == NULL && node_levels(front->node).agreed < LEVEL_SETTINGS &&
+        (wish->settings[0] != '\0' || wish->spec.protocol->settings != NULL))
+        return "ERR a protocol that has settings needs all nodes of the cluster upgraded and connected, and its level "
+               "raised to 8";
+    return error;
 }
 
 /* ---- handing in ---- */
@@ -192,7 +224,10 @@ static bool encode(struct buffer *out, const void *context)
 {
     const struct wish *wish = context;
     const struct group_spec *spec = &wish->spec;
-    size_t at = command_begin(out, OP_GROUP_CREATE, 0, 5 + spec->member_count);
+    bool has_settings = wish->settings[0] != '\0';
+    char with[sizeof KV_GROUPS_WITH + SETTINGS_SIZE] = KV_GROUPS_WITH;
+    strcat(with, wish->settings);
+    size_t at = command_begin(out, OP_GROUP_CREATE, 0, 5 + spec->member_count + has_settings);
     uint8_t number[4];
     store_u32(number, spec->k);
     bool ok = at != SIZE_MAX && command_argument(out, wish->name) && command_argument(out, wish->protocol) &&
@@ -202,6 +237,8 @@ static bool encode(struct buffer *out, const void *context)
         store_u32(number, spec->members[i]);
         ok = command_argument(out, span_of(number, sizeof number));
     }
+    if (ok && has_settings)
+        ok = command_argument(out, span_string(with));
     if (ok)
         command_end(out, at);
     return ok;

@@ -393,6 +393,8 @@ bool node_read_local(struct node *node, uint32_t group, struct span command, str
 {
     struct member *member = node_member_of(node, group);
     if (member == NULL || member->adopting.phase != ADOPT_NONE || member->spec->served_by != NULL) return false;
+    if (member->protocol->traits.reads == READS_WITH_BYTES)
+        return false;
     return member_read(member, command, member_time_ns(member), node->options->id, reply);
 }
 

@@ -119,6 +119,7 @@ static void fill_spec(const struct node *node, struct home *home)
         .k = group->k,
         .protocol = protocol_find(group->protocol),
         .service = service_find(group->service),
+        .settings = group->settings,
         .hash_key = {hash_mix(first->hash_key[0], group->number), hash_mix(first->hash_key[1], group->number)},
         .tuning = first->tuning,
         .ablations = first->ablations & TX_ABLATIONS,

@@ -13,5 +13,7 @@ bool node_users_version(const struct node *node, uint64_t *out)
 uint32_t node_level_of_clients(const struct node *node)
 {
     uint64_t version;
+    if (node_directory(node)->settings_count > 0) /* an older gateway could not read the directory */
+        return LEVEL_SETTINGS;
     return node_users_version(node, &version) && version > 0 ? LEVEL_OPERATED : LEVEL_OLDEST;
 }

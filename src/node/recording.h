@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
+#include "contract/settings.h"
 #include "node/node.h"
 
 enum {
@@ -63,6 +64,7 @@ struct recording_head {
 struct recording_group {
     char protocol[RECORDING_TEXT_MAX], service[RECORDING_TEXT_MAX], name[RECORDING_TEXT_MAX];
     char served_by[RECORDING_TEXT_MAX]; /* of a client; empty: a member */
+    char settings[SETTINGS_SIZE];
     uint32_t members[RECORDING_MEMBERS_MAX];
     struct group_spec spec; /* protocol, served_by and service NULL; name and members point into this struct: it must not move */
 };

@@ -142,6 +142,10 @@ int recording_group(struct span item, struct recording_group *group, char *why, 
         spec->instance = take_u32(&reader);
         spec->first = take_u32(&reader);
     }
+    group->settings[0] = '\0';
+    spec->settings = group->settings;
+    if (reader.rest.size > 0 && settings_add_all(group->settings, take_span(&reader)) != NULL)
+        reader.short_of = true;
     bool client = group->served_by[0] != 0;
     if (reader.short_of || (client && spec_member_place(spec, spec->self) >= 0))
         return refuse(why, why_size, ERROR_CORRUPT, "a group of the recording is malformed");

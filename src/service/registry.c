@@ -15,6 +15,7 @@
     X(topic_service)                                                                                                   \
     X(club_service)                                                                                                    \
     X(calls_service)                                                                                                   \
+    X(register_service)                                                                                                \
     X(none_service)
 
 #define SERVICE_DECLARE(object) extern const struct service object;

@@ -134,7 +134,8 @@ static void seat_group(const struct new_cluster *cluster, struct directory_group
                               .member_count = group->member_count,
                               .k = group_has_stream(group) ? cluster->count - 1 : group->k,
                               .protocol = protocol_find(group->protocol),
-                              .service = service_find(group->service)};
+                              .service = service_find(group->service),
+                              .settings = group->settings};
     char why[WHY_SIZE] = "this build lacks its protocol or service";
     spec_defaults(&spec.tuning);
     while (spec.protocol == NULL || spec.service == NULL || spec_check(&spec, why, sizeof why) != OK)

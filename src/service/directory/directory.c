@@ -37,6 +37,7 @@ bool directory_copy(struct directory *out, const struct directory *directory)
     out->count = directory->count;
     out->prefix_count = directory->prefix_count;
     out->client_count = directory->client_count;
+    out->settings_count = directory->settings_count;
     memcpy(out->clients, directory->clients, sizeof out->clients);
     if (out->count > 0) {
         memcpy(out->groups, directory->groups, out->count * sizeof *out->groups);
@@ -111,6 +112,7 @@ bool directory_add(struct directory *directory, struct directory_group *group)
         return false;
     group->number = directory->next_number++;
     directory->groups[directory->count] = *group;
+    directory->settings_count += group->settings[0] != '\0';
     directory_order(directory, directory->count++);
     directory_nest(directory);
     directory->version++;
@@ -123,6 +125,7 @@ bool directory_remove(struct directory *directory, struct span name)
     if (found == NULL)
         return false;
     size_t place = (size_t)(found - directory->groups);
+    directory->settings_count -= found->settings[0] != '\0';
     directory->count--;
     memmove(&directory->groups[place], &directory->groups[place + 1],
             (directory->count - place) * sizeof directory->groups[0]);

@@ -21,6 +21,7 @@
 
 #include "base/bytes.h"
 #include "base/heap.h"
+#include "contract/settings.h"
 
 enum {
     DIRECTORY_GROUPS_MAX = 1000,    /* beside `default` */
@@ -31,7 +32,8 @@ enum {
     DIRECTORY_CLIENTS_MAX = 16,
     DIRECTORY_KEY_SIZE = 64, /* bytes: an X25519 and an Ed25519 public key, as a file `node-N` of keys has them */
     DIRECTORY_CLIENT_NODE_MAX = 999999999,
-    DIRECTORY_BYTES_MAX = 24 + DIRECTORY_GROUPS_MAX * 216 + DIRECTORY_CLIENTS_MAX * (4 + DIRECTORY_KEY_SIZE),
+    DIRECTORY_BYTES_MAX = 24 + DIRECTORY_GROUPS_MAX * (216 + 4 + SETTINGS_SIZE) +
+                          DIRECTORY_CLIENTS_MAX * (4 + DIRECTORY_KEY_SIZE),
 };
 
 struct directory_group {
@@ -44,6 +46,7 @@ struct directory_group {
     uint32_t prefix_size; /* 0: the group owns no keys */
     uint32_t members[DIRECTORY_MEMBERS_MAX]; /* node ids, ascending */
     uint32_t member_count;
+    char settings[SETTINGS_SIZE]; /* empty below LEVEL_SETTINGS */
 };
 
 struct directory_client {
@@ -63,6 +66,7 @@ struct directory {
     uint64_t version;  /* changes so far, of groups and of clients */
     uint32_t next_number;
     uint32_t count, capacity, prefix_count, prefix_capacity, client_count;
+    uint32_t settings_count;        /* groups that have settings */
     struct directory_group *groups; /* ascending by number */
     struct directory_prefix *prefixes;
     struct directory_client clients[DIRECTORY_CLIENTS_MAX]; /* ascending by node */

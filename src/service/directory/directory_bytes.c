@@ -1,12 +1,14 @@
 /* The bytes of the table of groups (directory.h).
  *
- *   table  = u64 version, u32 next number, u32 count, u32 format, u32 client count, then the groups, then the clients
+ *   table  = u64 version, u32 next number, u32 count, u32 format, u32 client count, then groups, clients and settings
  *   group  = u32 number, u32 k, u64 created, u32 member count, u32 prefix size, 16 x u32 members,
  *            32 bytes each of name, protocol, service and prefix, padded with zeros                       (216 bytes)
  *   client = u32 node, 64 bytes of key                                                                     (68 bytes)
+ *   settings = u32 number of a group that has some, then their text, padded with zeros; ascending        (132 bytes)
  *
  * Format 1 has no clients: a table without clients is written as it was before there were any, so that programs of that
- * time read it. One with clients is of format 2, which they refuse. */
+ * time read it. One with clients is of format 2, which they refuse. In the same way only a table with settings is of
+ * format 3. */
 #include "service/directory/directory.h"
 #include "service/directory/directory_bytes.h"
 
@@ -14,12 +16,15 @@ enum {
     HEAD_SIZE = 24,
     GROUP_SIZE = 216,
     CLIENT_SIZE = 4 + DIRECTORY_KEY_SIZE,
+    SETTINGS_ENTRY_SIZE = 4 + SETTINGS_SIZE,
     FORMAT_GROUPS = 1,
     FORMAT_CLIENTS = 2,
+    FORMAT_SETTINGS = 3,
     TEXT_SIZE = DIRECTORY_TEXT_SIZE_MAX + 1,
 };
 
-_Static_assert(HEAD_SIZE + DIRECTORY_GROUPS_MAX * GROUP_SIZE + DIRECTORY_CLIENTS_MAX * CLIENT_SIZE ==
+_Static_assert(HEAD_SIZE + DIRECTORY_GROUPS_MAX * (GROUP_SIZE + SETTINGS_ENTRY_SIZE) +
+                       DIRECTORY_CLIENTS_MAX * CLIENT_SIZE ==
                    DIRECTORY_BYTES_MAX,
                "the bound is exact");
 _Static_assert(24 + 4 * DIRECTORY_MEMBERS_MAX + 3 * TEXT_SIZE + DIRECTORY_PREFIX_SIZE_MAX == GROUP_SIZE,
@@ -59,7 +64,15 @@ static void encode_group(const struct directory_group *group, uint8_t out[GROUP_
 
 size_t directory_size(const struct directory *directory)
 {
-    return HEAD_SIZE + (size_t)directory->count * GROUP_SIZE + (size_t)directory->client_count * CLIENT_SIZE;
+    return HEAD_SIZE + (size_t)directory->count * GROUP_SIZE + (size_t)directory->client_count * CLIENT_SIZE +
+           (size_t)directory->settings_count * SETTINGS_ENTRY_SIZE;
+}
+
+static uint32_t format_of(const struct directory *directory)
+{
+    if (directory->settings_count > 0)
+        return FORMAT_SETTINGS;
+    return directory->client_count == 0 ? FORMAT_GROUPS : FORMAT_CLIENTS;
 }
 
 size_t directory_encode(const struct directory *directory, uint8_t *out)
@@ -67,7 +80,7 @@ size_t directory_encode(const struct directory *directory, uint8_t *out)
     store_u64(out, directory->version);
     store_u32(out + 8, directory->next_number);
     store_u32(out + 12, directory->count);
-    store_u32(out + 16, directory->client_count == 0 ? FORMAT_GROUPS : FORMAT_CLIENTS);
+    store_u32(out + 16, format_of(directory));
     store_u32(out + 20, directory->client_count);
     for (uint32_t i = 0; i < directory->count; i++)
         encode_group(&directory->groups[i], out + HEAD_SIZE + (size_t)i * GROUP_SIZE);
@@ -75,6 +88,15 @@ size_t directory_encode(const struct directory *directory, uint8_t *out)
     for (uint32_t i = 0; i < directory->client_count; i++, at += CLIENT_SIZE) {
         store_u32(at, directory->clients[i].node);
         memcpy(at + 4, directory->clients[i].key, DIRECTORY_KEY_SIZE);
+    }
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (group->settings[0] == '\0')
+            continue;
+        memset(at, 0, SETTINGS_ENTRY_SIZE);
+        store_u32(at, group->number);
+        memcpy(at + 4, group->settings, strlen(group->settings));
+        at += SETTINGS_ENTRY_SIZE;
     }
     return (size_t)(at - out);
 }
@@ -130,6 +152,22 @@ static bool decode_clients(const uint8_t *in, struct directory *out)
     return true;
 }
 
+static bool decode_settings(const uint8_t *in, struct directory *out)
+{
+    uint32_t taken = 0;
+    for (uint32_t i = 0; i < out->count && taken < out->settings_count; i++) {
+        const uint8_t *entry = in + (size_t)taken * SETTINGS_ENTRY_SIZE, *text = entry + 4;
+        if (load_u32(entry) != out->groups[i].number)
+            continue;
+        const uint8_t *end = memchr(text, 0, SETTINGS_SIZE);
+        if (end == NULL || end == text ||
+            settings_add_all(out->groups[i].settings, span_of(text, (size_t)(end - text))) != NULL)
+            return false;
+        taken++;
+    }
+    return taken == out->settings_count;
+}
+
 /* The head's counts, when the bytes are as many as it says. */
 static bool decode_head(struct span bytes, struct directory *out)
 {
@@ -139,9 +177,11 @@ static bool decode_head(struct span bytes, struct directory *out)
     out->next_number = load_u32(bytes.data + 8);
     out->count = load_u32(bytes.data + 12);
     out->client_count = load_u32(bytes.data + 20);
-    uint32_t format = load_u32(bytes.data + 16);
+    size_t without_settings = directory_size(out);
+    if (bytes.size > without_settings && bytes.size <= DIRECTORY_BYTES_MAX)
+        out->settings_count = (uint32_t)((bytes.size - without_settings) / SETTINGS_ENTRY_SIZE);
     return out->next_number != 0 && out->count <= DIRECTORY_GROUPS_MAX && out->client_count <= DIRECTORY_CLIENTS_MAX &&
-           format == (out->client_count == 0 ? FORMAT_GROUPS : FORMAT_CLIENTS) && bytes.size == directory_size(out);
+           load_u32(bytes.data + 16) == format_of(out) && bytes.size == directory_size(out);
 }
 
 bool directory_decode(struct span bytes, struct directory *out)
@@ -149,7 +189,8 @@ bool directory_decode(struct span bytes, struct directory *out)
     directory_free(out);
     bool good = decode_head(bytes, out) && directory_reserve(out, out->count) &&
                 decode_groups(bytes.data + HEAD_SIZE, out) &&
-                decode_clients(bytes.data + HEAD_SIZE + (size_t)out->count * GROUP_SIZE, out);
+                decode_clients(bytes.data + HEAD_SIZE + (size_t)out->count * GROUP_SIZE, out) &&
+                decode_settings(bytes.data + bytes.size - (size_t)out->settings_count * SETTINGS_ENTRY_SIZE, out);
     if (!good)
         directory_free(out);
     return good;

@@ -283,15 +283,49 @@ static void test_bytes_with_clients(void **state)
         snprintf(name, sizeof name, "g%d", i);
         add(&directory, name, "");
     }
-    assert_int_equal(directory_encode(&directory, bytes), DIRECTORY_BYTES_MAX);
-    assert_true(directory_decode(span_of(bytes, sizeof bytes), &back));
+    size_t largest = DIRECTORY_BYTES_MAX - DIRECTORY_GROUPS_MAX * (4 + SETTINGS_SIZE); /* without settings */
+    assert_int_equal(directory_encode(&directory, bytes), largest);
+    assert_true(directory_decode(span_of(bytes, largest), &back));
     assert_same(&back, &directory);
-    store_u32(bytes + sizeof bytes - 68, 999); /* the last but one has that number */
-    assert_false(directory_decode(span_of(bytes, sizeof bytes), &back));
+    store_u32(bytes + largest - 68, 999); /* the last but one has that number */
+    assert_false(directory_decode(span_of(bytes, largest), &back));
     for (uint32_t i = 0; i < DIRECTORY_CLIENTS_MAX; i++)
         assert_true(directory_expel(&directory, 1000 - i));
     assert_int_equal(directory_encode(&directory, bytes), 24 + DIRECTORY_GROUPS_MAX * 216);
     assert_int_equal(load_u32(bytes + 16), 1);
+}
+
+static void add_with_settings(struct directory *directory, const char *name, const char *settings)
+{
+    struct directory_group group = {.protocol = "p", .service = "s", .members = {1}, .member_count = 1};
+    strcpy(group.name, name);
+    strcpy(group.settings, settings);
+    assert_true(directory_add(directory, &group));
+}
+
+static void test_bytes_with_settings(void **state)
+{
+    (void)state;
+    struct directory directory, back = {.heap = heap}, copy = {.heap = heap};
+    uint8_t bytes[DIRECTORY_BYTES_MAX];
+    directory_init(&directory, heap);
+    add_with_settings(&directory, "one", "R=1 W=3");
+    add(&directory, "two", "b:");
+    add_with_settings(&directory, "three", "votes=2,1");
+    assert_true(directory_copy(&copy, &directory));
+    size_t size = directory_encode(&copy, bytes);
+    assert_int_equal(size, directory_size(&copy));
+    assert_int_equal(load_u32(bytes + 16), 3);
+    assert_true(directory_decode(span_of(bytes, size), &back));
+    assert_string_equal(back.groups[0].settings, "R=1 W=3");
+    assert_string_equal(back.groups[1].settings, "");
+    assert_string_equal(back.groups[2].settings, "votes=2,1");
+    assert_false(directory_decode(span_of(bytes, size - 1), &back));
+    store_u32(bytes + size - SETTINGS_SIZE - 4, 9); /* the settings of a group that is not there */
+    assert_false(directory_decode(span_of(bytes, size), &back));
+    assert_true(directory_remove(&directory, span_string("one")) && directory_remove(&directory, span_string("three")));
+    assert_int_equal(directory_encode(&directory, bytes), 24 + 216);
+    assert_int_equal(load_u32(bytes + 16), 1); /* programs without settings can read it again */
 }
 
 static void test_bytes(void **state)
@@ -324,6 +358,7 @@ static void test_damaged_bytes(void **state)
     directory_init(&directory, heap);
     add(&directory, "one", "a:");
     add(&directory, "two", "b:");
+    add_with_settings(&directory, "three", "R=2");
     char why[192];
     assert_int_equal(enrol(&directory, 9, 1, why), OK);
     size_t size = directory_encode(&directory, bytes);
@@ -352,6 +387,7 @@ int main(void)
         cmocka_unit_test(test_clients),
         cmocka_unit_test(test_bytes),
         cmocka_unit_test(test_bytes_with_clients),
+        cmocka_unit_test(test_bytes_with_settings),
         cmocka_unit_test(test_damaged_bytes),
     };
     heap = heap_create_system((size_t)1 << 26);

@@ -18,7 +18,7 @@
 #include "service/kv/kv_bound.h"
 #include "service/topic/kv_topics.h"
 
-enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 256 };
+enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 256 + SETTINGS_SIZE };
 
 static const char no_memory[] = "OOM no memory left for the directory of groups";
 
@@ -106,7 +106,19 @@ static bool take_number(struct span *rest, uint32_t *out)
     return true;
 }
 
-static bool parse_create(const struct command *command, struct directory_group *out)
+/* Takes the next argument if it is the last one and holds settings. */
+static bool take_settings(struct span *rest, char out[SETTINGS_SIZE])
+{
+    struct span behind = *rest, argument, with = span_string(KV_GROUPS_WITH);
+    if (!argument_next(&behind, &argument) || behind.size > 0 || argument.size <= with.size ||
+        memcmp(span_take(&argument, with.size), with.data, with.size) != 0 || settings_add_all(out, argument) != NULL)
+        return false;
+    *rest = behind;
+    return true;
+}
+
+/* Below LEVEL_SETTINGS a command with settings is malformed, as it is to members that do not know them. */
+static bool parse_create(const struct command *command, uint32_t level, struct directory_group *out)
 {
     memset(out, 0, sizeof *out);
     struct span rest = command->arguments, prefix;
@@ -116,16 +128,19 @@ static bool parse_create(const struct command *command, struct directory_group *
     out->prefix_size = (uint32_t)prefix.size;
     if (prefix.size > 0 && prefix.size <= DIRECTORY_PREFIX_SIZE_MAX)
         memcpy(out->prefix, prefix.data, prefix.size);
-    for (uint32_t member; rest.size > 0; out->members[out->member_count++] = member)
+    for (uint32_t member; rest.size > 0; out->members[out->member_count++] = member) {
+        if ((level == 0 || level >= LEVEL_SETTINGS) && take_settings(&rest, out->settings))
+            break;
         if (out->member_count == DIRECTORY_MEMBERS_MAX || !take_number(&rest, &member))
             return false;
+    }
     return true;
 }
 
 static void create_group(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
 {
     struct directory_group group;
-    if (!parse_create(&delivery->command, &group)) {
+    if (!parse_create(&delivery->command, delivery->level, &group)) {
         (void)reply_error(reply, "ERR a malformed GROUP.CREATE: names have at most 31 bytes, a group 1 to 16 members");
         return;
     }

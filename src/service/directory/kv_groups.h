@@ -7,7 +7,8 @@
  * Its own commands reach it from the front, checked there as far as the programs that are present decide (registry of
  * protocols and services); here, what the replicated state decides:
  *
- *   GROUP.CREATE     name, protocol, service, prefix, k (u32), each member (u32): OK or an error
+ *   GROUP.CREATE     name, protocol, service, prefix, k (u32), each member (u32), and from LEVEL_SETTINGS on maybe
+ *                    KV_GROUPS_WITH followed by the settings, as one argument: OK or an error
  *   GROUP.DROP       name, of a topic too (service/topic/kv_topics.h): OK or an error
  *   GROUP.ENROL      client (u32), key (64 bytes, all zeros for none): OK or an error
  *   GROUP.EXPEL      client (u32): OK or an error
@@ -22,6 +23,8 @@
 
 #include "contract/service.h"
 #include "service/directory/directory.h"
+
+#define KV_GROUPS_WITH "WITH "
 
 extern const struct service kv_groups_service; /* "kv+groups" */
 

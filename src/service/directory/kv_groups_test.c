@@ -372,9 +372,41 @@ static void test_checkpoint_of_plain_kv(void **state)
     end(f);
 }
 
+static const char *create_with(struct fixture *f, const char *settings)
+{
+    const uint8_t one[4] = {1};
+    const struct span words[] = {span_string("g"), span_string("p"), span_string("s"),     span_string(""),
+                                 span_of(one, 4),  span_of(one, 4),  span_string(settings)};
+    buffer_clear(&f->command);
+    size_t at = command_begin(&f->command, OP_GROUP_CREATE, 0, 7);
+    for (size_t i = 0; i < 7; i++)
+        command_argument(&f->command, words[i]);
+    command_end(&f->command, at);
+    return deliver(f, false);
+}
+
+/* Below their level the answer is the one that an older member gives. */
+static void test_settings_need_their_level(void **state)
+{
+    (void)state;
+    struct fixture *f = begin(&kv_groups_service);
+    f->level = LEVEL_SETTINGS - 1;
+    HAS(create_with(f, "WITH R=2"), "-ERR a malformed GROUP.CREATE: names have at most 31 bytes");
+    f->level = LEVEL_SETTINGS;
+    HAS(create_with(f, "WITH R"), "malformed");
+    HAS(create_with(f, "WITH "), "malformed");
+    HAS(create_with(f, "WITH R=2 W=1"), "+OK");
+    const struct directory *directory = kv_groups_directory(f->service, f->self);
+    assert_int_equal(directory->count, 1);
+    assert_int_equal(directory->groups[0].member_count, 1);
+    assert_string_equal(directory->groups[0].settings, "R=2 W=1");
+    end(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_settings_need_their_level),
         cmocka_unit_test(test_keys_change_hands),    cmocka_unit_test(test_transactions),
         cmocka_unit_test(test_wrapped_commands),
         cmocka_unit_test(test_prefixes_inside_one_another),
