@@ -46,7 +46,7 @@ def definition(files, kind, name):
 
 
 def complaints(names, page):
-    code, exhibits = read_all("src/protocol/*/*.c"), read_all("src/lab/exhibit/*.c")
+    code, exhibits = read_all("src/protocol/**/*.c"), read_all("src/lab/exhibit/*.c")
     scenarios = read_all("scenarios/*.lua")
     for name in names:
         people = name.replace("_", "-")

@@ -53,7 +53,7 @@ def table(protocols: list[Protocol]) -> str:
 
 def card(protocol: Protocol) -> str:
     name = protocol["name"]
-    code = files_with("src/protocol/*/*.c", f"const struct protocol {name.replace('-', '_')}_protocol = ")
+    code = files_with("src/protocol/**/*.c", f"const struct protocol {name.replace('-', '_')}_protocol = ")
     scenarios = files_with("scenarios/*.lua", f'protocol = "{name}"')
     delivery = [f"order: {protocol['order']}"]
     delivery += [quality if protocol[quality] else f"not {quality}" for quality in ("atomic", "durable")]
@@ -61,6 +61,7 @@ def card(protocol: Protocol) -> str:
         ["delivery", "; ".join(delivery)],
         ["masks", "{masks}; members: {members}".format(**protocol)],
         ["`--faults all`", ", ".join(protocol["faults"]) or "none"],
+        *([["`WITH`, `--with`", words(protocol["settings"])]] if protocol["settings"] else []),
         ["`--timers`", words(protocol["timers"])],
         ["`--break`", words(protocol["ablations"])],
         ["scenarios", ", ".join(link(path.stem, path) for path in scenarios)],

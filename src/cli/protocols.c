@@ -44,6 +44,9 @@ static void print_words(const struct protocol *protocol)
     fputs("], \"ablations\": [", stdout);
     for (const char *const *rule = protocol->ablations; rule != NULL && *rule != NULL; rule++)
         printf("%s\"%s\"", rule == protocol->ablations ? "" : ", ", *rule);
+    fputs("], \"settings\": [", stdout);
+    for (const char *const *name = protocol->settings; name != NULL && *name != NULL; name++)
+        printf("%s\"%s\"", name == protocol->settings ? "" : ", ", *name);
     fputs("], \"faults\": [", stdout);
     uint32_t faults = exhibit_find(protocol->name)->faults;
     const char *separator = "";

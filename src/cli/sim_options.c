@@ -14,7 +14,7 @@
 #include "protocol/registry.h"
 #include "service/desk/desk.h"
 
-enum { JOBS_MAX = 256, NODES_MAX = 64, CLIENTS_MAX = 64, SIM_REASON_SIZE = 160 };
+enum { JOBS_MAX = 256, NODES_MAX = 64, CLIENTS_MAX = 64, SIM_REASON_SIZE = 256 };
 
 static void print_faults(void)
 {
@@ -95,6 +95,16 @@ static const char *take_detector(void *field, const struct option *option, const
     return *detector != NULL ? NULL : "a failure detector, such as heartbeat, phi-accrual or swim";
 }
 
+static const char *take_setting(void *field, const struct option *option, const char *value)
+{
+    const char *why = strchr(value, ' ') != NULL ? "each setting needs a --with of its own"
+                                                 : settings_add_all(field, span_string(value));
+    (void)option;
+    if (why != NULL)
+        subcommand_refuse(&cli_sim, "--with takes NAME=VALUE, and not '%s': %s", value, why);
+    return NULL;
+}
+
 static void print_rules(FILE *out, const struct protocol *protocol, const char *separator)
 {
     struct mutant mutant;
@@ -129,7 +139,7 @@ static const char *take_breaks(void *field, const struct option *option, const c
 #define AT(field) OPTION_AT(struct sim_options, field)
 
 enum {
-    REPLAYED = 13
+    REPLAYED = 14
 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
@@ -148,6 +158,8 @@ static const struct option sim_table[] = {
      .help = "what clients of kv ask: strings (the default), or all, which draws commands of all families"},
     {"detector", 0, OPTION_OWN, "NAME", AT(campaign.world.detector), .take = take_detector,
      .help = "the failure detector that each node lives by, as that of `lockstep server` (default: silence)"},
+    {"with", 0, OPTION_OWN, "NAME=VALUE", AT(campaign.world.settings), .take = take_setting,
+     .help = "a setting of the protocol, as after WITH in GROUP.CREATE; give the option once for each setting"},
     {"clients", 0, OPTION_NUMBER, "N", AT(campaign.world.client_count), 1, CLIENTS_MAX, .help = "simulated clients"},
     {"time", 0, OPTION_SECONDS, "TIME", AT(campaign.world.time_ns), 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
      .help = "virtual time of a run: 500ms, 60s, 5m"},
@@ -200,7 +212,7 @@ static void check_together(const struct sim_options *options)
         {shrunk && resumed, "--shrink and --resume do not go together"},
         {told && !one, "--history wants one --seed"},
         {told && (resumed || shrunk), "--history goes with neither --resume nor --shrink"},
-        {told && strcmp(world->service->name, "kv") != 0,
+        {told && !world_has_keys(world),
          "--history is of clients that read and write keys, as those of raft, paxos and pbft do"},
         {world->workload == WORKLOAD_ALL && strcmp(world->service->name, "kv") != 0,
          "--workload all is for the service kv, as under raft, paxos and pbft"},

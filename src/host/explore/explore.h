@@ -113,6 +113,13 @@ struct explore_lie {
     uint8_t bytes[EXPLORE_LIE_BYTES];
 };
 
+/* The command of a request, for a protocol that looks into commands. Each argument is one byte. */
+struct explore_command {
+    uint16_t op;
+    uint32_t argc;
+    uint8_t arguments[2];
+};
+
 /* What must hold across members, in explorations and in runs: rules among the facts that they state. An exploration
  * takes facts once of each distinct state of a member and asks after each step that changed some; those that count for
  * ever are its ghost, which is part of the global state. */
@@ -137,6 +144,8 @@ struct explore_property {
     /* The index-th message that a traitor may say to this member now; false: there are no more. NULL: the protocol
      * knows no traitors. It may depend on what is in the canonical state, and on what the listener says. */
     bool (*lie)(const struct explore_listener *listener, uint32_t index, struct explore_lie *out);
+    /* The command that the request with this number carries. NULL: one whose only argument is the number. */
+    struct explore_command (*command)(uint32_t request);
     bool traitors_listen; /* lies depend on what was sent to traitors, which is kept under way for that */
 };
 

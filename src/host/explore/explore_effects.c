@@ -8,7 +8,7 @@
 
 enum { OP_EXPLORED = 16, MESSAGE_BYTES_MAX = 16 << 10, REQUEST_ARGUMENT_SIZE = 1 };
 
-/* A bundle of one command whose one argument is the request's number. */
+/* A bundle of one command whose one argument is the request's number unless the property says otherwise. */
 size_t explore_request_bundle(const struct explorer *x, uint32_t request, uint8_t *out)
 {
     const struct bundle header = {.node = x->members[x->node.place],
@@ -19,14 +19,19 @@ size_t explore_request_bundle(const struct explorer *x, uint32_t request, uint8_
                                   .level = COMMAND_LEVEL};
     bundle_header_write(out, &header);
     uint8_t *at = out + BUNDLE_HEADER_SIZE;
-    store_u32(at, ARGUMENT_HEADER_SIZE + REQUEST_ARGUMENT_SIZE);
-    store_u16(at + 4, OP_EXPLORED);
+    struct explore_command command = {.op = OP_EXPLORED, .argc = 1, .arguments = {(uint8_t)request}};
+    if (x->config.property != NULL && x->config.property->command != NULL)
+        command = x->config.property->command(request);
+    store_u32(at, command.argc * (ARGUMENT_HEADER_SIZE + REQUEST_ARGUMENT_SIZE));
+    store_u16(at + 4, command.op);
     store_u16(at + 6, 0);
-    store_u32(at + 8, 1);
+    store_u32(at + 8, command.argc);
     at += COMMAND_HEADER_SIZE;
-    store_u32(at, REQUEST_ARGUMENT_SIZE);
-    at[ARGUMENT_HEADER_SIZE] = (uint8_t)request;
-    return BUNDLE_HEADER_SIZE + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE + REQUEST_ARGUMENT_SIZE;
+    for (uint32_t i = 0; i < command.argc; i++, at += ARGUMENT_HEADER_SIZE + REQUEST_ARGUMENT_SIZE) {
+        store_u32(at, REQUEST_ARGUMENT_SIZE);
+        at[ARGUMENT_HEADER_SIZE] = command.arguments[i];
+    }
+    return (size_t)(at - out);
 }
 
 uint8_t explore_request_of(struct span bytes)

@@ -253,7 +253,7 @@ static void draw_disks(struct world *world)
 
 static bool serves_resp(const struct world_options *options)
 {
-    return strcmp(options->service->name, "kv") == 0 || options->groups_max > 0 || desk_is_shown(options);
+    return world_has_keys(options) || options->groups_max > 0 || desk_is_shown(options);
 }
 
 static struct world *make(void *region, size_t region_size, const struct world_options *options,

@@ -23,6 +23,7 @@
 #include "contract/event.h"
 #include "contract/protocol.h"
 #include "contract/service.h"
+#include "contract/settings.h"
 #include "contract/spec.h"
 #include "host/world/world_client.h"
 #include "host/world/world_plan.h"
@@ -159,6 +160,7 @@ struct world_options {
     uint64_t seed;
     const struct protocol *protocol;
     const struct service *service;
+    char settings[SETTINGS_SIZE]; /* of the protocol */
     uint32_t node_count; /* members: 1 to WORLD_NODES_MAX, gateways included */
     /* Processes beside the members, whose ids follow theirs, through which all clients ask: voting gateways
      * (protocol/replica/voter.h). They crash, are cut off and are slow like any process, but they are never turned, and
@@ -229,7 +231,10 @@ static inline uint32_t world_founders(const struct world_options *options)
     return options->founders != 0 ? options->founders : options->node_count;
 }
 
-/* Do founders, gateways, vote and rules go together? False: why not, as a sentence without its end. */
+/* Do the clients read and write keys, so that their history can be checked for linearizability? */
+bool world_has_keys(const struct world_options *options);
+
+/* Do founders, gateways, vote, settings and rules go together? False: why not, as a sentence without its end. */
 bool world_gateways_fit(const struct world_options *options, char *why, size_t why_size);
 
 /* Bytes of address space that a run with these options needs. */

@@ -292,12 +292,13 @@ static void check_reads_served(struct world *world)
 
 void observe_end(struct world *world)
 {
-    if (!world->options.protocol->traits.one_log || world->raw)
+    if (world->raw)
         return;
     for (uint32_t i = 0; i < world->client_count && !world->stopped; i++)
         if (!world->clients[i].wrote_after_heal && (world->desk == NULL || desk_asks_progress(&world->clients[i])))
             world_fail(world, "PROGRESS", "no write of client %u succeeded after everything healed", i);
     check_reads_served(world);
-    check_members_equal(world);
+    if (world->options.protocol->traits.one_log)
+        check_members_equal(world);
     operator_end(world);
 }

@@ -204,11 +204,13 @@ static void options_fill(struct process *process)
         .k = masked_at_most(world),
         .protocol = world->options.protocol,
         .service = world->options.service,
+        .settings = world->options.settings,
         .hash_key = {0x6c6f636b73746570, 0x776f726c64},
         .tuning = world->tuning,
         .ablations = world->options.ablations,
         .safeguards_off = world->options.safeguards_off,
     };
+    process->spec.k = settings_most_faults(&process->spec);
     if (process_is_gateway(process))
         make_gateway(process);
     process->spec.tuning.election_timeout_ns = world_election_timeout_ns(world, process->place);

@@ -75,6 +75,24 @@ struct span world_key_name(const struct world *world, uint32_t key)
     return key < world->keys.count ? world->keys.list[key] : (struct span){0};
 }
 
+bool world_has_keys(const struct world_options *options)
+{
+    return strcmp(options->service->name, "kv") == 0 || options->service->needs_reads == READS_WITH_BYTES;
+}
+
+static bool settings_fit(const struct world_options *options, char *why, size_t why_size)
+{
+    uint32_t members[WORLD_NODES_MAX];
+    for (uint32_t i = 0; i < WORLD_NODES_MAX; i++)
+        members[i] = i + 1;
+    struct group_spec spec = {.name = "world",
+                              .members = members,
+                              .member_count = world_founders(options),
+                              .protocol = options->protocol,
+                              .settings = options->settings};
+    return spec_check(&spec, why, why_size) == 0;
+}
+
 bool world_gateways_fit(const struct world_options *options, char *why, size_t why_size)
 {
     const struct protocol *protocol = options->protocol;
@@ -103,5 +121,5 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
     else if (options->detector != NULL)
         what = node_detector_unfit(options->detector, protocol, options->node_count);
     snprintf(why, why_size, "%s", what != NULL ? what : "");
-    return what == NULL;
+    return what == NULL && settings_fit(options, why, why_size);
 }

@@ -37,6 +37,12 @@ void workload_say(struct world *world, struct client *client, uint32_t node, con
 
 /* ---- keys and values ---- */
 
+/* The service knows GET and SET, and no other command. */
+static bool has_only_registers(const struct world *world)
+{
+    return world->options.service->needs_reads == READS_WITH_BYTES;
+}
+
 static bool is_counter(const struct world *world, uint32_t key)
 {
     return key < 1 + world->key_count / COUNTER_ONE_IN;
@@ -68,6 +74,8 @@ static void ask_one(struct world *world, struct client *client, uint32_t node, b
     enum world_op op = draw_op(client, counter);
     if (write && op == WORLD_OP_GET)
         op = counter ? WORLD_OP_INCR : WORLD_OP_SET;
+    if (op != WORLD_OP_GET && has_only_registers(world))
+        op = WORLD_OP_SET;
     char words[TEXT_SIZE];
     const char name[] = {' ', world->processes[node - 1].turned ? 't' : 'k', (char)('a' + key)};
     struct text text = text_begin(words, sizeof words);
@@ -90,7 +98,7 @@ void workload_ask(struct world *world, struct client *client, uint32_t node)
     uint64_t count = 1;
     if (drawn >= 75 && client->failures == 0)
         count = 2 + random_below(&client->random, drawn < 90 ? 4 : 2);
-    bool transaction = drawn >= 90 && client->failures == 0;
+    bool transaction = drawn >= 90 && client->failures == 0 && !has_only_registers(world);
     if (transaction)
         workload_say(world, client, node, "MULTI");
     for (uint64_t i = 0; i < count; i++)

@@ -58,6 +58,7 @@ enum exhibit_purpose {
     PURPOSE_SPREADS,           /* members come to hold the same */
     PURPOSE_GATHERS,           /* says who coordinates, or who belongs */
     PURPOSE_CARRIES,           /* takes messages to those that are there, and keeps nothing */
+    PURPOSE_STORES,            /* keeps registers, which can only be read and overwritten */
     PURPOSE_SHOWS,             /* is here to be seen failing */
     PURPOSE_OBSERVES,          /* watches what others do */
 };

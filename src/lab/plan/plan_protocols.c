@@ -69,6 +69,8 @@ static bool lacks(const struct plan_question *question, const struct exhibit_ter
         say(out, PLAN_NO, PLAN_THEOREM_NONE, "It says who coordinates or who belongs, and asks no quorum for that.");
     } else if (terms->purpose == PURPOSE_CARRIES) {
         say(out, PLAN_NO, PLAN_THEOREM_NONE, "It carries messages to those that are there, and keeps no decision.");
+    } else if (terms->purpose == PURPOSE_STORES) {
+        say(out, PLAN_NO, PLAN_THEOREM_NONE, "It keeps registers, and reads and writes alone cannot make a decision.");
     } else if (terms->purpose == PURPOSE_SHOWS) {
         say(out, PLAN_NO, PLAN_TWO_GENERALS,
             "It is here to be seen failing: two sides and a link that loses messages.");
@@ -138,7 +140,7 @@ void plan_protocol_judge(const struct plan_question *question, const struct prot
     struct plan_feasible known = plan_feasible(question);
     *out = (struct plan_protocol){.protocol = protocol};
     out->aside = terms->purpose == PURPOSE_OBSERVES || terms->purpose == PURPOSE_GATHERS ||
-                 terms->purpose == PURPOSE_CARRIES;
+                 terms->purpose == PURPOSE_CARRIES || terms->purpose == PURPOSE_STORES;
     count_members(out, terms, question->k);
     if (lacks(question, terms, out) || is_too_small(question, &known, out))
         return;

@@ -121,6 +121,13 @@ static void take_detector(lua_State *state, struct world_options *options)
         luaL_error(state, "there is no detector '%s'", lua_tostring(state, -1));
 }
 
+static void take_with(lua_State *state, struct world_options *options)
+{
+    const char *why = settings_add_all(options->settings, span_string(luaL_checkstring(state, -1)));
+    if (why != NULL)
+        luaL_error(state, "with is a text such as \"R=2 W=2\": %s", why);
+}
+
 /* One entry of group{}, whose value is at the top. */
 static void take_setting(lua_State *state, struct stage *stage, const char *name)
 {
@@ -139,6 +146,8 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         options->founders = take_count(state, name, 1, WORLD_NODES_MAX);
     else if (strcmp(name, "detector") == 0)
         take_detector(state, options);
+    else if (strcmp(name, "with") == 0)
+        take_with(state, options);
     else if (strcmp(name, "vote") == 0)
         options->vote = take_count(state, name, 1, WORLD_NODES_MAX);
     else if (strcmp(name, "seed") == 0)
@@ -163,7 +172,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         luaL_error(
             state,
             "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
-            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload",
+            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload, with",
             name);
 }
 
@@ -203,7 +212,7 @@ static void take_settings(lua_State *state, struct stage *stage)
         take_setting(state, stage, lua_tostring(state, -2));
     }
     add_breaks_of_options(state, stage);
-    char why[160];
+    char why[256];
     if (!world_gateways_fit(&stage->next, why, sizeof why))
         luaL_error(state, "group: %s", why);
     if (stage->options->seed != NULL)

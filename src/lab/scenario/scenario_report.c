@@ -58,7 +58,7 @@ void stage_tell_breaks(const struct stage *stage)
 void stage_tell_ask(const struct stage *stage, const struct stage_ask *ask)
 {
     char text[STAGE_SENTENCE_SIZE + 32];
-    if (strcmp(stage->world_options.service->name, "kv") == 0)
+    if (world_has_keys(&stage->world_options))
         return;
     if (ask->lost)
         snprintf(text, sizeof text, "client %u gives up", ask->client);

@@ -95,6 +95,8 @@ static void write_group(FILE *out, const struct world_options *options)
         write_u64(out, "founders", options->founders);
     if (options->detector != NULL)
         fprintf(out, ", detector = \"%s\"", options->detector->part.name);
+    if (options->settings[0] != '\0')
+        fprintf(out, ", with = \"%s\"", options->settings);
     if (options->vote > 0)
         write_u64(out, "vote", options->vote);
     if (options->workload == WORKLOAD_ALL)

@@ -43,6 +43,8 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
                  world->succession_ablations);
     if (world->safeguards_off != 0)
         snprintf(out + strlen(out), size - strlen(out), ", safeguards off %" PRIx32, world->safeguards_off);
+    if (world->settings[0] != '\0')
+        snprintf(out + strlen(out), size - strlen(out), ", with %s", world->settings);
     if (world->detector != NULL)
         snprintf(out + strlen(out), size - strlen(out), ", detector %s", world->detector->part.name);
 }

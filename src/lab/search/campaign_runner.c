@@ -95,10 +95,10 @@ static bool make_judges(struct campaign_runner *runner, const struct world_optio
         runner->facts = facts_run_create(runner->heap, property, options->node_count);
     if (!judges)
         runner->judge = runner->facts;
-    if (strcmp(options->service->name, "kv") == 0)
+    if (world_has_keys(options))
         runner->history = judge_history_create(runner->heap);
     return (!judges || runner->judge != NULL) && (!states || runner->facts != NULL) &&
-           (runner->history != NULL || strcmp(options->service->name, "kv") != 0);
+           (runner->history != NULL || !world_has_keys(options));
 }
 
 struct campaign_runner *campaign_runner_create(const struct world_options *options)
