@@ -83,7 +83,7 @@ lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   DESCRIPTION "replicated data and coordination inside a program"
   HEADER lockstep.h SOURCE src/host/real/library.c src/host/real/cpg/cpg.c src/host/stations/simulate.c
     src/group/calls_use.c src/group/marshal.c
-  MODULES base contract protocol service storage node front group host_stations host_real PARTS check
+  MODULES base contract protocol service storage node access front group host_stations host_real PARTS check
   NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
     ${SSL_STATIC_LDFLAGS} -lpthread -lm)
 lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_static

@@ -21,6 +21,7 @@ FLOORS = [
     ["protocol", "service"],
     ["storage", "group"],
     ["node"],
+    ["access"],
     ["front"],
     ["host"],
     ["lab"],

@@ -114,7 +114,7 @@ uint32_t connection_slot_add(struct connection *connection, enum slot_kind kind,
 
 uint64_t connection_cookie(const struct connection *connection, uint32_t sequence)
 {
-    return front_door_bits(connection->front) |
+    return access_door_bits(&connection->front->access) |
            ((uint64_t)connection->generation << (COOKIE_SEQUENCE_BITS + COOKIE_PLACE_BITS)) |
            ((uint64_t)connection->place << COOKIE_SEQUENCE_BITS) | (sequence & ((1U << COOKIE_SEQUENCE_BITS) - 1));
 }

@@ -10,12 +10,13 @@
 #ifndef LOCKSTEP_FRONT_CONNECTION_H
 #define LOCKSTEP_FRONT_CONNECTION_H
 
+#include "access/await.h"
+#include "access/caller.h"
 #include "base/buffer.h"
 #include "front/front.h"
 #include "front/front_growth.h"
 #include "front/front_reserve.h"
 #include "front/resp_parser.h"
-#include "front/tx/await.h"
 
 enum slot_kind {
     SLOT_LOCAL,  /* answered by the front */
@@ -149,7 +150,6 @@ enum lack {
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
 struct login {
-    struct known_user *user; /* rights/rights.h; never NULL */
     char *name;              /* NULL: "default" */
     bool on_trial;           /* the users were not confirmed when it gave the password of this hash */
     bool carried;            /* from an earlier process */
@@ -163,11 +163,11 @@ struct login {
 struct connection {
     struct front *front;
     void *host_data;
-    uint64_t id;
+    struct caller caller; /* its user is never NULL */
     uint32_t place, generation;
 
     struct resp_parser parser;
-    const struct resp_limits *limits;
+    const struct request_limits *limits;
     struct buffer output;
     size_t output_sent;
     uint64_t output_bytes_max; /* unsent */
@@ -177,11 +177,8 @@ struct connection {
     struct slot *slots; /* NULL while nothing is unanswered for long */
     uint32_t slot_capacity; /* a power of two, or 0 */
     uint32_t head, tail;
-    uint32_t reads, updates; /* unanswered, with the node */
-    uint32_t trials;         /* writes among the reads (front_trial.h): none, or all */
-    uint32_t trial_rest;     /* chances for a trial that it still lets pass */
+    uint32_t trial_rest;     /* chances for a trial (front_trial.h) that it still lets pass */
     uint32_t pending;        /* cookies out */
-    uint32_t group;          /* of the requests that are with the node: those of another wait for their answers */
     uint32_t stall_group;    /* whose window is full (STALL_ROOM_…) */
 
     uint8_t stall;  /* enum stall */
@@ -189,7 +186,6 @@ struct connection {
     bool resp3;
     uint32_t heavy_words; /* of long commands, since nothing of it was with the node */
     struct growth growth;
-    uint8_t db;
     bool no_touch, no_evict;
     bool readonly;
     uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */

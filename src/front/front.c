@@ -23,7 +23,6 @@ enum {
     SCRATCH_KEPT_MAX = 1 << 20, /* bytes of a shared buffer that are kept for the next use */
     PIECES_KEPT_MAX = 4096,     /* the same for the places of arguments */
     SLOWLOG_LEN = 128,
-    CLIENT_ID_BITS = 48, /* above them stands the number of the front */
 };
 static const int64_t SLOWLOG_SLOWER_NS = 10 * NS_PER_MS;
 static const int64_t IDLE_NS = 2 * NS_PER_S;            /* then memory is given back */
@@ -53,7 +52,7 @@ static void options_bound(struct front *front)
     /* A sequence number in a cookie has 24 bits, a place 20, and an argument's place in its command 32. */
     options->pipeline_max = (uint32_t)bounded(options->pipeline_max, 1, 1 << 20);
     options->clients_max = (uint32_t)bounded(options->clients_max, 1, FRONT_PLACES_MAX / 2);
-    front->limits = (struct resp_limits){
+    front->limits = (struct request_limits){
         .value_bytes_max = bounded(options->value_bytes_max, 1, UINT32_MAX / 2),
         .query_bytes_max = bounded(options->query_bytes_max, 1024, UINT32_MAX / 4 * 3),
         .arguments_max = FRONT_ARGUMENTS_MAX,
@@ -72,10 +71,13 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     front->now_ns = front->started_ns = options->now_ns;
     front->wall_ns = options->wall_ns;
     front->free_place = UINT32_MAX;
-    front->command_bytes_max = UINT64_MAX;
-    struct node_group_status status;
-    if (node_group_status(node, 0, &status) && status.spec->tuning.command_bytes_max > 0)
-        front->command_bytes_max = status.spec->tuning.command_bytes_max;
+    access_init(&front->access, &(struct access_setup){.heap = heap,
+                                                       .node = node,
+                                                       .door = options->number,
+                                                       .users = &front->rights.users,
+                                                       .now_ns = options->now_ns,
+                                                       .clock_ns = options->host.clock_ns,
+                                                       .clock_context = options->host.context});
     if (!outside_init(front) || !rights_init(front)) {
         outside_free(front);
         heap_free(heap, front);
@@ -89,7 +91,6 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     buffer_init(&front->value, heap);
     buffer_init(&front->text, heap);
     buffer_init(&front->other, heap);
-    front->next_client_id = (uint64_t)options->number << CLIENT_ID_BITS;
     front->door = (struct node_door){.context = front,
                                      .number = options->number,
                                      .answer = front_answer,
@@ -122,7 +123,7 @@ void front_destroy(struct front *front)
     buffer_free(&front->value);
     buffer_free(&front->text);
     buffer_free(&front->other);
-    heap_free(front->heap, front->leaving.groups);
+    access_free(&front->access);
     heap_free(front->heap, front->handover.marks);
     heap_free(front->heap, front->places);
     heap_free(front->heap, front);
@@ -173,6 +174,7 @@ static struct connection *connection_create(struct front *front)
     entry->generation = entry->generation >= FRONT_GENERATION_MAX ? 1 : entry->generation + 1; /* never 0: nor is a
                                                                                                   cookie */
     connection->front = front;
+    connection->caller = caller_begin(&front->access);
     connection->place = place;
     connection->generation = entry->generation;
     resp_parser_init(&connection->parser, front->heap);
@@ -199,7 +201,6 @@ struct connection *front_accept(struct front *front, const char *peer, const cha
         front->counters.refused_connections++;
         return NULL;
     }
-    connection->id = ++front->next_client_id;
     if (front_leaves(front))
         connection->lacks |= LACKS_SEAT;
     connection->created_ns = connection->active_ns = front->now_ns;
@@ -358,7 +359,7 @@ void front_unstall(struct connection *connection)
     case STALL_ROOM_UPDATE:
         return;
     case STALL_ORDER:
-        free = connection->reads == 0;
+        free = connection->caller.reads == 0;
         break;
     case STALL_PIPELINE:
         free = connection_unanswered(connection) <= connection->front->options.pipeline_max / 2;
@@ -432,10 +433,8 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
 {
     front->now_ns = now_ns;
     front->wall_ns = wall_ns;
-    bool requested = front->handed_in;
-    front->handed_in = false;
-    if (front->command_bytes_max >= COMMAND_BYTES_DEFAULT && front->command_bytes_max != UINT64_MAX)
-        front->command_bytes_max = node_command_bytes_max(front->node);
+    bool requested = front->access.handed_in;
+    access_begin_turn(&front->access, now_ns);
     front_look_at_memory(front);
     front_rates_turn(front);
     rights_turn(front);
@@ -448,8 +447,9 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
         handover_arrive_turn(front);
     trials_turn(front);
     reserve_turn(front);
+    ask_turn(&front->access);
     defer_turn(front);
-    tx_turn(front, requested || front->handed_in);
+    tx_turn(front, requested || front->access.handed_in);
     outside_turn(front);
     resume_all(front);
     if (front->handover.leaves)
@@ -460,7 +460,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     scratches_shrink(front);
     if (front->parse.capacity > PIECES_KEPT_MAX)
         resp_scratch_free(&front->parse);
-    return front->handed_in;
+    return front->access.handed_in;
 }
 
 int64_t front_next_timer_ns(const struct front *front)
@@ -470,6 +470,8 @@ int64_t front_next_timer_ns(const struct front *front)
     if (listen_keys_over(front))
         return front->now_ns;
     int64_t next = front_wait_next_ns(front);
+    if (ask_next_ns(&front->access) < next)
+        next = ask_next_ns(&front->access);
     if (defer_next_ns(front) < next)
         next = defer_next_ns(front);
     if (reserve_next_ns(front) < next)
@@ -486,8 +488,8 @@ int64_t front_next_timer_ns(const struct front *front)
         next = front->wake_ns;
     if (front->handover.patience_ns != 0 && front->handover.patience_ns < next)
         next = front->handover.patience_ns;
-    if (front->leaving.count > 0 && front->leaving.look_ns < next)
-        next = front->leaving.look_ns;
+    if (front->access.leaving.count > 0 && front->leaving_look_ns < next)
+        next = front->leaving_look_ns;
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;
     if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)

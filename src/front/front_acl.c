@@ -11,18 +11,18 @@ void front_acl_whoami(struct front_call *call, struct buffer *reply)
 void front_acl_users(struct front_call *call, struct buffer *reply)
 {
     const struct rights *rights = &call->front->rights;
-    (void)reply_array(reply, rights->user_count);
-    for (uint32_t i = 0; i < rights->user_count; i++)
-        (void)reply_bulk(reply, rights->users[i].name);
+    (void)reply_array(reply, rights->users.count);
+    for (uint32_t i = 0; i < rights->users.count; i++)
+        (void)reply_bulk(reply, rights->users.list[i].name);
 }
 
 /* With the password of this node, where that is one of the user's. */
 static struct span text_here(const struct front *front, const struct known_user *user, struct user_draft *draft)
 {
-    if (!front_password_is_of(front, user->name))
+    if (!users_password_is_of(&front->rights.users, user->name))
         return user->text;
     user_draft_begin(draft, user->text);
-    (void)user_apply(draft, span_of(front->password_hash, USER_HASH_SIZE));
+    (void)user_apply(draft, span_of(front->rights.users.password_hash, USER_HASH_SIZE));
     return span_of(draft->bytes, draft->size);
 }
 
@@ -30,9 +30,9 @@ void front_acl_list(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
     struct user_draft draft = {0};
-    (void)reply_array(reply, front->rights.user_count);
-    for (uint32_t i = 0; i < front->rights.user_count; i++) {
-        const struct known_user *user = &front->rights.users[i];
+    (void)reply_array(reply, front->rights.users.count);
+    for (uint32_t i = 0; i < front->rights.users.count; i++) {
+        const struct known_user *user = &front->rights.users.list[i];
         buffer_clear(&front->text);
         rights_print_user(&front->text, user->name, text_here(front, user, &draft));
         (void)reply_bulk(reply, buffer_span(&front->text));
@@ -86,7 +86,7 @@ static void reply_selectors(struct buffer *reply, struct span selectors)
 
 void front_acl_getuser(struct front_call *call, struct buffer *reply)
 {
-    const struct known_user *user = rights_user(call->front, call_argument(call, 2));
+    const struct known_user *user = users_find(&call->front->rights.users, call_argument(call, 2));
     if (user == NULL) {
         (void)reply_null(reply);
         return;
@@ -137,7 +137,7 @@ static void reply_verdict(struct buffer *reply, const struct known_user *user, c
 
 void front_acl_dryrun(struct front_call *call, struct buffer *reply)
 {
-    const struct known_user *user = rights_user(call->front, call_argument(call, 2));
+    const struct known_user *user = users_find(&call->front->rights.users, call_argument(call, 2));
     struct resp_command tried = {call->words.base, call->words.pieces + 3, call->words.count - 3, 0};
     const struct command_spec *spec = command_find(resp_argument(&tried, 0));
     if (spec != NULL && tried.count > 1 && command_is_container(spec))

@@ -22,15 +22,12 @@ static struct connection *find(struct front *front, uint64_t cookie)
 /* The slot's request is no longer with the node. */
 static void settle(struct connection *connection, const struct slot *slot, const struct answer *answer)
 {
-    if (slot->kind == SLOT_READ)
-        connection->reads--;
-    else
-        connection->updates--;
+    caller_answered(&connection->caller, slot->kind != SLOT_READ);
     bool writes = slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC;
     if (writes && answer->kind == ANSWER_VALUE &&
-        (connection->group != connection->last_write_group || answer->index > connection->last_write_index)) {
+        (connection->caller.group != connection->last_write_group || answer->index > connection->last_write_index)) {
         connection->last_write_index = answer->index;
-        connection->last_write_group = connection->group; /* all that are unanswered are of this group */
+        connection->last_write_group = connection->caller.group; /* all that are unanswered are of this group */
     }
 }
 
@@ -84,6 +81,8 @@ static bool find_slot(const struct connection *connection, uint64_t cookie, uint
 
 struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence)
 {
+    if (ask_has_cookie(cookie))
+        cookie = ask_served_cookie(&front->access, cookie);
     struct connection *connection = find(front, cookie);
     return connection != NULL && find_slot(connection, cookie, sequence) ? connection : NULL;
 }
@@ -99,9 +98,9 @@ void front_ordered(void *context, uint64_t cookie)
     if (slot->kind != SLOT_READ)
         return;
     slot->kind = SLOT_UPDATE;
-    connection->trials -= slot->meaning == MEANING_WRITE;
-    connection->reads--;
-    connection->updates++;
+    connection->caller.trials -= slot->meaning == MEANING_WRITE;
+    connection->caller.reads--;
+    connection->caller.updates++;
     if (connection->stall != STALL_NONE)
         front_unstall(connection);
 }
@@ -165,10 +164,10 @@ static void count_answer(struct connection *connection, const struct slot *slot,
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
-    if (((cookie >> 44) & FRONT_GENERATION_MAX) == 0 &&
-        (front_upkeep_answer(front, cookie, answer) || rights_answer(front, cookie, answer) ||
-         tx_answer(front, cookie, answer)))
+    if (ask_has_cookie(cookie)) { /* that of a connection has a generation, which is never 0 */
+        ask_answered(&front->access, cookie, answer);
         return;
+    }
     struct connection *connection = find(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
@@ -177,15 +176,13 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     uint32_t sequence;
     const struct slot *slot = find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence) : NULL;
     if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
-        if (connection->trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
+        if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
             return;
         if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes)) &&
             defer_hears(connection, sequence, answer))
             return;
         count_answer(connection, slot, answer);
     }
-    if (slot != NULL && slot->kind == SLOT_ERRAND)
-        errand_answered(connection, sequence);
     if (connection->gone) {
         if (connection->pending == 0)
             connection_free(connection);

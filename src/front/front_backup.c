@@ -51,7 +51,7 @@ static void mark(struct front *front, uint64_t round, uint64_t hold_ms, struct b
         (void)reply_error(reply, "ERR a backup of several groups needs level 4; finish the upgrade first");
     else
         (void)reply_simple(reply, "OK");
-    front->handed_in = true;
+    front->access.handed_in = true;
 }
 
 static void piece(struct front_call *call, const uint64_t numbers[3], struct buffer *reply)
@@ -74,7 +74,7 @@ void front_backup(struct front_call *call, struct buffer *reply)
             return;
         }
     }
-    if (front_is_gateway(call->front))
+    if (route_is_gateway(&call->front->access))
         (void)reply_error(reply, "ERR a gateway holds no data; ask the nodes");
     else if (call->spec->op == OP_BACKUP_MARK)
         mark(call->front, numbers[0], numbers[1], reply);

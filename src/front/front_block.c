@@ -18,7 +18,7 @@ static bool asks_to_wait(const struct front_call *call)
 bool front_may_block(const struct front_call *call, uint32_t group)
 {
     return !call->connection->shared && asks_to_wait(call) && node_speaks(call->front->node, group) &&
-           front_encoded_size(&call->words, 1) + NODE_TIED_EXTRA_SIZE <= call->front->command_bytes_max;
+           front_encoded_size(&call->words, 1) + NODE_TIED_EXTRA_SIZE <= call->front->access.command_bytes_max;
 }
 
 /* Nothing is set aside for the answer of a command that may wait, since any number of clients may wait for long. What a
@@ -35,7 +35,7 @@ enum front_outcome front_block(struct front_call *call, uint32_t group)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
-    uint32_t updates = connection->updates;
+    uint32_t updates = connection->caller.updates;
     if (!front_may_submit(connection, group, false))
         return FRONT_STALL;
     buffer_clear(&front->other);
@@ -46,7 +46,7 @@ enum front_outcome front_block(struct front_call *call, uint32_t group)
     connection->blocks = true;
     (void)buffer_append(&connection->blocking, front->other.data, front->other.size);
     enum front_outcome outcome = front_submit_tied(call, group);
-    if (connection->updates > updates) {
+    if (connection->caller.updates > updates) {
         struct slot *slot = connection_slot(connection, connection->tail - 1);
         slot->room = (uint8_t)room;
         slot->assured = call->spec->kind == COMMAND_UPDATE;
@@ -70,7 +70,7 @@ static struct connection *client_of(const struct front *front, uint64_t id)
 {
     for (uint32_t place = 0; place < front->place_count; place++) {
         struct connection *connection = front->places[place].connection;
-        if (connection != NULL && connection->id == id && !connection->broken)
+        if (connection != NULL && connection->caller.id == id && !connection->broken)
             return connection;
     }
     return NULL;
@@ -86,7 +86,7 @@ static bool add_number(struct buffer *out, uint64_t number)
 static enum front_outcome submit_unblock(struct front_call *call, const struct connection *waiter, struct span how)
 {
     struct node *node = call->front->node;
-    uint32_t group = waiter->group;
+    uint32_t group = waiter->caller.group;
     if (!front_may_submit(call->connection, group, false))
         return FRONT_STALL;
     struct buffer *bundle = node_request_begin(node, group, false);
@@ -116,7 +116,7 @@ enum front_outcome front_client_unblock(struct front_call *call)
     if (!number_parse_i64(call_argument(call, 2), &id))
         return front_group_error(call, "ERR value is not an integer or out of range");
     struct connection *waiter = client_of(call->front, (uint64_t)id);
-    if (waiter != NULL && waiter->blocks && waiter->updates > 0)
+    if (waiter != NULL && waiter->blocks && waiter->caller.updates > 0)
         return submit_unblock(call, waiter, how);
     bool waited = waiter != NULL && front_wait_unblock(waiter, error);
     connection_answer_new(call->connection, span_string(waited ? ":1\r\n" : ":0\r\n"));

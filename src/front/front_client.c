@@ -6,7 +6,7 @@
 
 void front_client_id(struct front_call *call, struct buffer *reply)
 {
-    (void)reply_integer(reply, (int64_t)call->connection->id);
+    (void)reply_integer(reply, (int64_t)call->connection->caller.id);
 }
 
 bool front_client_set_text(struct connection *connection, char **field, struct span text)
@@ -94,12 +94,12 @@ void front_client_describe(const struct connection *connection, struct buffer *o
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
     front_print(out,
-                "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=", (unsigned long long)connection->id,
+                "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=", (unsigned long long)connection->caller.id,
                 connection->peer, connection->local, connection->place, text_or_empty(connection->name),
                 (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
                 (long long)((front->now_ns - connection->active_ns) / NS_PER_S));
     print_flags(connection, out);
-    front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->db, listener_count(connection, TOPIC_CHANNEL),
+    front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->caller.db, listener_count(connection, TOPIC_CHANNEL),
                 listener_count(connection, TOPIC_PATTERN), listener_count(connection, TOPIC_SHARD));
     front_print(
         out, "multi=%lld watch=%u qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=%zu rbp=0 obl=0 oll=0 omem=%zu ",
@@ -191,7 +191,7 @@ void front_client_list(struct front_call *call, struct buffer *reply)
     uint32_t at = 0;
     struct connection *connection;
     while ((connection = walk(call->front, &at)) != NULL) {
-        if (!is_of_type(connection, type) || (by_id && !id_listed(call, 3, connection->id)))
+        if (!is_of_type(connection, type) || (by_id && !id_listed(call, 3, connection->caller.id)))
             continue;
         front_client_describe(connection, text);
         (void)buffer_append(text, "\n", 1);
@@ -214,7 +214,7 @@ static bool kill_matches(const struct front_call *call, const struct kill_filter
     int64_t age_s = (call->front->now_ns - connection->created_ns) / NS_PER_S;
     return is_of_type(connection, filter->type) && !(filter->skip_me && connection == call->connection) &&
            (filter->user.size == 0 || span_equal(filter->user, connection_user(connection))) &&
-           !(filter->by_id && connection->id != filter->id) &&
+           !(filter->by_id && connection->caller.id != filter->id) &&
            !(filter->by_address && !span_equal(filter->address, span_string(connection->peer))) &&
            !(filter->by_local_address && !span_equal(filter->local_address, span_string(connection->local))) &&
            !(filter->by_age && (uint64_t)age_s < filter->age_s);
@@ -272,7 +272,7 @@ static bool kill_filter_read(const struct front_call *call, uint32_t at, struct 
         return false;
     } else if (front_same(name, "USER")) {
         filter->user = value;
-        if (rights_user(call->front, value) == NULL) {
+        if (users_find(&call->front->rights.users, value) == NULL) {
             unknown(call, "ERR No such user", value, reply);
             return false;
         }

@@ -58,13 +58,13 @@ static bool next_node(const struct front_call *call, uint32_t *place, struct fro
     if (*place == 0) {
         *place = 1;
         *out = myself(call);
-        if (front_is_gateway(call->front) || front_is_member(call->front, 0, out->node) ||
+        if (route_is_gateway(&call->front->access) || route_is_member(&call->front->access, 0, out->node) ||
             front_member_address(call->connection, 0).size == 0)
             return true;
     }
     uint32_t at = *place - 1;
     bool found = false;
-    while (!found && !front_is_gateway(call->front) && front_member_next(call->front, &at, out))
+    while (!found && !route_is_gateway(&call->front->access) && front_member_next(call->front, &at, out))
         found = out->connected && front_member_port(call->connection, out).size > 0;
     if (found) {
         out->host = front_host_for(call->connection, out->host);

@@ -273,12 +273,12 @@ bool front_is_setting(const char *name, size_t name_size)
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
     snprintf(why, WHY_SIZE_MAX, "it is a setting of the cluster's nodes, not of a gateway");
-    if (front_is_gateway(front) || !front_settings_choose(&front->wished, place, value, why))
+    if (route_is_gateway(&front->access) || !front_settings_choose(&front->wished, place, value, why))
         return false;
     front->wished_places |= UINT64_C(1) << place;
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
     for (uint32_t i = 0; i < count; i++)
-        front_known_group(front, groups[i])->wish_due = true;
+        known_group_of(&front->access, groups[i])->marks |= MARK_WISH_DUE;
     front->upkeep_done = false;
     return true;
 }

@@ -98,7 +98,7 @@ bool front_settings_encode(const struct shared_settings *settings, struct buffer
         arguments[count++] = span_string(kv_setting_specs[i].name);
         arguments[count++] = span_of(digits[i], number_print_i64(digits[i], settings->values[i]));
     }
-    return front_compose(out, OP_CONFIGURE, arguments, count);
+    return access_compose(out, OP_CONFIGURE, arguments, count);
 }
 
 void front_settings_heard(struct front *front, struct span answer)
@@ -116,7 +116,7 @@ struct shared_settings front_settings_now(struct front *front)
 {
     struct buffer answer;
     buffer_init(&answer, front->heap);
-    if (front_read_here(front, 0, OP_SETTINGS, NULL, &answer))
+    if (access_read_here(&front->access, 0, OP_SETTINGS, NULL, &answer))
         front_settings_heard(front, buffer_span(&answer));
     buffer_free(&answer);
     struct shared_settings now;

@@ -40,7 +40,7 @@ static void hello_answer(const struct front_call *call, struct buffer *reply)
     reply_text(reply, "proto");
     (void)reply_integer(reply, call->connection->resp3 ? 3 : 2);
     reply_text(reply, "id");
-    (void)reply_integer(reply, (int64_t)call->connection->id);
+    (void)reply_integer(reply, (int64_t)call->connection->caller.id);
     reply_text(reply, "mode");
     reply_text(reply, "standalone");
     reply_text(reply, "role");
@@ -120,7 +120,7 @@ const char *front_database_read(struct span text, uint8_t *db)
  * it asks for. */
 void front_select(struct front_call *call, struct buffer *reply)
 {
-    const char *error = front_database_read(call_argument(call, 1), &call->connection->db);
+    const char *error = front_database_read(call_argument(call, 1), &call->connection->caller.db);
     if (error != NULL) {
         call->connection->lacks |= LACKS_DATABASE;
         (void)reply_error(reply, error);
@@ -139,7 +139,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     listener_free(connection);
     connection->resp3 = false;
     connection->readonly = false;
-    connection->db = 0;
+    connection->caller.db = 0;
     connection->no_touch = connection->no_evict = false;
     connection->lacks &= LACKS_SEAT;
     front_login_begin(connection);

@@ -23,7 +23,7 @@ static bool digest_add(const struct front_call *call, uint32_t group, uint32_t p
     words.count = place == 0 ? 0 : place + 1;
     buffer_clear(&front->other);
     buffer_clear(&front->text);
-    if (!front_encode(&front->other, OP_CONTENTS, call->connection->db, &words, place) ||
+    if (!front_encode(&front->other, OP_CONTENTS, call->connection->caller.db, &words, place) ||
         !node_read_local(front->node, group, buffer_span(&front->other), &front->text))
         return false;
     struct span digest = resp_content(buffer_span(&front->text));

@@ -1,4 +1,4 @@
-/* Errands (front_errand.h). Each question has a slot, of which the client hears nothing. */
+/* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
 #include "front/front_errand.h"
 
 bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_t count)
@@ -41,14 +41,22 @@ void errand_free(struct connection *connection)
     connection->errand = NULL;
 }
 
-static bool is_deferred(const struct errand_part *part)
+static void part_done(const struct ask *ask, const struct answer *answer)
 {
-    return await_is_deferred(buffer_span(&part->answer));
+    const struct node_door *door = ask->context;
+    door->answer(door->context, ask->cookie, answer); /* to its slot, as if the node had answered that */
 }
 
-static bool is_due(const struct errand *errand, const struct errand_part *part)
+/* A READONLY connection's read, on this node's own state. */
+static bool part_read_here(struct connection *connection, struct errand_part *part, struct span command)
 {
-    return !errand->sent || is_deferred(part);
+    buffer_clear(&part->answer);
+    part->reached = connection->readonly && command_by_op(connection->last_op)->kind == COMMAND_READ &&
+                    node_read_local(connection->front->node, part->group, command, &part->answer) &&
+                    !await_is_deferred(buffer_span(&part->answer));
+    if (!part->reached)
+        buffer_clear(&part->answer);
+    return part->reached;
 }
 
 /* False when memory is lacking. */
@@ -57,21 +65,20 @@ static bool part_send(struct connection *connection, struct errand_part *part)
     const struct errand *errand = connection->errand;
     struct front *front = connection->front;
     struct span command = buffer_span(part->command.size > 0 ? &part->command : &errand->command);
-    bool waits = errand->sent;
-    buffer_clear(&part->answer);
-    part->reached = !waits && connection->readonly && command_by_op(connection->last_op)->kind == COMMAND_READ &&
-                    node_read_local(front->node, part->group, command, &part->answer);
-    if (!waits)
-        part->patience = await_begin(front, errand->patience_ns);
-    if (part->reached)
+    if (part_read_here(connection, part, command))
         return part->answer.size > 0;
     uint8_t silent_next = connection->silent_next;
     bool ok;
     part->sequence = connection_slot_add(connection, SLOT_ERRAND, MEANING_PLAIN, &ok);
     connection->silent_next = silent_next;
-    uint64_t cookie = connection_cookie(connection, part->sequence);
-    if (!ok || !(waits ? await_hand_in(front, part->group, command, &part->patience, 0, cookie) == NULL
-                       : front_hand_in(front, part->group, errand->read, command, cookie)))
+    const struct ask ask = {.group = part->group,
+                            .read = errand->read,
+                            .command = command,
+                            .timeout_ns = errand->patience_ns,
+                            .done = part_done,
+                            .context = &front->door,
+                            .cookie = connection_cookie(connection, part->sequence)};
+    if (!ok || !ask_begin(&front->access, &ask))
         return false;
     connection_slot(connection, part->sequence)->silent = true;
     connection->pending++;
@@ -83,31 +90,27 @@ enum front_outcome errand_go_on(struct front_call *call)
     struct connection *connection = call->connection;
     struct errand *errand = connection->errand;
     struct errand_part *end = errand->parts + errand->count;
-    bool due = false;
     if (connection_unanswered(connection) > 0)
         return front_stall(connection, STALL_BARRIER);
+    if (errand->sent)
+        return errand->then(call);
     for (struct errand_part *part = errand->parts; part < end; part++) {
-        if (!is_due(errand, part))
-            continue;
         const char *error = node_hosts(call->front->node, part->group)
                                 ? NULL
                                 : front_reach(connection, part->group, (struct span){0});
         if (error != NULL)
             return front_refuse(call, error);
-        if (errand->sent && part->patience.again_ns > call->front->now_ns)
-            return front_postpone(connection, part->patience.again_ns);
-        if (!front_may_submit(connection, part->group, errand->read && !errand->sent))
+        if (!front_may_submit(connection, part->group, errand->read))
             return FRONT_STALL;
-        due = true;
     }
     for (struct errand_part *part = errand->parts; part < end; part++) {
-        if (is_due(errand, part) && !part_send(connection, part)) {
+        if (!part_send(connection, part)) {
             connection_break(connection);
             return FRONT_STALL;
         }
     }
     errand->sent = true;
-    return due ? errand_go_on(call) : errand->then(call);
+    return errand_go_on(call);
 }
 
 enum front_outcome errand_ask(struct front_call *call, bool read, front_control *then)
@@ -115,7 +118,7 @@ enum front_outcome errand_ask(struct front_call *call, bool read, front_control 
     struct errand *errand = call->connection->errand;
     if (errand->command.size == 0)
         return front_refuse(call, "OOM no memory left to hold the request");
-    if (errand->command.size > call->front->command_bytes_max)
+    if (errand->command.size > call->front->access.command_bytes_max)
         return front_refuse(call, "ERR command larger than the limit command_bytes_max");
     errand->read = read;
     errand->then = then;
@@ -127,11 +130,11 @@ enum front_outcome errand_look(struct front_call *call, uint16_t op, front_contr
 {
     struct buffer *command = &call->connection->errand->command;
     buffer_clear(command);
-    (void)front_compose(command, op, NULL, 0);
+    (void)access_compose(command, op, NULL, 0);
     return errand_ask(call, true, then);
 }
 
-/* The part that waits for that answer, or NULL. Parts are sent in a row, but for those that were deferred. */
+/* The part that waits for that answer, or NULL. Parts are sent in a row, but for those that were read here. */
 static struct errand_part *part_awaiting(struct errand *errand, uint32_t sequence)
 {
     uint32_t likely = sequence - errand->parts[0].sequence;
@@ -141,13 +144,6 @@ static struct errand_part *part_awaiting(struct errand *errand, uint32_t sequenc
             return part;
     }
     return NULL;
-}
-
-void errand_answered(struct connection *connection, uint32_t sequence)
-{
-    struct errand_part *part = part_awaiting(connection->errand, sequence);
-    if (part != NULL)
-        await_answered(connection->front, &part->patience);
 }
 
 /* The answer, or an error if the reserve has no space for it. */

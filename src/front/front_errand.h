@@ -13,7 +13,6 @@ struct errand_part {
     struct buffer answer;     /* one RESP3 value */
     struct buffer kept;       /* by one step for the next */
     struct buffer command;    /* in the place of the errand's, unless empty */
-    struct patience patience; /* once it has been deferred */
 };
 
 struct errand {
@@ -38,8 +37,6 @@ enum front_outcome errand_look(struct front_call *call, uint16_t op, front_contr
 const struct errand_part *errand_failure(const struct errand *errand);
 
 enum front_outcome errand_go_on(struct front_call *call);
-/* Also of a connection that is gone. */
-void errand_answered(struct connection *connection, uint32_t sequence);
 void errand_answer(struct connection *connection, uint32_t sequence, const struct answer *answer);
 void errand_free(struct connection *connection);
 

@@ -50,20 +50,6 @@ bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct 
     return true;
 }
 
-bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments, uint32_t count)
-{
-    size_t size = COMMAND_HEADER_SIZE;
-    for (uint32_t i = 0; i < count; i++)
-        size += ARGUMENT_HEADER_SIZE + arguments[i].size;
-    if (!buffer_reserve(out, size))
-        return false;
-    size_t at = command_begin(out, op, 0, count);
-    for (uint32_t i = 0; i < count; i++)
-        (void)command_argument(out, arguments[i]);
-    command_end(out, at);
-    return true;
-}
-
 void front_set_follows(uint8_t *command, bool follows)
 {
     uint16_t others = load_u16(command + FLAGS_AT) & (uint16_t)~KV_FLAG_FOLLOWS;
@@ -87,28 +73,6 @@ static bool append_laid_out(struct buffer *out, struct span laid_out, uint16_t f
 
 /* ---- to the node ---- */
 
-bool front_hand_in(struct front *front, uint32_t group, bool read, struct span command, uint64_t cookie)
-{
-    if (!buffer_append(node_request_begin(front->node, group, read), command.data, command.size)) {
-        node_request_abandon(front->node, group, read);
-        return false;
-    }
-    node_request_commit(front->node, group, read, cookie);
-    front->handed_in = true;
-    return true;
-}
-
-bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument,
-                     struct buffer *reply)
-{
-    struct buffer command;
-    buffer_init(&command, front->heap);
-    bool done = front_compose(&command, op, argument, argument != NULL) &&
-                node_read_local(front->node, group, buffer_span(&command), reply);
-    buffer_free(&command);
-    return done;
-}
-
 static enum front_outcome reject(struct front_call *call, const char *error)
 {
     struct front *front = call->front;
@@ -119,40 +83,34 @@ static enum front_outcome reject(struct front_call *call, const char *error)
     return FRONT_DONE;
 }
 
-/* Requests of one connection take effect in the order sent, also when they go to several groups, each with an order of
- * its own: so a request to another group waits for the answers of those before it. */
 bool front_may_submit(struct connection *connection, uint32_t group, bool read)
 {
-    struct front *front = connection->front;
-    if (connection->group != group ? connection->reads + connection->updates > 0
-                                   : connection->updates > 0 && !node_request_may_follow(front->node, group)) {
+    enum caller_wait wait = caller_must_wait(&connection->caller, group, read);
+    switch (wait) {
+    case CALLER_GOES:
+        return true;
+    case CALLER_AWAITS_ALL:
         front_stall(connection, STALL_BARRIER);
-        return false;
-    }
-    if (read ? connection->trials > 0 : connection->reads > 0) {
-        if (connection->trials > 0)
+        break;
+    case CALLER_AWAITS_READS:
+        if (connection->caller.trials > 0)
             connection->trial_rest = TRIAL_REST;
         front_stall(connection, STALL_ORDER);
-        return false;
-    }
-    bool by_log = !read || connection->updates > 0;
-    if (!node_request_room(front->node, group, !by_log)) {
+        break;
+    case CALLER_AWAITS_READ_ROOM:
+    case CALLER_AWAITS_UPDATE_ROOM:
         connection->stall_group = group;
-        front_stall(connection, by_log ? STALL_ROOM_UPDATE : STALL_ROOM_READ);
-        return false;
+        front_stall(connection, wait == CALLER_AWAITS_READ_ROOM ? STALL_ROOM_READ : STALL_ROOM_UPDATE);
+        break;
     }
-    return true;
+    return false;
 }
 
 void front_submitted(struct connection *connection, uint32_t group, bool by_log)
 {
-    connection->group = group;
+    caller_submitted(&connection->caller, group, by_log);
     connection->pending++;
-    if (by_log)
-        connection->updates++;
-    else
-        connection->reads++;
-    connection->front->handed_in = true;
+    connection->front->access.handed_in = true;
 }
 
 /* A READONLY connection's read, on this node's own state. False: it has none now, or order asks for another way. */
@@ -160,7 +118,7 @@ static bool read_here(struct front_call *call, uint32_t group)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
-    if (!connection->readonly || connection->reads > 0 || connection->updates > 0)
+    if (!connection->readonly || connection->caller.reads > 0 || connection->caller.updates > 0)
         return false;
     buffer_clear(&front->other);
     buffer_clear(&front->value);
@@ -181,7 +139,7 @@ static enum front_outcome too_large(struct front_call *call)
     call->front->counters.over_limit[USER_REQUEST]++;
     buffer_clear(&call->front->text);
     front_print(&call->front->text, "ERR command larger than the limit command_bytes_max %llu",
-                (unsigned long long)call->front->command_bytes_max);
+                (unsigned long long)call->front->access.command_bytes_max);
     (void)buffer_append(&call->front->text, "", 1);
     return reject(call, call->front->text.size > 1 ? (const char *)call->front->text.data : "ERR command too large");
 }
@@ -216,7 +174,7 @@ static enum front_outcome submit(struct front_call *call)
     if (!tried && !front_may_submit(connection, group, read))
         return FRONT_STALL;
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
-    if (size > front->command_bytes_max)
+    if (size > front->access.command_bytes_max)
         return too_large(call);
     struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
@@ -225,7 +183,7 @@ static enum front_outcome submit(struct front_call *call)
     if (front->options.memory_bytes_max != 0 && !growth_admit(call))
         return front_stall(connection, STALL_BARRIER);
 
-    bool by_log = !(read || tried) || connection->updates > 0;
+    bool by_log = caller_needs_log(&connection->caller, read || tried);
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
     size_t command_at = bundle->size;
     if (laid_out.size > 0 ? !append_laid_out(bundle, laid_out, front_flags(connection))
@@ -245,7 +203,7 @@ static enum front_outcome submit(struct front_call *call)
     reserve_promise(connection, connection_slot(connection, sequence), promise);
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
-    connection->trials += tried;
+    connection->caller.trials += tried;
     return FRONT_DONE;
 }
 
@@ -429,7 +387,7 @@ enum front_outcome front_dispatch(struct front_call *call)
         return front_everywhere(call);
     if (collects)
         return collect(call);
-    if (call->spec->op == OP_CONFIG_GET && front_is_gateway(front))
+    if (call->spec->op == OP_CONFIG_GET && route_is_gateway(&front->access))
         return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
         return submit(call);
@@ -466,9 +424,8 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
 /* Can a command of the service go straight to the group of its keys? */
 static bool goes_straight(const struct front_call *call)
 {
-    return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->db == 0) ||
-           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 && call->front->groups[0].typed &&
-            node_directory(call->front->node)->count == 0 && !command_wraps(call->spec->op));
+    return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->caller.db == 0) ||
+           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 && call->front->access.known.list[0].level >= LEVEL_TYPES && node_directory(call->front->node)->count == 0 && !command_wraps(call->spec->op));
 }
 
 /* Members execute what was handed in together without a pause, and a word can be an element to insert. A full pipeline

@@ -68,7 +68,7 @@ static bool encode_words(struct buffer *out, const void *context)
 /* Without one a plan can neither end nor be given up. */
 static bool has_live_member(const struct front_call *call, uint32_t group)
 {
-    return front_is_member(call->front, group, node_id(call->front->node)) ||
+    return route_is_member(&call->front->access, group, node_id(call->front->node)) ||
            front_member_address(call->connection, group).size > 0;
 }
 
@@ -185,7 +185,7 @@ static enum front_outcome ask(struct front_call *call, enum slot_meaning meaning
     if (!front_may_submit(connection, 0, true))
         return FRONT_STALL;
     connection->barrier = true; /* the name of INFO is kept for one answer at a time */
-    bool by_log = connection->updates > 0;
+    bool by_log = connection->caller.updates > 0;
     struct buffer *bundle = node_request_begin(node, 0, !by_log);
     size_t at = command_begin(bundle, OP_GROUP_DIRECTORY, 0, 0);
     bool ok = at != SIZE_MAX;

@@ -45,7 +45,7 @@ static void put_protocol(struct buffer *reply, const struct protocol *protocol)
 static void put_here(struct front *front, uint32_t number, struct buffer *reply)
 {
     struct node_group_status status = {0};
-    bool gateway = front_is_gateway(front);
+    bool gateway = route_is_gateway(&front->access);
     bool here = !gateway && node_hosts(front->node, number) && node_group_status(front->node, number, &status);
     put_text(reply, "role", here ? status.member.role : "no member on this node");
     put_number(reply, "orderer", here ? status.member.orderer : 0);

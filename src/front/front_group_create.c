@@ -177,7 +177,7 @@ static const char *check_spec(struct front *front, struct wish *wish)
 
 static const char *check_node(const struct front_call *call)
 {
-    if (front_is_gateway(call->front))
+    if (route_is_gateway(&call->front->access))
         return "ERR a gateway creates no groups, for it does not know what its cluster can host; ask one of the nodes";
     if (!front_group_has_directory(call))
         return "ERR this node has no directory of groups: its group default was not made by lockstep server";

@@ -293,7 +293,7 @@ static void section_lockstep(struct front *front, struct buffer *out)
             print_group(&status, group, out);
     struct node_peer_status peer;
     /* What a gateway's core suspects is who gave wrong answers, and how often. */
-    const char *suspicion = front_is_gateway(front) ? "wrong_answers" : "suspicion";
+    const char *suspicion = route_is_gateway(&front->access) ? "wrong_answers" : "suspicion";
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++)
         front_print(out, "peer%u:connected=%d,address=%.*s,%s=%u,clock_error_ms=%lld\r\n", peer.node,
                     peer.connected ? 1 : 0, (int)peer.client_address.size,

@@ -132,24 +132,8 @@ struct shared_settings {
     bool chosen[KV_SETTING_COUNT];
 };
 
-struct known_group {
-    uint32_t number;
-    bool typed;                        /* it has LEVEL_TYPES */
-    bool operated;                     /* and LEVEL_OPERATED */
-    bool inherited, wish_due, telling; /* front_upkeep.c */
-};
-
-/* The groups that this node leaves (members/membership.h). */
-struct leaving {
-    bool known;
-    uint64_t changes; /* node_roster_changes, when that was found out */
-    int64_t look_ns;
-    uint32_t count, capacity;
-    struct departure {
-        uint32_t group;
-        uint64_t last_client; /* of those that it still serves */
-    } * groups;
-};
+/* known_group.marks (front_upkeep.c) */
+enum group_mark { MARK_INHERITED = 1 << 0, MARK_WISH_DUE = 1 << 1, MARK_TELLING = 1 << 2 };
 
 /* Transactions that have something to hand in (tx/coordinator.h). */
 struct coordinators {
@@ -162,10 +146,9 @@ struct front {
     struct node *node;
     struct node_door door;
     struct front_options options;
-    struct resp_limits limits;
+    struct request_limits limits;
     uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */
     size_t password_size;                /* 0: none is asked for */
-    uint8_t password_hash[USER_HASH_SIZE];
     int64_t now_ns, wall_ns, started_ns;
     struct resp_scratch parse;
     struct buffer value; /* a RESP3 value in the making */
@@ -175,16 +158,12 @@ struct front {
     struct connection_place *places;
     uint32_t place_count, place_capacity, free_place; /* free_place: UINT32_MAX is none */
     uint32_t sweep_place;
-    uint64_t next_client_id;
-    uint64_t ties; /* that were made so far */
     front_journal *journal;
     void *journal_context;
     struct connection_queue queues[LIST_COUNT];
 
     uint16_t memory_flags;     /* enum kv_flag */
     bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
-    bool handed_in;            /* something went to the node since front_turn began */
-    uint64_t command_bytes_max; /* of the group's specification */
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
@@ -203,7 +182,7 @@ struct front {
     struct listening listening;
     struct rights rights;
     struct handover handover;
-    struct leaving leaving;
+    int64_t leaving_look_ns; /* when to see again whether a node that leaves still has clients */
     struct coordinators coordinators;
     struct outside *outside; /* tx/outside.c; NULL: there are no participants */
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
@@ -214,11 +193,10 @@ struct front {
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE];  /* values of config_idle; empty: not set */
     struct shared_settings heard, wished;        /* from `default`; by this node's options */
     uint64_t wished_places;                      /* bits: the names that those used */
-    struct known_group groups[FRONT_GROUPS_MAX]; /* ascending; `default` is always there */
-    uint32_t other_group_count;
     int64_t upkeep_ns;       /* none before */
     bool upkeep_done;        /* all is told, or under way, */
     uint64_t upkeep_changes; /* as of these node_group_changes */
+    struct access access;
 };
 
 /* One command on its way: its words, and who sent it. */
@@ -273,13 +251,6 @@ bool front_runs_script(const struct command_spec *spec);
 /* Sets `full` and `memory_flags`. */
 void front_look_at_memory(struct front *front);
 
-/* The same with these arguments, and no flags. */
-bool front_compose(struct buffer *out, uint16_t op, const struct span *arguments, uint32_t count);
-/* Hands an encoded command to a group whose window has room. False when the heap is full. */
-bool front_hand_in(struct front *front, uint32_t group, bool read, struct span command, uint64_t cookie);
-/* A read of this node's copy, with one argument or none (NULL). False: there is no copy now. */
-bool front_read_here(struct front *front, uint32_t group, uint16_t op, const struct span *argument,
-                     struct buffer *reply);
 /* Sends a command that the connection may give on its way. */
 front_control front_dispatch;
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);
@@ -291,7 +262,7 @@ enum front_outcome front_refuse_with(struct front_call *call, struct span error)
 static inline uint8_t front_database(const struct connection *connection)
 {
     const struct transaction *transaction = connection->transaction;
-    return transaction != NULL && transaction->open ? transaction->db : connection->db;
+    return transaction != NULL && transaction->open ? transaction->db : connection->caller.db;
 }
 
 /* What a command of the key-value service takes along from its connection. */
@@ -300,7 +271,7 @@ static inline uint16_t front_flags(const struct connection *connection)
     return (uint16_t)(front_database(connection) | connection->front->memory_flags |
                       (connection->resp3 ? KV_FLAG_RESP3 : 0) | (connection->no_touch ? KV_FLAG_NO_TOUCH : 0) |
                       (listener_caches(connection) ? KV_FLAG_TRACKED : 0) |
-                      (connection->updates + connection->trials > 0 ? KV_FLAG_FOLLOWS : 0));
+                      (connection->caller.updates + connection->caller.trials > 0 ? KV_FLAG_FOLLOWS : 0));
 }
 /* In a command that is encoded already. */
 void front_set_follows(uint8_t *command, bool follows);
@@ -397,8 +368,6 @@ bool front_goes_everywhere(const struct front_call *call);
 front_control front_everywhere;
 
 /* front_level.c: of groups that are served here. */
-struct known_group *front_known_group(struct front *front, uint32_t group);
-bool front_has_types(struct front *front, uint32_t group);
 /* True when the command needs a level of that group, which is not known to have it. */
 bool front_level_unknown(struct front_call *call, uint32_t *group);
 /* Finds out, and then dispatches or refuses the command. */
@@ -411,8 +380,6 @@ struct span front_explain_unknown(struct span value);
 void front_upkeep_turn(struct front *front);
 /* Would a lease end with this node? */
 bool front_binds_leases(struct front *front);
-/* False: the cookie is not its. */
-bool front_upkeep_answer(struct front *front, uint64_t cookie, const struct answer *answer);
 
 /* front_group.c, front_group_create.c */
 front_control front_group_create, front_group_drop, front_group_list, front_group_info;
@@ -428,16 +395,10 @@ void front_ordered(void *context, uint64_t cookie);
 struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence);
 /* In a cookie, between the place and these bits. */
 enum { FRONT_GENERATION_MAX = (1 << 14) - 1 };
-static inline uint64_t front_door_bits(const struct front *front)
-{
-    return (uint64_t)front->options.number << NODE_DOOR_SHIFT;
-}
 
 /* front_tie.c */
 front_control front_group_ask;
 void front_tied(void *context, uint64_t tie, enum tie_news news, struct span bytes);
-/* A number that no service knows yet, for a connection at that place. */
-uint64_t front_new_tie(struct front *front, uint32_t place);
 /* Services are to forget the connection. */
 void front_untie(struct connection *connection);
 /* The command is in front->other, and front_may_submit has agreed. */
@@ -558,8 +519,6 @@ void front_login_demand(struct front *front, const char *error, struct buffer *r
 bool front_login_review(struct connection *connection);
 /* Of AUTH or HELLO: does its outcome depend on the cluster's users? */
 bool front_login_needs_users(const struct front_call *call);
-/* Is requirepass one of that user's passwords? */
-bool front_password_is_of(const struct front *front, struct span user);
 /* How many of the words may be shown to others: those before a password. */
 uint32_t front_words_shown(const struct front_call *call);
 
@@ -601,10 +560,6 @@ bool front_config_encode(const struct front_call *call, struct buffer *out);
 void front_wrong_subcommand(struct front_call *call, struct buffer *reply);
 
 /* front_member.c */
-/* Is this a client of its group rather than a member? */
-bool front_is_gateway(const struct front *front);
-/* By the newest roster. */
-bool front_is_member(const struct front *front, uint32_t group, uint32_t node);
 struct front_member {
     uint32_t node;
     struct span host, port; /* for clients; empty while the node has not said them */

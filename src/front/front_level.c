@@ -1,59 +1,10 @@
 /* Nothing of LEVEL_TYPES goes to a group that is not known to have it: members below it would execute in database 0
  * what is meant for another.
  *
- * A level never falls, so it is found out once. A member sees it in its own state. Where that does not show it (a
- * gateway has none, a member that has just started is behind) the group is asked, by a read that only this level
- * understands. */
+ * Where the node's own state does not show the level (access/known_group.h), the group is asked, by a read that only
+ * this level understands. */
 #include "front/front_errand.h"
 #include "front/front_text.h"
-
-/* There are as many places as a node can host groups, so this frees one; if not, the last will be learnt again. */
-static void forget_unhosted(struct front *front)
-{
-    uint32_t kept = 0;
-    for (uint32_t i = 1; i <= front->other_group_count; i++)
-        if (node_hosts(front->node, front->groups[i].number) && kept + 1 < DIRECTORY_GROUPS_MAX)
-            front->groups[++kept] = front->groups[i];
-    front->other_group_count = kept;
-}
-
-/* Or where it would stand. */
-static uint32_t place_of(const struct front *front, uint32_t group)
-{
-    uint32_t low = 0, high = 1 + front->other_group_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (front->groups[middle].number < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-struct known_group *front_known_group(struct front *front, uint32_t group)
-{
-    uint32_t place = place_of(front, group);
-    if (place <= front->other_group_count && front->groups[place].number == group)
-        return &front->groups[place];
-    if (front->other_group_count == DIRECTORY_GROUPS_MAX) {
-        forget_unhosted(front);
-        place = place_of(front, group);
-    }
-    struct known_group *known = &front->groups[place];
-    memmove(known + 1, known, (++front->other_group_count - place) * sizeof *known);
-    *known = (struct known_group){.number = group};
-    return known;
-}
-
-bool front_has_types(struct front *front, uint32_t group)
-{
-    struct known_group *known = front_known_group(front, group);
-    struct node_group_status status;
-    if (!known->typed && node_group_status(front->node, group, &status) && status.spec->served_by == NULL)
-        known->typed = status.level >= LEVEL_TYPES;
-    return known->typed;
-}
 
 static bool needs_types(const struct front_call *call)
 {
@@ -74,21 +25,12 @@ static bool needs_users(const struct front_call *call)
     return rights_op_changes(call->spec->op) || rights_carried_size(call) > 0;
 }
 
-static bool has_users(struct front *front, uint32_t group)
-{
-    struct known_group *known = front_known_group(front, group);
-    struct node_group_status status;
-    if (!known->operated && node_group_status(front->node, group, &status) && status.spec->served_by == NULL)
-        known->operated = status.level >= LEVEL_OPERATED;
-    return known->operated;
-}
-
 bool front_level_unknown(struct front_call *call, uint32_t *group)
 {
     uint32_t groups[FRONT_GROUPS_MAX], count = 1;
     if (needs_users(call))
         return front_route(call->connection, call->spec, &call->words, group) == NULL &&
-               !has_users(call->front, *group);
+               !known_group_has_level(&call->front->access, *group, LEVEL_OPERATED);
     if (call->untyped || !needs_types(call))
         return false;
     if (front_goes_everywhere(call))
@@ -97,7 +39,7 @@ bool front_level_unknown(struct front_call *call, uint32_t *group)
         return false; /* it is refused for that */
     for (uint32_t i = 0; i < count; i++) {
         *group = groups[i];
-        if (!front_has_types(call->front, *group))
+        if (!known_group_has_level(&call->front->access, *group, LEVEL_TYPES))
             return true;
     }
     return false;
@@ -112,9 +54,8 @@ static enum front_outcome level_heard(struct front_call *call)
     if (!part->reached)
         return front_refuse_with(call, buffer_span(&part->answer));
     if (part->answer.data[0] == '%') {
-        if (node_hosts(call->front->node, part->group))
-            front_known_group(call->front, part->group)->typed = true;
-    } else if (part->group != 0 && front_has_types(call->front, 0)) {
+        known_group_note_level(&call->front->access, part->group, LEVEL_TYPES);
+    } else if (part->group != 0 && known_group_has_level(&call->front->access, 0, LEVEL_TYPES)) {
         return front_refuse(call, not_yet);
     } else if (front_config_is_usual(call)) {
         call->untyped = true;
@@ -132,12 +73,11 @@ static enum front_outcome users_level_heard(struct front_call *call)
     if (!part->reached)
         return front_refuse_with(call, buffer_span(&part->answer));
     if (part->answer.data[0] != '$')
-        return front_refuse(call, part->group != 0 && call->front->rights.version > 0
+        return front_refuse(call, part->group != 0 && call->front->rights.users.version > 0
                                       ? not_yet
                                       : "ERR changing users, and scripts of users with limited rights, need all nodes "
                                         "of the cluster upgraded and connected, and its level raised to 4");
-    if (node_hosts(call->front->node, part->group))
-        front_known_group(call->front, part->group)->operated = true;
+    known_group_note_level(&call->front->access, part->group, LEVEL_OPERATED);
     errand_free(call->connection);
     return front_dispatch(call);
 }

@@ -16,35 +16,21 @@ bool front_password_set(struct front *front, struct span password, bool commit)
     if (password.size > 0)
         memcpy(front->password, password.data, password.size);
     front->password_size = password.size;
-    user_hash(password, front->password_hash);
+    front->rights.users.has_password = password.size > 0;
+    user_hash(password, front->rights.users.password_hash);
     return true;
 }
 
 static struct known_user *default_user(const struct front *front)
 {
-    return rights_user(front, span_string(USER_DEFAULT));
-}
-
-bool front_password_is_of(const struct front *front, struct span user)
-{
-    return front->password_size > 0 && span_equal(user, span_string(USER_DEFAULT));
+    return users_find(&front->rights.users, span_string(USER_DEFAULT));
 }
 
 static const uint8_t no_hash[USER_HASH_SIZE];
 
-static bool admits(const struct front *front, const struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
-{
-    if (user == NULL || !user_has_flag(user->text, "on"))
-        return false;
-    if (user_has_hash(user->text, hash))
-        return true;
-    return front_password_is_of(front, user->name) ? user_hashes_equal(front->password_hash, hash)
-                                                   : user_has_flag(user->text, "nopass");
-}
-
 bool front_has_password(const struct front *front)
 {
-    return !admits(front, default_user(front), no_hash);
+    return users_demand_login(&front->rights.users);
 }
 
 /* ---- a connection's user ---- */
@@ -74,7 +60,7 @@ static bool welcome(struct connection *connection, struct known_user *user, cons
     if (!name_take(connection, user->name))
         return false;
     connection->lacks &= (uint8_t)~LACKS_LOGIN;
-    connection->login.on_trial = !connection->front->rights.confirmed;
+    connection->login.on_trial = !connection->front->rights.users.confirmed;
     memcpy(connection->login.hash, hash, USER_HASH_SIZE);
     rights_bind(connection, user);
     return true;
@@ -116,17 +102,17 @@ void front_login_demand(struct front *front, const char *error, struct buffer *r
 bool front_login_review(struct connection *connection)
 {
     struct login *login = &connection->login;
-    if (login->on_trial && !admits(connection->front, login->user, login->hash)) {
+    if (login->on_trial && !users_admit(&connection->front->rights.users, connection->caller.user, login->hash)) {
         log_out(connection);
         return !login->carried && connection->listener == NULL && !front_multi_open(connection);
     }
-    login->on_trial = login->on_trial && !connection->front->rights.confirmed;
+    login->on_trial = login->on_trial && !connection->front->rights.users.confirmed;
     return true;
 }
 
 bool connection_log_in(struct connection *connection, struct span user, struct span hash)
 {
-    struct known_user *known = rights_user(connection->front, user);
+    struct known_user *known = users_find(&connection->front->rights.users, user);
     if (known == NULL || hash.size != USER_HASH_SIZE || !welcome(connection, known, hash.data))
         return false;
     connection->login.on_trial = connection->login.carried = true;
@@ -145,19 +131,19 @@ bool front_login_needs_users(const struct front_call *call)
     struct span user = count == 2 ? span_string(USER_DEFAULT) : call_argument(call, place + 1);
     uint8_t hash[USER_HASH_SIZE];
     user_hash(call_argument(call, place + 2 < count ? place + 2 : place + 1), hash);
-    return call->front->rights.version > 0 || !front_password_is_of(call->front, user) ||
-           !user_hashes_equal(call->front->password_hash, hash);
+    return call->front->rights.users.version > 0 || !users_password_is_of(&call->front->rights.users, user) ||
+           !user_hashes_equal(call->front->rights.users.password_hash, hash);
 }
 
 bool front_login(struct connection *connection, struct span name, struct span password, struct buffer *reply)
 {
     struct front *front = connection->front;
-    struct known_user *user = rights_user(front, name);
+    struct known_user *user = users_find(&front->rights.users, name);
     uint8_t hash[USER_HASH_SIZE];
     user_hash(password, hash);
     if (user == NULL && rights_unknown(front)) {
         (void)reply_error(reply, RIGHTS_UNCONFIRMED);
-    } else if (!admits(front, user, hash)) {
+    } else if (!users_admit(&front->rights.users, user, hash)) {
         rights_log(front, connection, name, DENIED_LOGIN, span_string("AUTH"));
         (void)reply_error(reply, "WRONGPASS invalid username-password pair or user is disabled.");
     } else if (!limits_have_place(connection, user)) {

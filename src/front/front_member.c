@@ -7,19 +7,6 @@
 #include "front/front_text.h"
 #include "front/members/membership.h"
 
-bool front_is_gateway(const struct front *front)
-{
-    struct node_group_status status;
-    return node_group_status(front->node, 0, &status) && status.spec->served_by != NULL;
-}
-
-bool front_is_member(const struct front *front, uint32_t group, uint32_t node)
-{
-    struct roster roster;
-    /* A cluster that is too large for a roster has members only. */
-    return node_roster(front->node, group, &roster) ? roster_has(&roster, node, SEAT_MEMBER) : group == 0;
-}
-
 static bool begins_with(struct span text, const char *beginning)
 {
     size_t size = strlen(beginning);
@@ -46,7 +33,7 @@ bool front_member_next(const struct front *front, uint32_t *place, struct front_
     do {
         if (!node_peer_status(front->node, (*place)++, &peer))
             return false;
-    } while (peer.client || !front_is_member(front, 0, peer.node));
+    } while (peer.client || !route_is_member(&front->access, 0, peer.node));
     *out = (struct front_member){.node = peer.node, .connected = peer.connected};
     front_split_address(peer.tls_address, &out->host, &out->tls_port);
     front_split_address(peer.client_address, &out->host, &out->port);
@@ -72,13 +59,13 @@ uint32_t front_replica_count(const struct front *front)
     struct front_member member;
     while (front_member_next(front, &place, &member))
         count += member.connected;
-    bool outside = front_is_gateway(front) || !front_is_member(front, 0, node_id(front->node));
+    bool outside = route_is_gateway(&front->access) || !route_is_member(&front->access, 0, node_id(front->node));
     return outside && count > 0 ? count - 1 : count; /* then one of those is the master */
 }
 
 bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out)
 {
-    if (front_is_gateway(front))
+    if (route_is_gateway(&front->access))
         return false; /* its clients must not ask a single member */
     while (front_member_next(front, place, out)) {
         /* It counts as a replica for all clients, whichever port it has. */

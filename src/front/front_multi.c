@@ -108,7 +108,7 @@ enum front_outcome front_multi(struct front_call *call)
     if (transaction == NULL)
         return no_memory(call);
     transaction->open = true;
-    transaction->db = call->connection->db;
+    transaction->db = call->connection->caller.db;
     return answer(call, "OK");
 }
 
@@ -163,7 +163,7 @@ void front_multi_queue(struct front_call *call)
     /* The front's own commands keep their names, which tell their subcommands. */
     uint32_t first = local ? 0 : 1;
     uint64_t size = transaction->queued.size + front_encoded_size(&call->words, first);
-    const struct resp_limits *limits = call->connection->limits;
+    const struct request_limits *limits = call->connection->limits;
     if (size > limits->query_bytes_max) {
         transaction->failed = true;
         call->front->counters.over_limit[USER_REQUEST]++;
@@ -401,14 +401,14 @@ static enum front_outcome exec(struct front_call *call)
     }
     if (!front_may_submit(connection, group_of(transaction), false))
         return FRONT_STALL;
-    if (transaction->local_count > 0 && connection->updates > 0) {
+    if (transaction->local_count > 0 && connection->caller.updates > 0) {
         front_stall(connection, STALL_BARRIER); /* the answer to an earlier EXEC would be taken for this one's */
         return FRONT_STALL;
     }
     bool once = call->spec->op == OP_ONCE;
     if (once && transaction->subscribes)
         return front_refuse(call, "ERR ONCE takes no transaction that subscribes or unsubscribes");
-    if (exec_size(transaction) + (once ? FRONT_WRAPPER_SIZE_MAX : 0) > call->front->command_bytes_max) {
+    if (exec_size(transaction) + (once ? FRONT_WRAPPER_SIZE_MAX : 0) > call->front->access.command_bytes_max) {
         front_multi_reset(connection);
         return answer(call, "EXECABORT Transaction larger than the limit command_bytes_max; nothing was executed.");
     }

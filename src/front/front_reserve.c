@@ -52,8 +52,8 @@ void reserve_init(struct front *front)
                                 .answer_max = smaller(node_reserve_single_max(limit), UINT64_C(1) << 30),
                                 .promised_max = limit,
                                 .ahead_max = FRONT_AHEAD_MAX};
-    if (front_is_gateway(front)) {
-        reserve->answer_max = smaller(reserve->answer_max, front->command_bytes_max);
+    if (route_is_gateway(&front->access)) {
+        reserve->answer_max = smaller(reserve->answer_max, front->access.command_bytes_max);
         reserve->promised_max = GATEWAY_PROMISED_BYTES + reserve->answer_max;
     }
 }
@@ -180,7 +180,7 @@ static uint64_t idle_bytes(const struct connection *connection)
 static bool may_close(const struct connection *connection)
 {
     return connection != NULL && !connection->broken && !connection->shared && connection->share.owed == 0 &&
-           connection->updates == 0;
+           connection->caller.updates == 0;
 }
 
 /* Closes connections for which `measure` is above `spared`, the largest first, until they have given up `bytes`. Each

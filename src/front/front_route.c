@@ -1,8 +1,7 @@
 /* From keys to groups: which group owns a command's keys, and is it here?
  *
- * Keys under the prefix of a group belong to it, all others to `default`, and so do most commands without keys. The
- * table is the node's own copy of the directory, which may lack what the node has not heard yet: `default` itself
- * refuses keys that are no longer its own (service/directory/kv_groups.h).
+ * access/route.h decides that. This file finds the keys among the words, and says in RESP where a group is not here.
+ * Most commands without keys belong to `default`.
  *
  * A node without a member of the group answers as Redis Cluster does, "MOVED slot host:port", with the address of a
  * connected node that has one, so that redis-cli -c and cluster clients find it; the slot is the key's. A gateway
@@ -40,7 +39,7 @@ struct span front_member_address(const struct connection *asker, uint32_t group)
     struct node_peer_status peer;
     for (uint32_t place = 0; node_peer_status(asker->front->node, place, &peer); place++)
         if (peer.connected && front_peer_address(asker, &peer).size > 0 &&
-            front_is_member(asker->front, group, peer.node))
+            route_is_member(&asker->front->access, group, peer.node))
             return front_peer_address(asker, &peer);
     return (struct span){0};
 }
@@ -62,13 +61,14 @@ const char *front_moved(struct connection *asker, uint32_t group, struct span ke
     return front_error_text(front);
 }
 
-/* Of a group that this gateway, whose specification of `default` is `first`, does not ask (node_learn_suits). */
-static const char *not_asked(struct connection *asker, const struct group_spec *first,
-                             const struct directory_group *group)
+/* Of a group that this gateway does not ask (node_learn_suits). */
+static const char *not_asked(struct connection *asker, const struct directory_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
     struct front *front = asker->front;
     struct span address = front_member_address(asker, group->number);
+    struct node_group_status status;
+    uint32_t vote = node_group_status(front->node, 0, &status) ? status.spec->vote : 0;
     struct roster roster;
     uint32_t members = node_roster(front->node, group->number, &roster) ? roster_list(&roster, SEAT_MEMBER, NULL) : 0;
     struct buffer *text = &front->text;
@@ -76,9 +76,9 @@ static const char *not_asked(struct connection *asker, const struct group_spec *
     if (protocol != NULL && !protocol->traits.one_log)
         front_print(text, "ERR group '%s' runs %s, whose members have no common order and answer each from a state of its "
                     "own, so a gateway cannot compare their answers", group->name, protocol->name);
-    else if (members < first->vote)
+    else if (members < vote)
         front_print(text, "ERR group '%s' has %u member%s, and this gateway compares the answers of %u (--vote)",
-                    group->name, members, members == 1 ? "" : "s", first->vote);
+                    group->name, members, members == 1 ? "" : "s", vote);
     else
         front_print(text, "ERR this gateway cannot ask group '%s' (memory, or a protocol that this build lacks: %s)",
                     group->name, group->protocol);
@@ -91,32 +91,28 @@ static const char *not_asked(struct connection *asker, const struct group_spec *
 const char *front_reach(struct connection *asker, uint32_t group, struct span key)
 {
     struct front *front = asker->front;
-    if (group == 0 || (node_hosts(front->node, group) && !front_came_late(asker, group)))
+    switch (route_reach(&asker->caller, group)) {
+    case ROUTE_HERE:
         return NULL;
-    const struct directory_group *entry = directory_find_number(node_directory(front->node), group);
-    if (entry == NULL)
+    case ROUTE_DROPPED:
         return "TRYAGAIN the group was dropped; nothing was executed";
-    struct node_group_status first;
-    if (node_group_status(front->node, 0, &first) && first.spec->served_by != NULL)
-        return not_asked(asker, first.spec, entry);
-    if (!front_is_member(front, group, node_id(front->node)))
+    case ROUTE_NOT_ASKED:
+        return not_asked(asker, directory_find_number(node_directory(front->node), group));
+    case ROUTE_ELSEWHERE:
         return front_moved(asker, group, key);
+    case ROUTE_BROKEN:
+        break;
+    }
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CLUSTERDOWN the member of group '%s' on this node could not be made (memory, disk, or a protocol that "
-                "this build lacks); nothing was executed", entry->name);
+                "this build lacks); nothing was executed", front_name_of_group(front, group));
     return front_error_text(front);
-}
-
-static uint32_t group_of_key(const struct directory *directory, struct span key)
-{
-    const struct directory_group *owner = directory_owner(directory, key);
-    return owner != NULL ? owner->number : 0;
 }
 
 uint32_t front_group_of_key(const struct front *front, struct span key)
 {
-    return group_of_key(node_directory(front->node), key);
+    return route_group_of_key(node_directory(front->node), key);
 }
 
 bool front_crosses(const struct front_call *call)
@@ -152,7 +148,7 @@ struct key_owner front_owner(const struct directory *directory, const struct com
             struct span word = resp_argument(&layer, place);
             if (!command_keys_take(&keys, word))
                 continue;
-            uint32_t group = group_of_key(directory, word);
+            uint32_t group = route_group_of_key(directory, word);
             if (owner.key.data == NULL)
                 owner = (struct key_owner){group, group, word};
             else if (group != owner.group)

@@ -12,7 +12,7 @@ static void ask(struct front *front)
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
     for (uint32_t i = 0; i < count; i++)
         node_checkpoint_ask(front->node, groups[i]);
-    front->handed_in = true;
+    front->access.handed_in = true;
 }
 
 struct front_saving front_saving(const struct front *front)
@@ -32,7 +32,7 @@ enum front_outcome front_save(struct front_call *call)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
-    if (front_is_gateway(front))
+    if (route_is_gateway(&front->access))
         return front_refuse(call, NO_DATA);
     if (connection_unanswered(connection) > 0)
         return front_stall(connection, STALL_BARRIER);
@@ -58,7 +58,7 @@ void front_bgsave(struct front_call *call, struct buffer *reply)
 {
     if (call->words.count > 2 || (call->words.count == 2 && !front_same(call_argument(call, 1), "schedule"))) {
         (void)reply_error(reply, "ERR syntax error");
-    } else if (front_is_gateway(call->front)) {
+    } else if (route_is_gateway(&call->front->access)) {
         (void)reply_error(reply, NO_DATA);
     } else {
         ask(call->front);

@@ -55,7 +55,7 @@ static bool script_encode(struct buffer *out, const struct front_call *call)
     size_t rights_size = rights_carried_size(call);
     uint64_t size = front_encoded_size(&call->words, 1) + (borders.size > 0 ? ARGUMENT_HEADER_SIZE + borders.size : 0) +
                     rights_size;
-    if (size > call->front->command_bytes_max || !buffer_reserve(out, (size_t)size))
+    if (size > call->front->access.command_bytes_max || !buffer_reserve(out, (size_t)size))
         return false;
     int flags = front_flags(call->connection) | (borders.size > 0 ? KV_FLAG_BORDERS : 0) |
                 (rights_size > 0 ? KV_FLAG_RIGHTS : 0);

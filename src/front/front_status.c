@@ -110,7 +110,7 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     name_number(out, "pending_updates", status->pending_updates);
     name_number(out, "pending_reads", status->pending_reads);
     name_number(out, "level", status->level);
-    name_boolean(out, "member", front_is_member(front, group, node_id(front->node)));
+    name_boolean(out, "member", route_is_member(&front->access, group, node_id(front->node)));
     name_boolean(out, "voter", member->voter);
     name_boolean(out, "doubts", member->doubts);
     name_boolean(out, "ordered", status->spec->protocol->traits.one_log && status->spec->served_by == NULL);
@@ -157,7 +157,7 @@ void front_print_client_address(const struct front_call *call, struct span addre
 static void peers_json(const struct front_call *call, struct buffer *out)
 {
     const struct front *front = call->front;
-    bool gateway = front_is_gateway(front);
+    bool gateway = route_is_gateway(&front->access);
     front_print(out, ",\"gateway\":%s,\"peers\":[", gateway ? "true" : "false");
     struct node_peer_status peer;
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {

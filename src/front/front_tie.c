@@ -4,17 +4,11 @@
  * so the answer that makes a connection listen is in its output before the first push. */
 #include "front/front_group.h"
 
-enum { PLACE_BITS = 20 };
-
 static struct connection *find(const struct front *front, uint64_t tie)
 {
-    struct connection *connection = front->places[tie & ((1U << PLACE_BITS) - 1)].connection;
+    uint32_t place = tie & ((1U << ACCESS_TIE_PLACE_BITS) - 1);
+    struct connection *connection = place < front->place_count ? front->places[place].connection : NULL;
     return connection != NULL && connection->tie == tie ? connection : NULL;
-}
-
-uint64_t front_new_tie(struct front *front, uint32_t place)
-{
-    return front_door_bits(front) | ++front->ties << PLACE_BITS | place;
 }
 
 void front_untie(struct connection *connection)
@@ -64,7 +58,7 @@ enum front_outcome front_submit_tied(struct front_call *call, uint32_t group)
     if (!ok)
         return front_group_error(call, "OOM no memory left to hold the request");
     if (connection->tie == 0)
-        connection->tie = front_new_tie(front, connection->place);
+        connection->tie = access_new_tie(&front->access, connection->place);
     connection->barrier = true;
     if ((front_op_subscribes(call->spec->op) ? node_request_listening : node_request_tied)(
             front->node, group, connection->tie, buffer_span(&front->other), connection_cookie(connection, sequence)))

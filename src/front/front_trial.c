@@ -33,7 +33,7 @@ bool trial_is_promising(const struct front_call *call, uint32_t group)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
-    if (connection->trials == 0 && connection_unanswered(connection) > 0)
+    if (connection->caller.trials == 0 && connection_unanswered(connection) > 0)
         return false;
     if (connection->trial_rest > 0) {
         connection->trial_rest--;
@@ -44,8 +44,8 @@ bool trial_is_promising(const struct front_call *call, uint32_t group)
         return false;
     if (front_encoded_size(&call->words, 1) > TRIAL_BYTES_MAX || !node_request_room(front->node, group, true))
         return false;
-    if (connection->trials > 0)
-        return connection->group == group && !connection_is_in(connection, LIST_TRIED);
+    if (connection->caller.trials > 0)
+        return connection->caller.group == group && !connection_is_in(connection, LIST_TRIED);
     bool futile = has_keyspace(front, group) && is_futile_here(call, group);
     connection->trial_rest = futile ? 0 : LOOK_REST;
     return futile;
@@ -68,7 +68,7 @@ bool trial_failed(struct connection *connection, uint32_t sequence, const struct
     if (!counts && !connection->broken && !keep_command(connection->front, connection_slot(connection, sequence)))
         connection_break(connection);
     if (counts || connection->broken) {
-        connection->trials--;
+        connection->caller.trials--;
         return false;
     }
     connection->trial_rest = TRIAL_REST;
@@ -81,19 +81,19 @@ static void hand_in(struct connection *connection, uint32_t sequence)
     struct front *front = connection->front;
     struct slot *slot = connection_slot(connection, sequence);
     const char *error = NULL;
-    front_set_follows(slot->bytes, connection->updates > 0);
-    if (!node_hosts(front->node, connection->group))
+    front_set_follows(slot->bytes, connection->caller.updates > 0);
+    if (!node_hosts(front->node, connection->caller.group))
         error = "-TRYAGAIN the group is no longer on this node; nothing was executed\r\n";
-    else if (!front_hand_in(front, connection->group, false, span_of(slot->bytes, slot->size),
+    else if (!access_hand_in(&front->access, connection->caller.group, false, span_of(slot->bytes, slot->size),
                             connection_cookie(connection, sequence)))
         error = "-OOM no memory left to hold the request\r\n";
     heap_free(front->heap, slot->bytes);
     slot->bytes = NULL;
     slot->kind = SLOT_UPDATE;
-    connection->trials--;
-    connection->reads--;
+    connection->caller.trials--;
+    connection->caller.reads--;
     if (error == NULL) {
-        front_submitted(connection, connection->group, true);
+        front_submitted(connection, connection->caller.group, true);
         return;
     }
     front_count_command(front, slot->op, FATE_REJECTED, 0);
@@ -105,9 +105,9 @@ static bool hand_in_all(struct connection *connection)
 {
     if (connection->pending > 0 || connection->deferred > 0)
         return false;
-    for (uint32_t at = connection->head; connection->trials > 0 && !connection->broken; at++) {
+    for (uint32_t at = connection->head; connection->caller.trials > 0 && !connection->broken; at++) {
         const struct slot *slot = connection_slot(connection, at);
-        if (!node_request_room(connection->front->node, connection->group, false))
+        if (!node_request_room(connection->front->node, connection->caller.group, false))
             return false;
         if (slot->kind == SLOT_READ && !slot->answered)
             hand_in(connection, at);

@@ -24,28 +24,22 @@ static bool inheritance_encode(struct front *front, struct buffer *out)
     struct span dump = span_string("dump");
     buffer_clear(commands);
     buffer_clear(functions);
-    if (!front_settings_encode(&settings, commands) || !front_read_here(front, 0, OP_FUNCTION_DUMP, &dump, functions))
+    if (!front_settings_encode(&settings, commands) || !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
         return false;
     size_t first_size = commands->size;
     struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};
-    if (!front_compose(commands, OP_FUNCTION_RESTORE, restore, 3))
+    if (!access_compose(commands, OP_FUNCTION_RESTORE, restore, 3))
         return false;
     struct span both[] = {span_of(commands->data, first_size),
                           span_of(commands->data + first_size, commands->size - first_size)};
-    bool fits = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + commands->size <= front->command_bytes_max;
-    return front_compose(out, OP_INHERIT, both, fits ? 2 : 1);
-}
-
-/* Cookies of connections have a generation above these bits, which is never 0. */
-static uint64_t cookie_of(const struct front *front, uint32_t group)
-{
-    return front_door_bits(front) | (group + UINT64_C(1));
+    bool fits = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + commands->size <= front->access.command_bytes_max;
+    return access_compose(out, OP_INHERIT, both, fits ? 2 : 1);
 }
 
 static bool binds_leases_in(struct front *front, uint32_t group, struct span node)
 {
     buffer_clear(&front->value);
-    return front_read_here(front, group, OP_LOCK_BOUND, &node, &front->value) &&
+    return access_read_here(&front->access, group, OP_LOCK_BOUND, &node, &front->value) &&
            span_equal(buffer_span(&front->value), span_string(":1\r\n"));
 }
 
@@ -65,27 +59,55 @@ static bool unbinding_encode(struct front *front, uint32_t group, struct buffer 
     uint8_t bytes[4];
     struct span node = span_of(bytes, sizeof bytes);
     store_u32(bytes, node_id(front->node));
-    return binds_leases_in(front, group, node) && front_compose(out, OP_LOCK_UNBIND, &node, 1);
+    return binds_leases_in(front, group, node) && access_compose(out, OP_LOCK_UNBIND, &node, 1);
+}
+
+static bool is_to_inherit(const struct known_group *known)
+{
+    return known->number != 0 && (known->marks & MARK_INHERITED) == 0;
 }
 
 static bool is_untold(const struct known_group *known)
 {
-    return (known->number != 0 && !known->inherited) || known->wish_due;
+    return is_to_inherit(known) || (known->marks & MARK_WISH_DUE) != 0;
 }
 
+static void told(const struct ask *ask, const struct answer *answer)
+{
+    struct front *front = ask->context;
+    if (!node_hosts(front->node, ask->group))
+        return;
+    struct known_group *known = known_group_of(&front->access, ask->group);
+    known->marks &= (uint16_t)~MARK_TELLING;
+    if (answer->kind != ANSWER_VALUE)
+        front->upkeep_ns = front->now_ns + AGAIN_NS;
+    else if (is_to_inherit(known))
+        known->marks |= MARK_INHERITED;
+    else
+        known->marks &= (uint16_t)~MARK_WISH_DUE;
+    front->upkeep_done &= !is_untold(known);
+}
+
+static bool encode(struct front *front, const struct known_group *known, struct buffer *out)
+{
+    buffer_clear(out);
+    if (is_to_inherit(known))
+        return inheritance_encode(front, out);
+    return (known->marks & MARK_WISH_DUE) != 0 ? front_settings_encode(&front->wished, out)
+                                               : unbinding_encode(front, known->number, out);
+}
+
+/* It begins no ask that would have to wait, since what there is to tell may change meanwhile. */
 static void tell(struct front *front, struct known_group *known)
 {
-    struct buffer *command = &front->other;
     uint32_t group = known->number;
-    bool inherits = group != 0 && !known->inherited;
-    if (known->telling || !(is_untold(known) || front->handover.leaves) || !front_has_types(front, group) ||
-        !node_request_room(front->node, group, false) || (inherits && !can_bequeath(front, group)))
+    if ((known->marks & MARK_TELLING) != 0 || !(is_untold(known) || front->handover.leaves) ||
+        !known_group_has_level(&front->access, group, LEVEL_TYPES) || !node_request_room(front->node, group, false) ||
+        (is_to_inherit(known) && !can_bequeath(front, group)) || !encode(front, known, &front->other))
         return;
-    buffer_clear(command);
-    if (inherits          ? inheritance_encode(front, command)
-        : known->wish_due ? front_settings_encode(&front->wished, command)
-                          : unbinding_encode(front, group, command))
-        known->telling = front_hand_in(front, group, false, buffer_span(command), cookie_of(front, group));
+    const struct ask ask = {.group = group, .command = buffer_span(&front->other), .done = told, .context = front};
+    if (ask_begin(&front->access, &ask))
+        known->marks |= MARK_TELLING;
 }
 
 void front_upkeep_turn(struct front *front)
@@ -96,29 +118,10 @@ void front_upkeep_turn(struct front *front)
         return;
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
     for (uint32_t i = 0; i < count; i++) {
-        struct known_group *known = front_known_group(front, groups[i]);
+        struct known_group *known = known_group_of(&front->access, groups[i]);
         tell(front, known);
-        untold += !known->telling && is_untold(known);
+        untold += (known->marks & MARK_TELLING) == 0 && is_untold(known);
     }
-    front->upkeep_done = untold == 0 || front_is_gateway(front); /* which has nothing to tell */
+    front->upkeep_done = untold == 0 || route_is_gateway(&front->access); /* which has nothing to tell */
     front->upkeep_changes = changes;
-}
-
-bool front_upkeep_answer(struct front *front, uint64_t cookie, const struct answer *answer)
-{
-    uint32_t group = (uint32_t)cookie - 1;
-    if (cookie != cookie_of(front, group))
-        return false;
-    if (!node_hosts(front->node, group))
-        return true;
-    struct known_group *known = front_known_group(front, group);
-    known->telling = false;
-    if (answer->kind != ANSWER_VALUE)
-        front->upkeep_ns = front->now_ns + AGAIN_NS;
-    else if (group != 0 && !known->inherited)
-        known->inherited = true;
-    else
-        known->wish_due = false;
-    front->upkeep_done &= !is_untold(known);
-    return true;
 }

@@ -55,7 +55,7 @@ static void ask(struct connection *connection)
     struct wait *wait = connection->wait;
     wait->asked = true;
     connection->pending++;
-    connection->front->handed_in = true;
+    connection->front->access.handed_in = true;
     node_request_count(connection->front->node, wait->group, wait->index, connection_cookie(connection, wait->sequence));
 }
 

@@ -125,7 +125,7 @@ enum front_outcome front_watch(struct front_call *call)
     if (transaction == NULL)
         return front_group_error(call, no_memory);
     uint64_t size = front_encoded_size(&call->words, 1);
-    if (size > front->command_bytes_max || transaction->watched.size + size > connection->limits->query_bytes_max)
+    if (size > front->access.command_bytes_max || transaction->watched.size + size > connection->limits->query_bytes_max)
         return front_group_error(call, "ERR too many watched keys for the limits of a command");
     if (front_crosses(call))
         return watch_in_groups(call);
@@ -137,7 +137,7 @@ enum front_outcome front_watch(struct front_call *call)
         return FRONT_STALL;
     transaction->group = transaction->watched.size > 0 ? transaction->group : GROUP_ANY;
     front_multi_add_group(transaction, group);
-    bool by_log = connection->updates > 0;
+    bool by_log = connection->caller.updates > 0;
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
     buffer_clear(&transaction->watching);
     bool ok = note_keys(transaction, call) &&

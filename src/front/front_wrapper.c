@@ -66,11 +66,11 @@ bool front_is_exec(const struct front_call *call)
 
 static bool fits(struct front *front, const struct resp_command *words, struct buffer *reply)
 {
-    if (front_encoded_size(words, 1) + FRONT_WRAPPER_SIZE_MAX <= front->command_bytes_max)
+    if (front_encoded_size(words, 1) + FRONT_WRAPPER_SIZE_MAX <= front->access.command_bytes_max)
         return true;
     front->counters.over_limit[USER_REQUEST]++;
     front_print(reply, "-ERR command larger than the limit command_bytes_max %llu, of which wrapping takes %d\r\n",
-                (unsigned long long)front->command_bytes_max, FRONT_WRAPPER_SIZE_MAX);
+                (unsigned long long)front->access.command_bytes_max, FRONT_WRAPPER_SIZE_MAX);
     return false;
 }
 
@@ -117,7 +117,7 @@ static size_t begin(struct buffer *out, const struct front_call *call, uint32_t 
     bool ok = command_begin(out, op, front_flags(call->connection), count - 1 + names_user(op) + more) != SIZE_MAX;
     for (uint32_t place = 1; ok && place < count; place++)
         ok = command_argument(out, call_argument(call, place)) &&
-             (place > 1 || !names_user(op) || command_argument(out, call->connection->login.user->name));
+             (place > 1 || !names_user(op) || command_argument(out, call->connection->caller.user->name));
     if (ok && buffer_grow(out, more * ARGUMENT_HEADER_SIZE) != NULL)
         return before;
     out->size = before;
@@ -145,7 +145,7 @@ bool front_wrapper_encode(struct buffer *out, const struct front_call *call)
     size_t at = wraps ? front_wrapper_begin(out, call) : begin(out, call, call->words.count, 0);
     if (at == SIZE_MAX)
         return false;
-    if ((wraps && !front_encode_call(out, &inner)) || out->size - at > call->front->command_bytes_max) {
+    if ((wraps && !front_encode_call(out, &inner)) || out->size - at > call->front->access.command_bytes_max) {
         out->size = at;
         return false;
     }

@@ -170,7 +170,7 @@ static inline enum resp_status line_number(struct resp_scratch *scratch, const u
 /* ---- multibulk ---- */
 
 static enum resp_status count_read(struct resp_parser *parser, struct resp_scratch *scratch,
-                                   const struct resp_limits *limits, const uint8_t *base, size_t size)
+                                   const struct request_limits *limits, const uint8_t *base, size_t size)
 {
     static const struct number_errors errors = {"too big mbulk count string", "invalid multibulk length"};
     int64_t count;
@@ -190,7 +190,7 @@ static enum resp_status count_read(struct resp_parser *parser, struct resp_scrat
 }
 
 static enum resp_status size_read(struct resp_parser *parser, struct resp_scratch *scratch,
-                                  const struct resp_limits *limits, const uint8_t *base, size_t size)
+                                  const struct request_limits *limits, const uint8_t *base, size_t size)
 {
     static const struct number_errors errors = {"too big bulk count string", "invalid bulk length"};
     if (base[parser->at] != '$') {
@@ -222,7 +222,7 @@ static enum resp_status size_read(struct resp_parser *parser, struct resp_scratc
 
 /* Takes bulks while there is nothing to say of them: each is whole, within the limits, and its piece has room. */
 static inline void usual_bulks(struct resp_parser *parser, const struct resp_scratch *scratch,
-                               const struct resp_limits *limits, const uint8_t *base, size_t size)
+                               const struct request_limits *limits, const uint8_t *base, size_t size)
 {
     uint32_t count = parser->count, most = parser->expected < scratch->capacity ? parser->expected : scratch->capacity;
     size_t at = parser->at, end = size < limits->query_bytes_max ? size : (size_t)limits->query_bytes_max;
@@ -240,7 +240,7 @@ static inline void usual_bulks(struct resp_parser *parser, const struct resp_scr
 }
 
 static enum resp_status multibulk(struct resp_parser *parser, struct resp_scratch *scratch,
-                                  const struct resp_limits *limits, const uint8_t *base, size_t size)
+                                  const struct request_limits *limits, const uint8_t *base, size_t size)
 {
     if (parser->expected == 0) {
         enum resp_status status = count_read(parser, scratch, limits, base, size);
@@ -384,7 +384,7 @@ static enum resp_status inline_command(struct resp_parser *parser, struct resp_s
 /* ---- the whole ---- */
 
 static enum resp_status parse(struct resp_parser *parser, struct resp_scratch *scratch,
-                              const struct resp_limits *limits, struct span bytes, struct resp_command *out)
+                              const struct request_limits *limits, struct span bytes, struct resp_command *out)
 {
     bool is_inline = bytes.data[0] != '*';
     enum resp_status status = is_inline ? inline_command(parser, scratch, bytes.data, bytes.size)
@@ -404,7 +404,7 @@ static enum resp_status parse(struct resp_parser *parser, struct resp_scratch *s
 }
 
 enum resp_status resp_parser_next(struct resp_parser *parser, struct resp_scratch *scratch,
-                                  const struct resp_limits *limits, struct span *input, struct resp_command *out)
+                                  const struct request_limits *limits, struct span *input, struct resp_command *out)
 {
     if (resp_parser_kept(parser) > 0) {
         if (input->size > 0) {
@@ -423,7 +423,7 @@ enum resp_status resp_parser_next(struct resp_parser *parser, struct resp_scratc
 bool resp_parse_whole(struct span bytes, struct resp_piece *pieces, uint32_t capacity, struct resp_command *out)
 {
     /* Within these limits the scratch never grows, so it needs no heap. */
-    const struct resp_limits limits = {bytes.size, bytes.size, .arguments_max = capacity};
+    const struct request_limits limits = {bytes.size, bytes.size, .arguments_max = capacity};
     struct resp_scratch scratch = {.pieces = pieces, .capacity = capacity};
     struct resp_parser parser = {0};
     if (bytes.size == 0 || bytes.data[0] != '*' ||

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "access/request_limits.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/heap.h"
@@ -17,14 +18,6 @@
 enum {
     RESP_LINE_SIZE_MAX = 65536, /* of an inline command, and of the line with a count or a size (as in Redis) */
     RESP_WHY_SIZE_MAX = 128,
-};
-
-struct resp_limits {
-    uint64_t value_bytes_max; /* of one argument */
-    uint64_t query_bytes_max; /* of one command with its framing; below 4 GiB */
-    uint32_t arguments_max;
-    bool strict;  /* they are those for who has not logged in, and errors say so */
-    bool of_user; /* query_bytes_max is its user's, and errors say so */
 };
 
 /* Where an argument lies, counted from the command's base. */
@@ -84,14 +77,14 @@ void resp_parser_free(struct resp_parser *parser);
 /* Looks for the next command in what is kept and then in `*input`. Asking again without having advanced gives the same
  * command again. Bytes of `*input` may be moved into the remainder; `*input` is then shortened. */
 enum resp_status resp_parser_next(struct resp_parser *parser, struct resp_scratch *scratch,
-                                  const struct resp_limits *limits, struct span *input, struct resp_command *out);
+                                  const struct request_limits *limits, struct span *input, struct resp_command *out);
 
 /* The command that `bytes` begin with, if it is a whole and faultless array of at most `capacity` bulks. It touches
  * nothing but `pieces` and `out`. */
 bool resp_parse_whole(struct span bytes, struct resp_piece *pieces, uint32_t capacity, struct resp_command *out);
 
 /* True: such a command is what resp_parser_next would give for the same bytes now, and may be taken for that. */
-static inline bool resp_parser_agrees(const struct resp_parser *parser, const struct resp_limits *limits,
+static inline bool resp_parser_agrees(const struct resp_parser *parser, const struct request_limits *limits,
                                       const struct resp_command *whole)
 {
     return parser->rest.size == parser->rest_at && whole->size <= limits->value_bytes_max &&

@@ -12,7 +12,7 @@
 #include "base/heap_system.h"
 #include "base/random.h"
 
-static const struct resp_limits usual = {
+static const struct request_limits usual = {
     .value_bytes_max = 1 << 20, .query_bytes_max = 2 << 20, .arguments_max = 1 << 20};
 
 struct fixture {
@@ -46,7 +46,7 @@ static void log_text(struct fixture *f, const char *text)
 }
 
 /* Feeds bytes as a connection does; false after an error. */
-static bool feed(struct fixture *f, const struct resp_limits *limits, const void *bytes, size_t size)
+static bool feed(struct fixture *f, const struct request_limits *limits, const void *bytes, size_t size)
 {
     struct span input = span_of(bytes, size);
     for (;;) {
@@ -159,7 +159,7 @@ static void test_query_limit(void **state)
     (void)state;
     struct fixture f;
     begin(&f);
-    struct resp_limits limits = {.value_bytes_max = 100, .query_bytes_max = 150, .arguments_max = 10};
+    struct request_limits limits = {.value_bytes_max = 100, .query_bytes_max = 150, .arguments_max = 10};
     const char *first = "*3\r\n$100\r\n";
     char value[102];
     memset(value, 'v', 100);
@@ -276,7 +276,7 @@ static void test_large_in_many_reads(void **state)
 {
     (void)state;
     enum { WORDS = 1000000, VALUE = 64 << 20, READ = 16384 };
-    static const struct resp_limits large = {
+    static const struct request_limits large = {
         .value_bytes_max = VALUE, .query_bytes_max = VALUE + (1 << 20), .arguments_max = 1 << 20};
     struct fixture f;
     begin(&f);

@@ -6,16 +6,14 @@
 
 #include <openssl/ssl.h>
 
+#include "access/access.h"
 #include "base/heap_system.h"
-#include "contract/command.h"
 #include "front/front_figures.h"
 #include "host/real/clock.h"
 #include "host/real/socket.h"
 #include "service/commands.h"
 
 enum { DOOR = NODE_DOORS_MAX - 1, HEAP_BYTES = 1 << 20 };
-
-static const uint64_t DOOR_BITS = (uint64_t)DOOR << NODE_DOOR_SHIFT;
 
 /* Questions of one kind are numbered; an answer is one to all that were asked when it was begun. */
 struct questions {
@@ -30,6 +28,7 @@ struct lookout {
     struct real_host *host; /* NULL: there is none */
     struct questions looks, reads;
     struct heap *heap;
+    struct access access; /* by a door of its own, so it needs no login and is no client */
     struct buffer status, info;
     struct entrance entrance;
     char read_error[LOOKOUT_TEXT_SIZE]; /* "": none */
@@ -74,29 +73,27 @@ static void end_read(struct lookout *lookout, uint64_t number, struct span error
     snprintf(lookout->read_error, sizeof lookout->read_error, "%.*s", (int)error.size, (const char *)error.data);
 }
 
-static void on_answer(void *context, uint64_t cookie, const struct answer *answer)
+static void on_answer(const struct ask *ask, const struct answer *answer)
 {
-    struct lookout *lookout = context;
+    struct lookout *lookout = ask->context;
     uv_mutex_lock(&lookout->mutex);
-    end_read(lookout, cookie & ~DOOR_BITS, answer->kind == ANSWER_VALUE ? span_string("") : answer->bytes);
+    end_read(lookout, ask->note, answer->kind == ANSWER_VALUE ? span_string("") : answer->bytes);
     uv_cond_broadcast(&lookout->answered);
     uv_mutex_unlock(&lookout->mutex);
 }
 
-/* By a door of its own, so it needs no login and is no client. */
-static bool begin_read(struct node *node, uint64_t number)
+/* One attempt only, since a probe is to tell how the node is now. */
+static bool begin_read(struct lookout *lookout, uint64_t number)
 {
-    if (!node_hosts(node, 0) || !node_request_room(node, 0, true))
-        return false;
-    struct buffer *bundle = node_request_begin(node, 0, true);
-    size_t at = command_begin(bundle, OP_DBSIZE, 0, 0);
-    if (at == SIZE_MAX) {
-        node_request_abandon(node, 0, true);
-        return false;
-    }
-    command_end(bundle, at);
-    node_request_commit(node, 0, true, DOOR_BITS | number);
-    return true;
+    struct access *access = &lookout->access;
+    struct buffer command = {.heap = lookout->heap};
+    struct ask ask = {.read = true, .done = on_answer, .context = lookout, .note = number};
+    bool begun = node_hosts(access->node, 0) && node_request_room(access->node, 0, true) &&
+                 access_compose(&command, OP_DBSIZE, NULL, 0);
+    ask.command = buffer_span(&command);
+    begun = begun && ask_once(access, &ask, NULL) == NULL;
+    buffer_free(&command);
+    return begun;
 }
 
 static void on_bell(uv_async_t *bell)
@@ -105,7 +102,7 @@ static void on_bell(uv_async_t *bell)
     uv_mutex_lock(&lookout->mutex);
     if (lookout->looks.begun < lookout->looks.asked)
         take_look(lookout);
-    if (lookout->reads.begun < lookout->reads.asked && !begin_read(real_host_node(lookout->host), lookout->reads.asked))
+    if (lookout->reads.begun < lookout->reads.asked && !begin_read(lookout, lookout->reads.asked))
         end_read(lookout, lookout->reads.asked, span_string("the node takes no more reads now"));
     lookout->reads.begun = lookout->reads.asked;
     uv_cond_broadcast(&lookout->answered);
@@ -139,7 +136,10 @@ bool lookout_attach(struct lookout *lookout, struct real_host *host)
     if (uv_async_init(real_host_loop(host), &lookout->bell, on_bell) != 0)
         return false;
     lookout->bell.data = lookout;
-    node_set_door(real_host_node(host), &(struct node_door){.context = lookout, .number = DOOR, .answer = on_answer});
+    if (lookout->access.node != NULL) /* of a host that has ended */
+        access_free(&lookout->access);
+    access_open(&lookout->access,
+                &(struct access_setup){.heap = lookout->heap, .node = real_host_node(host), .door = DOOR});
     set_host(lookout, host);
     return true;
 }

@@ -66,13 +66,13 @@ static void put_newest_id(const struct connection *connection, struct span key, 
     const struct span words[] = {key, span_string("+"), span_string("-"), span_string("COUNT"), span_string("1")};
     buffer_clear(&front->other);
     buffer_clear(&front->value);
-    bool whole = command_begin(&front->other, OP_XREVRANGE, connection->db | KV_FLAG_NO_TOUCH, 5) == 0;
+    bool whole = command_begin(&front->other, OP_XREVRANGE, connection->caller.db | KV_FLAG_NO_TOUCH, 5) == 0;
     for (size_t i = 0; i < 5; i++)
         whole = whole && command_argument(&front->other, words[i]);
     if (!whole)
         return;
     command_end(&front->other, 0);
-    if (!node_read_local(front->node, connection->group, buffer_span(&front->other), &front->value))
+    if (!node_read_local(front->node, connection->caller.group, buffer_span(&front->other), &front->value))
         return;
     struct span entries = resp_elements(buffer_span(&front->value));
     struct span entry = entries.size > 0 ? resp_elements(entries) : span_string("$1\r\n0\r\n");
@@ -148,7 +148,7 @@ void handover_withdraw(struct connection *connection)
         put_request(connection, command, &connection->withdrawn);
     connection_slot(connection, connection->tail - 1)->meaning = MEANING_WITHDRAWN;
     front_untie(connection);
-    connection->front->handed_in = true;
+    connection->front->access.handed_in = true;
 }
 
 void handover_withdrawn(struct connection *connection, const struct answer *answer)
@@ -157,7 +157,7 @@ void handover_withdrawn(struct connection *connection, const struct answer *answ
         ask_again(connection, &connection->withdrawn);
         connection->asks_again = true;
     } else if (answer->kind == ANSWER_VALUE) {
-        connection->last_write_group = connection->group;
+        connection->last_write_group = connection->caller.group;
         connection->last_write_index = answer->index;
     }
 }

@@ -22,7 +22,7 @@ static void find_redirect(const struct connection *connection)
     for (uint32_t back = 0; back < front->place_count; back++) {
         tracking->redirect_place = (connection->place + front->place_count - back) % front->place_count;
         const struct connection *other = front->places[tracking->redirect_place].connection;
-        if (other != NULL && other->id == tracking->redirect_id)
+        if (other != NULL && other->caller.id == tracking->redirect_id)
             return;
     }
 }
@@ -71,7 +71,7 @@ static bool waits_for_node(struct front *front)
     if (behind != handover->behind)
         handover->patience_ns = front->now_ns + PATIENCE_NS;
     handover->behind = behind;
-    bool ready = behind == 0 && front->rights.confirmed && node_group_status(front->node, 0, &status) &&
+    bool ready = behind == 0 && front->rights.users.confirmed && node_group_status(front->node, 0, &status) &&
                  status.member.orderer != 0 && node_directory(front->node)->version >= handover->directory_version;
     return !ready && front->now_ns < handover->patience_ns;
 }

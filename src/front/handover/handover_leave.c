@@ -20,7 +20,7 @@ static bool bring_to_rest(struct connection *connection)
         handover_withdraw_wait(connection);
     } else if (connection->may_get_pushes && connection->tie != 0) {
         /* What a service knows of it under GROUP.ASK ends with this start, and cannot be told again. */
-        connection->front->handed_in |= connection->held;
+        connection->front->access.handed_in |= connection->held;
         connection_end(connection);
     } else if (listener_count(connection, AUDIENCE_WATCHERS) > 0 || topic_is_heard_on(connection)) {
         connection_end(connection); /* views and messages of topics are in no log from which it could catch up */

@@ -54,7 +54,7 @@ static const char *packing_owner(struct packing *packing, const struct front *fr
 static void packing_front(struct packing *packing, struct front *front)
 {
     struct handover *handover = &front->handover;
-    front->next_client_id = packing_number(packing, front->next_client_id, INT64_MAX);
+    front->access.last_caller_id = packing_number(packing, front->access.last_caller_id, INT64_MAX);
     front->writes_paused_ns = packing_time(packing, front->writes_paused_ns);
     front->all_paused_ns = packing_time(packing, front->all_paused_ns);
     handover->directory_version = packing_number(packing, node_directory(front->node)->version, UINT64_MAX);
@@ -72,7 +72,7 @@ static void packing_front(struct packing *packing, struct front *front)
 static bool set_marks(struct front *front)
 {
     struct handover *handover = &front->handover;
-    uint32_t groups[FRONT_GROUPS_MAX], count = front_is_gateway(front) ? 0 : front_key_groups(front, groups);
+    uint32_t groups[FRONT_GROUPS_MAX], count = route_is_gateway(&front->access) ? 0 : front_key_groups(front, groups);
     struct handover_mark *marks = heap_alloc(front->heap, count * sizeof *marks);
     if (marks == NULL)
         return false;

@@ -30,7 +30,7 @@ static void packing_modes(struct packing *packing, struct connection *connection
         *flags[i] = packing_flag(packing, *flags[i]);
     if (packing_flag(packing, (connection->lacks & LACKS_DATABASE) != 0))
         connection->lacks |= LACKS_DATABASE;
-    connection->db = (uint8_t)packing_number(packing, connection->db, KV_FLAG_DATABASE);
+    connection->caller.db = (uint8_t)packing_number(packing, connection->caller.db, KV_FLAG_DATABASE);
     connection->silent_next = (uint8_t)packing_number(packing, connection->silent_next, UINT8_MAX);
     connection->last_write_group = (uint32_t)packing_number(packing, connection->last_write_group, UINT32_MAX);
     connection->last_write_index = packing_number(packing, connection->last_write_index, UINT64_MAX);
@@ -133,7 +133,7 @@ static void packing_login(struct packing *packing, struct connection *connection
 
 void packing_connection(struct packing *packing, struct connection *connection)
 {
-    connection->id = packing_number(packing, connection->id, INT64_MAX);
+    connection->caller.id = packing_number(packing, connection->caller.id, INT64_MAX);
     connection->created_ns = packing_time(packing, connection->created_ns);
     packing_name(packing, connection, &connection->name);
     packing_name(packing, connection, &connection->library_name);

@@ -15,7 +15,7 @@ struct packed {
 static inline uint64_t testing_name(void *context, struct connection *connection)
 {
     (void)context;
-    return connection->id;
+    return connection->caller.id;
 }
 
 static inline struct connection *testing_accept(void *front, uint64_t name)

@@ -13,7 +13,7 @@ static struct connection *receiver_of(struct connection *connection)
     if (tracking->redirect_id == 0)
         return connection->resp3 ? connection : NULL;
     struct connection *other = connection->front->places[tracking->redirect_place].connection;
-    if (other != NULL && other->id == tracking->redirect_id && !connection_closing(other))
+    if (other != NULL && other->caller.id == tracking->redirect_id && !connection_closing(other))
         return other->resp3 || listener_subscribes(other) ? other : NULL;
     tracking->flags |= TRACKING_BROKEN;
     if (connection->resp3) {
@@ -128,13 +128,13 @@ void listen_broadcast(struct front *front, struct span notices, unsigned kinds, 
     for (struct audience_entry entry; kinds != 0 && audience_next(&walk, &entry);) {
         struct connection *connection = front->places[entry.place].connection;
         unsigned told = is_spared(connection, writer) ? kinds & ~(1u << NOTICE_WRITTEN) : kinds;
-        uint64_t count = keys_under(connection->login.user, entry.name, notices, told, NULL);
+        uint64_t count = keys_under(connection->caller.user, entry.name, notices, told, NULL);
         struct connection *receiver = count > 0 ? receiver_of(connection) : NULL;
         if (receiver == NULL)
             continue;
         struct buffer *push = invalidation_begin(receiver);
         if (reply_array(push, count))
-            (void)keys_under(connection->login.user, entry.name, notices, told, push);
+            (void)keys_under(connection->caller.user, entry.name, notices, told, push);
         listener_push(receiver, buffer_span(push));
     }
 }

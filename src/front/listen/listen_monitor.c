@@ -68,7 +68,7 @@ void listen_show_own(const struct front_call *call)
     if ((front->door.notices_wanted & WANTS_COMMANDS) == 0 || (call->spec->flags & CMD_ADMIN) != 0 ||
         call->connection->broken)
         return;
-    line_begin(front, call->connection->db, call->connection->peer);
+    line_begin(front, call->connection->caller.db, call->connection->peer);
     for (uint32_t place = 0; place < call->words.count; place++)
         line_add(front, is_secret(call, place) ? span_string("(redacted)") : call_argument(call, place));
     line_end(front);

@@ -104,7 +104,7 @@ bool listen_would_overtake(const struct front_call *call)
 
 const char *listen_refusal(const struct connection *connection)
 {
-    if (front_is_gateway(connection->front))
+    if (route_is_gateway(&connection->front->access))
         return "ERR a gateway executes nothing, so nobody can listen at it: connect to a node";
     return connection->shared ? "ERR listening needs a connection of its own, at the port for clients" : NULL;
 }

@@ -8,7 +8,7 @@
 /* A node that joins or leaves the cluster gets no messages of topics. */
 static bool would_miss(const struct front *front, unsigned kind, struct span name)
 {
-    return topic_is_heard_by(front, kind, name) && !front_is_member(front, 0, node_id(front->node));
+    return topic_is_heard_by(front, kind, name) && !route_is_member(&front->access, 0, node_id(front->node));
 }
 
 void listen_subscribed(struct connection *asker, const struct command *notice)
@@ -99,16 +99,16 @@ struct slot *front_submit_subscribing(struct front_call *call)
     const char *error = listen_refusal(connection);
     if (error == NULL && !node_speaks(front->node, 0))
         error = "ERR subscriptions need a protocol with quorums for the group default";
-    if (error == NULL && front->other.size + NODE_TIED_EXTRA_SIZE > front->command_bytes_max)
+    if (error == NULL && front->other.size + NODE_TIED_EXTRA_SIZE > front->access.command_bytes_max)
         error = "ERR command larger than the limit command_bytes_max";
     if (error == NULL && (front->other.size == 0 || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string(""))))
         error = "OOM no memory left to hold the request";
-    uint32_t updates = connection->updates;
+    uint32_t updates = connection->caller.updates;
     if (error != NULL)
         front_group_error(call, error);
     else
         front_submit_tied(call, 0);
-    if (connection->updates == updates)
+    if (connection->caller.updates == updates)
         return NULL;
     connection->listener->changing = true;
     return connection_slot(connection, connection->tail - 1);

@@ -25,7 +25,7 @@ static const char *read_redirect(const struct front *front, struct span text, st
     out->redirect_id = (uint64_t)id;
     for (; out->redirect_place < front->place_count; out->redirect_place++) {
         const struct connection *other = front->places[out->redirect_place].connection;
-        if (other != NULL && other->id == out->redirect_id && !other->broken)
+        if (other != NULL && other->caller.id == out->redirect_id && !other->broken)
             return NULL;
     }
     return "ERR The client ID you want redirect to does not exist";

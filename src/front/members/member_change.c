@@ -98,7 +98,7 @@ enum front_outcome front_member_admit(struct front_call *call)
     const struct front_host *host = &front->options.host;
     struct change change = {0};
     char why[2 * NODE_WHY_SIZE];
-    const char *error = front_is_gateway(front) ? at_gateway : read_seat(call, &change.seat);
+    const char *error = route_is_gateway(&front->access) ? at_gateway : read_seat(call, &change.seat);
     if (error == NULL && host->expect_nodes != NULL &&
         !host->expect_nodes(host->context, call->connection->local, why, sizeof why)) {
         buffer_clear(&front->text);
@@ -111,7 +111,7 @@ enum front_outcome front_member_admit(struct front_call *call)
 enum front_outcome front_member_dismiss(struct front_call *call)
 {
     struct change change = {0};
-    if (front_is_gateway(call->front))
+    if (route_is_gateway(&call->front->access))
         return front_group_error(call, at_gateway);
     if (!front_group_node(call_argument(call, 1), &change.seat.node))
         return front_group_error(call, bad_number);
@@ -134,7 +134,7 @@ static const char *read_group(const struct front_call *call, uint32_t *group)
 {
     struct span name = call_argument(call, 1);
     const struct directory_group *listed = directory_find(node_directory(call->front->node), name);
-    if (front_is_gateway(call->front))
+    if (route_is_gateway(&call->front->access))
         return at_gateway;
     if (listed == NULL && !span_equal(name, span_string("default")))
         return "ERR there is no group of that name; GROUP.LIST names those that there are";

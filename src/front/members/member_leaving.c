@@ -1,29 +1,14 @@
-/* A node that leaves a group (membership.h). Clients' numbers ascend, so one number parts those from before, which
- * notice nothing, from those that are sent elsewhere. Without that a node that clients keep finding would never go. */
-#include "base/array.h"
+/* A node that leaves a group (membership.h). It serves the clients from before, which notice nothing, and
+ * sends later ones elsewhere (access/route.h). */
 #include "base/time.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
 
 static const int64_t LOOK_NS = 100 * NS_PER_MS;
 
-const struct departure *front_departure(const struct front *front, uint32_t group)
-{
-    for (uint32_t i = 0; i < front->leaving.count; i++)
-        if (front->leaving.groups[i].group == group)
-            return &front->leaving.groups[i];
-    return NULL;
-}
-
 bool front_leaves(const struct front *front)
 {
-    return front_departure(front, 0) != NULL;
-}
-
-bool front_came_late(const struct connection *connection, uint32_t group)
-{
-    const struct departure *departure = front_departure(connection->front, group);
-    return departure != NULL && connection->id > departure->last_client;
+    return route_departure(&front->access, 0) != NULL;
 }
 
 uint32_t front_staying_count(const struct front *front, uint32_t group)
@@ -31,34 +16,19 @@ uint32_t front_staying_count(const struct front *front, uint32_t group)
     uint32_t count = 0;
     for (uint32_t place = 0; place < front->place_count; place++) {
         const struct connection *connection = front->places[place].connection;
-        count += connection != NULL && !connection->gone && !front_came_late(connection, group);
+        count += connection != NULL && !connection->gone && !route_came_late(&connection->caller, group);
     }
     return count;
 }
 
-static void follow_rosters(struct front *front)
-{
-    struct leaving now = {.changes = node_roster_changes(front->node), .known = true};
-    uint32_t group;
-    for (uint32_t place = 0; node_group_number(front->node, place, &group); place++) {
-        if (!node_leaves_group(front->node, group))
-            continue;
-        const struct departure *before = front_departure(front, group);
-        now.known &= array_append(front->heap, &now.groups, &now.count, &now.capacity,
-                                  before != NULL ? *before : (struct departure){group, front->next_client_id});
-    }
-    heap_free(front->heap, front->leaving.groups);
-    front->leaving = now;
-}
-
 void front_leaving_turn(struct front *front)
 {
-    struct leaving *leaving = &front->leaving;
-    bool due = leaving->count > 0 && front->now_ns >= leaving->look_ns;
-    if (!due && leaving->known && leaving->changes == node_roster_changes(front->node))
+    const struct leaving *leaving = &front->access.leaving;
+    bool due = leaving->count > 0 && front->now_ns >= front->leaving_look_ns;
+    if (!due && !route_rosters_changed(&front->access))
         return;
-    follow_rosters(front);
-    leaving->look_ns = front->now_ns + LOOK_NS;
+    route_follow_rosters(&front->access);
+    front->leaving_look_ns = front->now_ns + LOOK_NS;
     /* The first front has the clients that a node stays for. */
     for (uint32_t i = 0; i < leaving->count && front->options.number == 0; i++)
         if (front_staying_count(front, leaving->groups[i].group) == 0)

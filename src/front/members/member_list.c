@@ -64,7 +64,7 @@ static void put_group(const struct front *front, uint32_t group, const struct pr
     struct node_group_status status = {0};
     if (!node_roster(front->node, group, &roster))
         return;
-    bool hosted = !front_is_gateway(front) && node_group_status(front->node, group, &status);
+    bool hosted = !route_is_gateway(&front->access) && node_group_status(front->node, group, &status);
     front_print(out, "%s{\"group\":%u", group > 0 ? "," : "", group);
     put_text(out, "name", front_name_of_group(front, group));
     put_text(out, "protocol", protocol != NULL ? protocol->name : "");
@@ -72,7 +72,7 @@ static void put_group(const struct front *front, uint32_t group, const struct pr
     front_print(out, ",\"version\":%llu,\"instance\":%u,\"k\":%u,\"planned_k\":%u,\"leader\":%u",
                 (unsigned long long)roster.version, roster.instance, roster.k, roster.planned_k, status.member.orderer);
     front_print(out, ",\"voter\":%s,\"stays_for\":%u,\"seats\":[", truth(status.member.voter),
-                front_departure(front, group) != NULL ? front_staying_count(front, group) : 0);
+                route_departure(&front->access, group) != NULL ? front_staying_count(front, group) : 0);
     for (uint32_t i = 0; i < roster.seat_count; i++) {
         const struct seat *seat = &roster.seats[i];
         front_print(out, "%s{\"node\":%u,\"member\":%s,\"planned\":%s,\"filled\":%s,\"leaves\":%s}", i > 0 ? "," : "",

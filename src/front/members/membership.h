@@ -16,11 +16,7 @@ front_plain front_member_list;
 bool front_members_change(const struct front *front, uint32_t group);
 
 void front_leaving_turn(struct front *front);
-/* NULL: the node does not leave that group. */
-const struct departure *front_departure(const struct front *front, uint32_t group);
-/* Did the connection come when the node was leaving that group already? */
-bool front_came_late(const struct connection *connection, uint32_t group);
-/* How many that came before are still there. */
+/* How many connections that came before the node began to leave that group are still there. */
 uint32_t front_staying_count(const struct front *front, uint32_t group);
 /* For a connection with LACKS_SEAT: NULL when the command only concerns this node, else the error. */
 const char *front_send_away(const struct front_call *call);

@@ -1,6 +1,6 @@
 /* Users, their rights and their limits at a front, which enforces them before anything is ordered.
  *
- *     rights_users.c    its copy of the users (service/users/kv_users.h), and what a change does to connections
+ *     rights_users.c    its copy of the users (access/users.h), and what a change does to connections
  *     rights_learn.c    how the copy follows the cluster; commands that wait for that
  *     rights_guard.c    may this command be given?
  *     rights_limit.c    connections, rates and sizes
@@ -19,16 +19,6 @@
 
 struct front_call;
 
-struct known_user {
-    struct span name, text, selectors;
-    bool restricted; /* there is something that it may not do */
-    bool succeeded;  /* in a copy that is being replaced: another user has its name now */
-    uint64_t limits[USER_LIMIT_COUNT];
-    struct resp_limits parsing;
-    uint32_t connections; /* that are logged in */
-    int64_t paid_ns;      /* rights_limit.c */
-};
-
 /* Questions to `default`, one at a time. */
 struct users_asking {
     uint64_t begun, ended, wanted; /* counts of them */
@@ -46,14 +36,10 @@ struct clients_memory {
 };
 
 struct rights {
-    struct buffer table; /* which the users point into */
-    uint64_t version;
-    struct known_user *users; /* by name */
-    uint32_t user_count;
+    struct users users;
     struct known_user owner;  /* the program that embeds the node */
     struct known_user nobody; /* of connections that are not logged in, or whose user is not known */
-    bool confirmed;           /* by the cluster, since the start */
-    bool remembers;           /* until then: the copy is what this node knew when it stopped */
+    bool remembers;           /* until the copy is confirmed: it is what this node knew when it stopped */
     int64_t keep_ns;          /* when the host is to store the copy; INT64_MAX: it has */
     struct users_asking asking;
     struct buffer named; /* the list of this node's own file or options */
@@ -72,8 +58,6 @@ struct rights {
 
 bool rights_init(struct front *front);
 void rights_free(struct front *front);
-/* NULL: there is none. */
-struct known_user *rights_user(const struct front *front, struct span name);
 /* Takes these users, or at version 0 the named ones. False, and nothing has changed: no memory, or no list. */
 bool rights_adopt(struct front *front, uint64_t version, struct span list);
 /* After a change: holds what connections are and do against the users, and closes those that must end. */
@@ -87,8 +71,6 @@ bool rights_may_hear(const struct connection *connection, unsigned topic_kind, s
 
 void rights_turn(struct front *front);
 int64_t rights_next_ns(const struct front *front);
-/* False: the cookie is not its. */
-bool rights_answer(struct front *front, uint64_t cookie, const struct answer *answer);
 /* Appends OP_USERS, and takes its answer. False: that is none. */
 bool rights_question(const struct front *front, struct buffer *out);
 bool rights_heard(struct front *front, struct span answer);

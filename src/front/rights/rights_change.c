@@ -78,7 +78,7 @@ static bool load_encode(struct front *front, struct buffer *read, struct buffer 
     struct span list = buffer_span(has_file ? read : &front->rights.named);
     if (list.size == 0)
         return fail(error, "it names no user, and would open the cluster to everybody. No user was changed");
-    return front_compose(out, OP_USERS_LOAD, &list, 1) || fail(error, NO_MEMORY);
+    return access_compose(out, OP_USERS_LOAD, &list, 1) || fail(error, NO_MEMORY);
 }
 
 bool rights_change_encode(const struct front_call *call, struct buffer *out, char error[USER_ERROR_SIZE])

@@ -45,10 +45,10 @@ static bool needs_default(struct front_call *call)
 static bool can_be_judged(struct front_call *call)
 {
     const struct rights *rights = &call->front->rights;
-    const struct login *login = &call->connection->login;
-    if (rights->confirmed || login->user == &rights->owner || (call->spec->flags & CMD_NO_AUTH) != 0)
+    const struct known_user *user = call->connection->caller.user;
+    if (rights->users.confirmed || user == &rights->owner || (call->spec->flags & CMD_NO_AUTH) != 0)
         return true;
-    if (login->user == &rights->nobody)
+    if (user == &rights->nobody)
         return (call->connection->lacks & LACKS_LOGIN) != 0 && (tells_of_node(call->spec) || rights->asking.failed);
     return tells_of_node(call->spec) || frames_others(call->spec->op) ||
            (rights->asking.failed && !rights_unknown(call->front) && !needs_default(call));
@@ -78,7 +78,7 @@ bool rights_waits(struct front_call *call)
 
 size_t rights_carried_size(const struct front_call *call)
 {
-    const struct known_user *user = call->connection->login.user;
+    const struct known_user *user = call->connection->caller.user;
     return front_runs_script(call->spec) && user->restricted
                ? ARGUMENT_HEADER_SIZE + user->name.size + 1 + user->selectors.size
                : 0;
@@ -86,7 +86,7 @@ size_t rights_carried_size(const struct front_call *call)
 
 void rights_carry(const struct front_call *call, struct buffer *out)
 {
-    const struct known_user *user = call->connection->login.user;
+    const struct known_user *user = call->connection->caller.user;
     uint8_t size[ARGUMENT_HEADER_SIZE];
     store_u32(size, (uint32_t)(rights_carried_size(call) - sizeof size));
     (void)buffer_append(out, size, sizeof size);
@@ -109,8 +109,8 @@ struct user_request rights_request_of(const struct command_spec *spec, const str
 
 static bool judge(struct connection *connection, const struct user_request *request, struct buffer *reply)
 {
-    const struct known_user *user = connection->login.user;
-    struct denial denial = user_judge(user->selectors, request);
+    const struct known_user *user = connection->caller.user;
+    struct denial denial = caller_judge(&connection->caller, request);
     if (denial.kind == DENIED_NOTHING)
         return true;
     rights_log(connection->front, connection, user->name, denial.kind, denial.object);
@@ -128,7 +128,7 @@ static bool carries_present_rights(const struct connection *connection, struct c
         return false;
     struct span carried = directory_borders_take(&script.arguments);
     (void)user_take_line(&carried);
-    return span_equal(carried, connection->login.user->selectors);
+    return span_equal(carried, connection->caller.user->selectors);
 }
 
 static bool judge_collected(struct connection *connection, struct command command, struct buffer *reply)
@@ -171,7 +171,7 @@ bool rights_allow(struct front_call *call, struct buffer *reply)
     }
     if (!limits_allow(call, reply))
         return false;
-    if (!connection->login.user->restricted)
+    if (!connection->caller.user->restricted)
         return true;
     struct front_call layer = *call;
     do {

@@ -9,12 +9,6 @@
 
 static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
 
-/* Cookies of connections have a generation above these bits, those of the upkeep nothing above 32. */
-static uint64_t cookie_of(const struct front *front)
-{
-    return front_door_bits(front) | UINT64_C(1) << 40;
-}
-
 bool rights_cluster_answers(const struct front *front)
 {
     struct node_group_status status;
@@ -30,7 +24,7 @@ static bool has_own_past(const struct front *front)
 bool rights_unknown(const struct front *front)
 {
     const struct rights *rights = &front->rights;
-    return !rights->confirmed && !(rights->remembers && (rights->version > 0 || has_own_past(front)));
+    return !rights->users.confirmed && !(rights->remembers && (rights->users.version > 0 || has_own_past(front)));
 }
 
 /* ---- taking what is heard ---- */
@@ -52,15 +46,15 @@ void front_users_recall(struct front *front, struct span kept)
 static void lose_track(struct front *front)
 {
     bool knew = !rights_unknown(front);
-    front->rights.confirmed = front->rights.remembers = false;
+    front->rights.users.confirmed = front->rights.remembers = false;
     if (knew)
         limits_apply_all(front);
 }
 
 bool rights_question(const struct front *front, struct buffer *out)
 {
-    struct span known = span_of(front->rights.table.data, front->rights.confirmed ? USERS_VERSION_SIZE : 0);
-    return front_compose(out, OP_USERS, &known, 1);
+    struct span known = span_of(front->rights.users.table.data, front->rights.users.confirmed ? USERS_VERSION_SIZE : 0);
+    return access_compose(out, OP_USERS, &known, 1);
 }
 
 static struct span table_in(struct span answer)
@@ -73,7 +67,7 @@ bool rights_heard(struct front *front, struct span answer)
     struct span table = table_in(answer);
     if (table.size < USERS_VERSION_SIZE)
         return false;
-    if (load_u64(table.data) > front->rights.version && !table_take(front, table))
+    if (load_u64(table.data) > front->rights.users.version && !table_take(front, table))
         lose_track(front);
     return true;
 }
@@ -83,12 +77,12 @@ bool rights_look_here(struct front *front)
     uint64_t version;
     if (!node_users_version(front->node, &version))
         return false;
-    if (version <= front->rights.version)
+    if (version <= front->rights.users.version)
         return true;
     struct buffer answer;
     struct span none = span_string("");
     buffer_init(&answer, front->heap);
-    if (!front_read_here(front, 0, OP_USERS, &none, &answer) || !rights_heard(front, buffer_span(&answer)))
+    if (!access_read_here(&front->access, 0, OP_USERS, &none, &answer) || !rights_heard(front, buffer_span(&answer)))
         lose_track(front);
     buffer_free(&answer);
     return true;
@@ -97,7 +91,7 @@ bool rights_look_here(struct front *front)
 static bool are_as_named(const struct rights *rights)
 {
     struct span list = buffer_span(&rights->named), name, text;
-    for (const struct known_user *user = rights->users; user < rights->users + rights->user_count; user++)
+    for (const struct known_user *user = rights->users.list; user < rights->users.list + rights->users.count; user++)
         if (!users_next(&list, &name, &text) || !span_equal(name, user->name) || !span_equal(text, user->text))
             return false;
     return list.size == 0;
@@ -107,7 +101,7 @@ static void confirm(struct front *front)
 {
     struct rights *rights = &front->rights;
     const struct front_host *host = &front->options.host;
-    rights->confirmed = true;
+    rights->users.confirmed = true;
     rights_review_all(front);
     if (rights->named.size > 0 && host->users != NULL && !are_as_named(rights))
         host->users->differ(host->context);
@@ -115,14 +109,14 @@ static void confirm(struct front *front)
 
 static bool has_users_to_bring(const struct rights *rights)
 {
-    return rights->named.size > 0 && (rights->version == 0 || rights->overwrites);
+    return rights->named.size > 0 && (rights->users.version == 0 || rights->overwrites);
 }
 
 /* False: it is of no use. */
 static bool read_answered(struct front *front, struct span answer)
 {
     struct rights *rights = &front->rights;
-    bool below_level = span_equal(answer, span_string("-" KV_ERROR_UNKNOWN "\r\n")), first = !rights->confirmed;
+    bool below_level = span_equal(answer, span_string("-" KV_ERROR_UNKNOWN "\r\n")), first = !rights->users.confirmed;
     /* The first answer counts whatever its version: what was kept may be of a cluster that this one was restored of. */
     if (!below_level && !(first ? table_take(front, table_in(answer)) : rights_heard(front, answer)))
         return false;
@@ -139,10 +133,9 @@ static void wake_all(struct front *front)
         connection_list_add(connection, LIST_RUNNABLE);
 }
 
-bool rights_answer(struct front *front, uint64_t cookie, const struct answer *answer)
+static void answered(const struct ask *question, const struct answer *answer)
 {
-    if (cookie != cookie_of(front))
-        return false;
+    struct front *front = question->context;
     struct users_asking *asking = &front->rights.asking;
     asking->ended++;
     asking->failed = answer->kind != ANSWER_VALUE ||
@@ -151,9 +144,8 @@ bool rights_answer(struct front *front, uint64_t cookie, const struct answer *an
         front->rights.overwrites = false;
     if (!asking->failed && (asking->loads || asking->load_due))
         asking->wanted = asking->begun + 1;
-    asking->next_ns = front->now_ns + (front->rights.confirmed ? POLL_NS : AGAIN_NS);
+    asking->next_ns = front->now_ns + (front->rights.users.confirmed ? POLL_NS : AGAIN_NS);
     wake_all(front);
-    return true;
 }
 
 /* ---- asking ---- */
@@ -168,9 +160,10 @@ static void ask(struct front *front)
     struct buffer command;
     struct span named = buffer_span(&rights->named);
     buffer_init(&command, front->heap);
-    bool made = loads ? front_compose(&command, rights->overwrites ? OP_USERS_LOAD : OP_USERS_SEED, &named, 1)
+    bool made = loads ? access_compose(&command, rights->overwrites ? OP_USERS_LOAD : OP_USERS_SEED, &named, 1)
                       : rights_question(front, &command);
-    if (made && front_hand_in(front, 0, !loads, buffer_span(&command), cookie_of(front))) {
+    const struct ask question = {.read = !loads, .command = buffer_span(&command), .done = answered, .context = front};
+    if (made && ask_begin(&front->access, &question)) {
         asking->begun++;
         asking->loads = loads;
         asking->load_due = false;
@@ -190,7 +183,7 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
         login->until_ns = front_clock_ns(front, front->now_ns) + patience_ns + 2 * node_travel_ns(front->node);
         ask(front);
     }
-    if (asking->ended >= login->question && (front->rights.confirmed || asking->failed))
+    if (asking->ended >= login->question && (front->rights.users.confirmed || asking->failed))
         return false;
     if (front->now_ns >= login->until_ns) {
         asking->failed |= patience_ns >= front->options.users_patience_ns;
@@ -208,7 +201,7 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
 static void keep(struct front *front)
 {
     const struct front_host *host = &front->options.host;
-    bool kept = host->users == NULL || host->users->keep(host->context, buffer_span(&front->rights.table));
+    bool kept = host->users == NULL || host->users->keep(host->context, buffer_span(&front->rights.users.table));
     front->rights.keep_ns = kept ? INT64_MAX : front->now_ns + 10 * POLL_NS;
 }
 
@@ -217,7 +210,7 @@ void rights_turn(struct front *front)
     struct rights *rights = &front->rights;
     struct users_asking *asking = &rights->asking;
     bool follows = rights_look_here(front) || front->options.users_patience_ns == 0;
-    bool polls = !follows || !rights->confirmed || asking->failed || has_users_to_bring(rights);
+    bool polls = !follows || !rights->users.confirmed || asking->failed || has_users_to_bring(rights);
     if (asking->wanted > asking->begun || (polls && asking->next_ns <= front->now_ns && rights_cluster_answers(front)))
         ask(front);
     if (asking->wake_ns <= front->now_ns)

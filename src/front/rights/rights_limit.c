@@ -5,7 +5,7 @@
 
 /* Who has not logged in takes hardly any memory. */
 enum { STRANGER_OUTPUT_MAX = 1 << 20 };
-static const struct resp_limits stranger_limits = {
+static const struct request_limits stranger_limits = {
     .value_bytes_max = 16384, .query_bytes_max = 1 << 18, .arguments_max = 10, .strict = true};
 
 /* ---- sizes ---- */
@@ -18,7 +18,7 @@ static bool is_lower(uint64_t limit, uint64_t than)
 void limits_apply(struct connection *connection)
 {
     struct front *front = connection->front;
-    struct known_user *user = connection->login.user;
+    struct known_user *user = connection->caller.user;
     bool stranger = (connection->lacks & LACKS_LOGIN) != 0;
     connection->limits = stranger ? &stranger_limits : &front->limits;
     if (is_lower(user->limits[USER_REQUEST], front->limits.query_bytes_max)) {
@@ -30,7 +30,7 @@ void limits_apply(struct connection *connection)
     uint64_t own = stranger ? STRANGER_OUTPUT_MAX : user->limits[USER_OUTPUT], usual = front->options.output_bytes_max;
     connection->output_bytes_max = is_lower(own, usual) ? own : usual;
     bool watched = user->restricted || user->limits[USER_RATE] != 0 || user->limits[USER_REQUEST] != 0 ||
-                   front->rights.client_rate_max != 0 || !front->rights.confirmed;
+                   front->rights.client_rate_max != 0 || !front->rights.users.confirmed;
     connection->lacks &= (uint8_t)~LACKS_FREEDOM;
     if (watched && user != &front->rights.owner)
         connection->lacks |= LACKS_FREEDOM;
@@ -45,7 +45,7 @@ void limits_apply_all(struct front *front)
 
 const char *limits_output_name(const struct connection *connection)
 {
-    return connection->output_bytes_max == connection->login.user->limits[USER_OUTPUT] ? "the user's maxoutput"
+    return connection->output_bytes_max == connection->caller.user->limits[USER_OUTPUT] ? "the user's maxoutput"
                                                                                        : "client-output-buffer-max";
 }
 
@@ -93,7 +93,7 @@ bool limits_allow(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
     struct login *login = &call->connection->login;
-    struct known_user *user = login->user;
+    struct known_user *user = call->connection->caller.user;
     if (is_lower(user->limits[USER_REQUEST], call->words.size)) /* a line, which the parser does not limit */
         return refuse(front, USER_REQUEST, user, reply);
     uint64_t own_rate = front->rights.client_rate_max, command = call->connection->commands + 1;
@@ -116,7 +116,7 @@ bool limits_allow(struct front_call *call, struct buffer *reply)
 
 bool limits_have_place(const struct connection *connection, const struct known_user *user)
 {
-    return connection->login.user == user || !is_lower(user->limits[USER_CONNECTIONS], user->connections + 1);
+    return connection->caller.user == user || !is_lower(user->limits[USER_CONNECTIONS], user->connections + 1);
 }
 
 void limits_refuse_place(struct front *front, const struct known_user *user, struct buffer *reply)

@@ -146,5 +146,5 @@ void rights_print_stats(const struct front *front, struct buffer *out)
                 "acl_access_denied_channel:%llu\r\nacl_version:%llu\r\nacl_confirmed:%d\r\n",
                 (unsigned long long)denied[DENIED_LOGIN], (unsigned long long)denied[DENIED_COMMAND],
                 (unsigned long long)denied[DENIED_KEY], (unsigned long long)denied[DENIED_CHANNEL],
-                (unsigned long long)front->rights.version, front->rights.confirmed);
+                (unsigned long long)front->rights.users.version, front->rights.users.confirmed);
 }

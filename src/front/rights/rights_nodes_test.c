@@ -43,7 +43,7 @@ static void handed_over_logins_wait_for_the_users(void **state)
     pass(2000);
     ask(admin, "ACL SETUSER gone on >p ~* +@all", "+OK");
     start(3, false);
-    front_users_recall(fronts[3], buffer_span(&fronts[1]->rights.table));
+    front_users_recall(fronts[3], buffer_span(&fronts[1]->rights.users.table));
     ask(admin, "ACL DELUSER gone", ":1");
     struct connection *known = connect_to(3), *deleted = connect_to(3);
     struct span hash = span_of(app->login.hash, USER_HASH_SIZE);

@@ -18,12 +18,12 @@ bool rights_init(struct front *front)
     *rights = (struct rights){
         .owner = user_of(span_string(USER_DEFAULT), span_string(USER_DEFAULT_TEXT)),
         .nobody = user_of(span_string(USER_DEFAULT), span_string(" off\n\n\n\n\n -@all\n")),
-        .confirmed = front->options.users_patience_ns == 0,
+        .users.confirmed = front->options.users_patience_ns == 0,
         .keep_ns = INT64_MAX,
         .asking.wake_ns = INT64_MAX,
         .log_count_max = LOG_COUNT_USUAL,
     };
-    buffer_init(&rights->table, front->heap);
+    buffer_init(&rights->users.table, front->heap);
     buffer_init(&rights->named, front->heap);
     return rights_adopt(front, 0, (struct span){0});
 }
@@ -31,24 +31,9 @@ bool rights_init(struct front *front)
 void rights_free(struct front *front)
 {
     rights_log_trim(front, 0);
-    buffer_free(&front->rights.table);
+    buffer_free(&front->rights.users.table);
     buffer_free(&front->rights.named);
-    heap_free(front->heap, front->rights.users);
-}
-
-struct known_user *rights_user(const struct front *front, struct span name)
-{
-    for (uint32_t low = 0, high = front->rights.user_count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        int order = span_compare(name, front->rights.users[middle].name);
-        if (order == 0)
-            return &front->rights.users[middle];
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return NULL;
+    heap_free(front->heap, front->rights.users.list);
 }
 
 /* ---- connections ---- */
@@ -57,24 +42,17 @@ void rights_bind(struct connection *connection, struct known_user *user)
 {
     if (connection->broken) /* it is never reviewed, so it must not point into a copy */
         user = &connection->front->rights.nobody;
-    if (connection->login.user != NULL)
-        connection->login.user->connections--;
-    connection->login.user = user;
+    if (connection->caller.user != NULL)
+        connection->caller.user->connections--;
+    connection->caller.user = user;
     user->connections++;
     limits_apply(connection);
 }
 
 bool rights_may_hear(const struct connection *connection, unsigned topic_kind, struct span name)
 {
-    const struct known_user *user = connection->login.user;
+    const struct known_user *user = connection->caller.user;
     return !user->restricted || user_may_hear(user->selectors, name, topic_kind == TOPIC_PATTERN);
-}
-
-static bool may_give(const struct connection *connection, const struct command *command)
-{
-    struct user_request request = {
-        .spec = command_by_op(command->op), .argc = command->argc, .encoded = command->arguments};
-    return user_judge(connection->login.user->selectors, &request).kind == DENIED_NOTHING;
 }
 
 /* With what it waits for, or listens to. */
@@ -86,31 +64,31 @@ static bool may_go_on(const struct connection *connection)
                 return false;
     struct command waiting;
     if (connection->blocks &&
-        !(command_open(buffer_span(&connection->blocking), &waiting) && may_give(connection, &waiting)))
+        !(command_open(buffer_span(&connection->blocking), &waiting) && caller_may_give(&connection->caller, &waiting)))
         return false;
     if (connection->may_get_pushes && connection->tie != 0 &&
-        !may_give(connection, &(struct command){.op = OP_GROUP_ASK}))
+        !caller_may_give(&connection->caller, &(struct command){.op = OP_GROUP_ASK}))
         return false;
     return listener_count(connection, AUDIENCE_MONITORS) == 0 ||
-           may_give(connection, &(struct command){.op = OP_MONITOR});
+           caller_may_give(&connection->caller, &(struct command){.op = OP_MONITOR});
 }
 
 bool rights_review(struct connection *connection)
 {
     struct rights *rights = &connection->front->rights;
-    if ((connection->lacks & LACKS_LOGIN) != 0 || connection->login.user == &rights->owner) {
+    if ((connection->lacks & LACKS_LOGIN) != 0 || connection->caller.user == &rights->owner) {
         limits_apply(connection);
         return true;
     }
-    if (connection->login.user->succeeded && !connection->login.on_trial) {
+    if (connection->caller.user->succeeded && !connection->login.on_trial) {
         connection_break(connection);
         return false;
     }
-    struct known_user *user = rights_user(connection->front, connection_user(connection));
+    struct known_user *user = users_find(&connection->front->rights.users, connection_user(connection));
     rights_bind(connection, user != NULL ? user : &rights->nobody);
     if (user == NULL) /* commands wait for the confirmation, which may bring the user; pushes do not */
-        return !rights->confirmed && connection->listener == NULL;
-    return front_login_review(connection) && (!connection->login.user->restricted || may_go_on(connection));
+        return !rights->users.confirmed && connection->listener == NULL;
+    return front_login_review(connection) && (!connection->caller.user->restricted || may_go_on(connection));
 }
 
 void rights_review_all(struct front *front)
@@ -140,7 +118,7 @@ static bool table_make(struct buffer *table, uint64_t version, struct span list)
 bool rights_adopt(struct front *front, uint64_t version, struct span list)
 {
     struct rights *rights = &front->rights;
-    struct buffer table, old_table = rights->table;
+    struct buffer table, old_table = rights->users.table;
     buffer_init(&table, front->heap);
     bool made = table_make(&table, version, version == 0 ? buffer_span(&rights->named) : list);
     list = span_from(buffer_span(&table), USERS_VERSION_SIZE);
@@ -150,21 +128,21 @@ bool rights_adopt(struct front *front, uint64_t version, struct span list)
         buffer_free(&table);
         return false;
     }
-    struct known_user *user = users, *old_users = rights->users;
+    struct known_user *user = users, *old_users = rights->users.list;
     for (struct span name, text; users_next(&list, &name, &text); user++) {
-        struct known_user *before = rights_user(front, name);
+        struct known_user *before = users_find(&front->rights.users, name);
         *user = user_of(name, text);
         if (before != NULL)
-            before->succeeded = rights->version > 0 && users_birth(before->text) != users_birth(text);
+            before->succeeded = rights->users.version > 0 && users_birth(before->text) != users_birth(text);
         if (before != NULL && before->limits[USER_RATE] == user->limits[USER_RATE])
             user->paid_ns = before->paid_ns;
     }
-    if (version != rights->version)
+    if (version != rights->users.version)
         rights->keep_ns = front->now_ns;
-    rights->table = table;
-    rights->version = version;
-    rights->users = users;
-    rights->user_count = count;
+    rights->users.table = table;
+    rights->users.version = version;
+    rights->users.list = users;
+    rights->users.count = count;
     rights_review_all(front);
     heap_free(front->heap, old_users);
     buffer_free(&old_table);

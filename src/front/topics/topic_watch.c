@@ -17,7 +17,7 @@ static bool group_named(const struct front *front, struct span name, uint32_t *g
 static const char *view_named(const struct front *front, struct span name, struct view_now *out)
 {
     uint32_t group;
-    if (front_is_gateway(front))
+    if (route_is_gateway(&front->access))
         return "ERR a gateway is in no view: ask a node";
     if (!group_named(front, name, &group))
         return no_group;

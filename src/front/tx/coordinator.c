@@ -13,9 +13,6 @@ enum { RETELL_MS = 250 };
 /* A commit is told with the next request of this front, or after so long: a write of its own would hold that one up. */
 enum { COMPANY_MS = 1 };
 
-/* Cookies of connections have a generation above these bits, which is never 0. */
-static const uint64_t COOKIE_MOVE = UINT64_C(1) << 41, COOKIE_UNHEARD = UINT64_C(1) << 42;
-
 static void list(struct coordinator *coordinator)
 {
     struct coordinators *all = &coordinator->front->coordinators;
@@ -104,7 +101,7 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
         .unnoticed = true,
         .taken_ns = coordinator->patience.since_ns < front->now_ns ? coordinator->patience.since_ns : front->now_ns,
         .now_ns = front->now_ns};
-    coordinator->connection->group = coordinator->parties[coordinator->home].group;
+    coordinator->connection->caller.group = coordinator->parties[coordinator->home].group;
     if (coordinator->job != JOB_COMMAND && coordinator->job != JOB_ENLIST)
         tx_abandon(coordinator->connection);
     coordinator->job = JOB_NONE;
@@ -285,7 +282,7 @@ static void widen(struct coordinator *coordinator, uint64_t needed)
     if (needed > reserve_answer_max(connection))
         fail(coordinator, span_string(reserve_error_answer(connection, needed)));
     else if (!reserve_widen(connection, slot_of(coordinator)) &&
-             await_left_ms(coordinator->front, &coordinator->patience) == 0)
+             await_left_ms(&coordinator->front->access, &coordinator->patience) == 0)
         fail(coordinator, span_string(reserve_error_full(coordinator->front)));
     else
         list(coordinator);
@@ -326,38 +323,30 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
     }
 }
 
-static uint64_t letter_cookie(const struct coordinator *coordinator, uint64_t party)
-{
-    uint64_t number = coordinator->id.number & ((UINT64_C(1) << 36) - 1);
-    return front_door_bits(coordinator->front) | COOKIE_UNHEARD | (number * TX_GROUPS_MAX + party);
-}
-
 /* A node that restarts leaves the view, which ends its transactions. */
-static void hear_of_letter(struct front *front, uint64_t cookie, const struct answer *answer)
+static void hear_of_letter(const struct ask *ask, const struct answer *answer)
 {
+    struct front *front = ask->context;
     struct coordinator *at = front->coordinators.first;
-    while (at != NULL && letter_cookie(at, cookie % TX_GROUPS_MAX) != cookie)
+    while (at != NULL && at->id.number != ask->note)
         at = at->next;
     if (at == NULL)
         return;
-    struct party *party = &at->parties[cookie % TX_GROUPS_MAX];
+    struct party *party = at->parties;
+    while (party->group != ask->group)
+        party++;
     party->telling = false;
     party->untold = answer->kind != ANSWER_VALUE && front->now_ns < at->lease.until_ns && !front->handover.leaves;
     if (party->untold)
         at->retell_ns = front->now_ns + RETELL_MS * NS_PER_MS;
 }
 
-bool tx_answer(struct front *front, uint64_t cookie, const struct answer *answer)
+static void hear_of_move(const struct ask *ask, const struct answer *answer)
 {
-    if ((cookie & COOKIE_UNHEARD) != 0 && cookie != (front_door_bits(front) | COOKIE_UNHEARD))
-        hear_of_letter(front, cookie, answer);
-    if ((cookie & COOKIE_MOVE) == 0)
-        return (cookie & COOKIE_UNHEARD) != 0;
-    struct coordinator *coordinator = front->places[(uint32_t)cookie].connection->coordinator;
+    struct coordinator *coordinator = ask->context;
     coordinator->asks = false;
-    await_answered(front, &coordinator->patience);
+    await_answered(&coordinator->front->access, &coordinator->patience);
     hear(coordinator, answer);
-    return true;
 }
 
 /* ---- handing in ---- */
@@ -374,10 +363,10 @@ static struct tx_head head_of(const struct coordinator *coordinator, const struc
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         head.flags |= coordinator->parties[i].joined ? TX_HOLDS : 0;
     if (coordinator->depth == 0 || coordinator->job == JOB_COMMIT)
-        head.lease_ms = await_left_ms(coordinator->front, &coordinator->patience) + GRACE_MS +
+        head.lease_ms = await_left_ms(&coordinator->front->access, &coordinator->patience) + GRACE_MS +
                         (uint32_t)(node_travel_ns(coordinator->front->node) / NS_PER_MS);
     else if (!party->joined)
-        head.lease_ms = await_left_ms(coordinator->front, &coordinator->lease) + 1;
+        head.lease_ms = await_left_ms(&coordinator->front->access, &coordinator->lease) + 1;
     return head;
 }
 
@@ -400,7 +389,7 @@ static bool encode_step(const struct coordinator *coordinator, const struct move
     struct span others = span_of(numbers, list_others(coordinator, move, numbers));
     tx_head_store(bytes, &head);
     if (move->flags == MOVE_TOLD)
-        return front_compose(out, OP_TX_TOLD, (struct span[]){{bytes, TX_ID_SIZE}, others}, 2);
+        return access_compose(out, OP_TX_TOLD, (struct span[]){{bytes, TX_ID_SIZE}, others}, 2);
     bool whole = command_begin(out, OP_TX_STEP, coordinator->front->memory_flags, 4 + party->count) == 0 &&
                  command_argument(out, span_of(bytes, sizeof bytes)) && command_argument(out, others) &&
                  command_argument(out, buffer_span(&party->watched)) &&
@@ -422,12 +411,12 @@ static bool encode(const struct coordinator *coordinator, const struct move *mov
     return whole;
 }
 
+/* A step that is deferred is encoded anew, since its lease and its room depend on the moment. */
 static const char *hand_in_move(struct coordinator *coordinator, uint32_t group, struct buffer *step)
 {
-    struct front *front = coordinator->front;
     front_set_room(step->data, slot_of(coordinator)->room);
-    return await_hand_in(front, group, buffer_span(step), &coordinator->patience, 0,
-                         front_door_bits(front) | COOKIE_MOVE | coordinator->connection->place);
+    const struct ask ask = {.group = group, .command = buffer_span(step), .done = hear_of_move, .context = coordinator};
+    return ask_once(&coordinator->front->access, &ask, &coordinator->patience);
 }
 
 static void make_move(struct coordinator *coordinator)
@@ -446,11 +435,6 @@ static void make_move(struct coordinator *coordinator)
         hear(coordinator, &(struct answer){.kind = ANSWER_REFUSED, .bytes = span_string(error)});
 }
 
-void tx_hand_in_unheard(struct front *front, uint32_t group, struct span command)
-{
-    (void)front_hand_in(front, group, false, command, front_door_bits(front) | COOKIE_UNHEARD);
-}
-
 /* The groups find out by themselves if this is lost; but of the abort of one that stays open, only when its lease is
  * over. So that is told until it is heard. */
 static void tell(struct coordinator *coordinator, struct party *party)
@@ -460,13 +444,17 @@ static void tell(struct coordinator *coordinator, struct party *party)
     uint8_t letter[TX_LETTER_SIZE];
     enum tx_word word = coordinator->outcome == TX_COMMIT ? TX_COMMIT : TX_ABORT;
     bool insists = word == TX_ABORT && coordinator->lease.until_ns != 0;
-    uint64_t cookie = insists ? letter_cookie(coordinator, (uint64_t)(party - coordinator->parties))
-                              : front_door_bits(front) | COOKIE_UNHEARD;
     party->untold = false;
     tx_letter_store(letter, (struct tx_letter){coordinator->id, word});
     if (node_hosts(front->node, party->group) &&
-        tx_mail_encode(&mail, coordinator->parties[coordinator->home].group, span_of(letter, sizeof letter)))
-        party->telling = front_hand_in(front, party->group, false, buffer_span(&mail), cookie) && insists;
+        tx_mail_encode(&mail, coordinator->parties[coordinator->home].group, span_of(letter, sizeof letter))) {
+        const struct ask ask = {.group = party->group,
+                                .command = buffer_span(&mail),
+                                .done = insists ? hear_of_letter : NULL,
+                                .context = front,
+                                .note = coordinator->id.number};
+        party->telling = ask_once(&front->access, &ask, NULL) == NULL && insists;
+    }
     buffer_free(&mail);
 }
 
@@ -548,14 +536,14 @@ enum front_outcome coordinator_start(struct coordinator *coordinator, enum job j
     }
     if (coordinator->id.node == 0)
         coordinator->id = (struct tx_id){node_id(front->node), node_incarnation(front->node),
-                                         front_door_bits(front) | ++front->coordinators.count};
+                                         access_door_bits(&front->access) | ++front->coordinators.count};
     reserve_promise(connection, connection_slot(connection, sequence), reserve_share(connection));
     connection_slot(connection, sequence)->assured = true; /* it is put together from the answers of several steps */
     coordinator->job = job;
     coordinator->cookie = connection_cookie(connection, sequence);
     /* Its moves travel one after the other, and so does the commit of a transaction that it may have to wait for. */
     int64_t travel_ns = (coordinator->move_count + 1) * node_travel_ns(front->node);
-    coordinator->patience = await_begin(front, node_request_timeout_ns(front->node) + travel_ns);
+    coordinator->patience = await_begin(&front->access, node_request_timeout_ns(front->node) + travel_ns);
     front_submitted(connection, coordinator->parties[coordinator->home].group, true);
     connection->barrier = true;
     list(coordinator);

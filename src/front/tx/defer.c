@@ -64,7 +64,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     bool deferred = answer->kind == ANSWER_VALUE &&
                     (await_is_deferred(answer->bytes) || has_overtaken(connection, sequence));
     if (slot->awaits) {
-        await_answered(connection->front, &connection->patience);
+        await_answered(&connection->front->access, &connection->patience);
         listen_unnoticed(connection, sequence);
         connection->head_awaited = !deferred;
         if (!deferred && answer->bytes.size > 0 && answer->bytes.data[0] != '-')
@@ -93,8 +93,8 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
                "TRYAGAIN a key is held by a transaction, and this cannot wait; nothing was executed");
         return true;
     }
-    connection->reads -= slot->kind == SLOT_READ;
-    connection->updates += slot->kind == SLOT_READ;
+    connection->caller.reads -= slot->kind == SLOT_READ;
+    connection->caller.updates += slot->kind == SLOT_READ;
     slot->kind = SLOT_UPDATE;
     slot->deferred = true;
     connection->deferred++;
@@ -118,8 +118,8 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
     if (blocking && connection->tie == 0)
         return "ERR the connection ended while the command waited; it has had no effect";
     if (connection->patience.until_ns == 0)
-        connection->patience = await_begin(front, node_request_timeout_ns(front->node));
-    const char *error = await_hand_in(front, connection->group, command, &connection->patience,
+        connection->patience = await_begin(&front->access, node_request_timeout_ns(front->node));
+    const char *error = await_hand_in(&front->access, connection->caller.group, command, &connection->patience,
                                       blocking ? connection->tie : 0, connection_cookie(connection, sequence));
     connection_slot(connection, sequence)->awaits = error == NULL;
     return error;
@@ -128,11 +128,11 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
 /* A read that only lacked room needs no place in the log, once nothing is before it. */
 static const char *hand_in_as_read(struct connection *connection, uint32_t sequence, struct span command)
 {
-    if (!front_hand_in(connection->front, connection->group, true, command, connection_cookie(connection, sequence)))
+    if (!access_hand_in(&connection->front->access, connection->caller.group, true, command, connection_cookie(connection, sequence)))
         return "OOM no memory left to hold the request";
     connection_slot(connection, sequence)->kind = SLOT_READ;
-    connection->updates--;
-    connection->reads++;
+    connection->caller.updates--;
+    connection->caller.reads++;
     return NULL;
 }
 
@@ -140,7 +140,7 @@ static bool goes_as_read(struct connection *connection, uint32_t sequence)
 {
     const struct slot *slot = connection_slot(connection, sequence);
     return slot->room_needed > slot->room && slot->meaning == MEANING_PLAIN && !is_blocking(connection, sequence) &&
-           node_request_room(connection->front->node, connection->group, true);
+           node_request_room(connection->front->node, connection->caller.group, true);
 }
 
 /* False: it must wait for space in the reserve. */
@@ -160,7 +160,7 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
     slot->deferred = false;
     connection->deferred--;
     front_set_follows(slot->bytes, connection->pending > 0);
-    if (!node_hosts(front->node, connection->group))
+    if (!node_hosts(front->node, connection->caller.group))
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
         error = reserve_error_full(front);
@@ -168,7 +168,7 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
         error = hand_in_as_read(connection, sequence, command);
     else if (alone)
         error = hand_in_alone(connection, sequence, command);
-    else if (!front_hand_in(front, connection->group, false, command, connection_cookie(connection, sequence)))
+    else if (!access_hand_in(&front->access, connection->caller.group, false, command, connection_cookie(connection, sequence)))
         error = "OOM no memory left to hold the request";
     if (error == NULL)
         connection->pending++;
@@ -186,7 +186,7 @@ static void hand_in_some(struct connection *connection)
         if (!connection_slot(connection, at)->deferred)
             continue;
         bool alone = !together || is_blocking(connection, at);
-        if ((alone && connection->pending > 0) || !node_request_room(connection->front->node, connection->group, false))
+        if ((alone && connection->pending > 0) || !node_request_room(connection->front->node, connection->caller.group, false))
             return;
         bool handed_in = hand_in(connection, at, alone);
         if (!handed_in && !alone)
@@ -201,7 +201,7 @@ void defer_resume(struct connection *connection)
     if (connection->pending > 0)
         return;
     connection_list_remove(connection, LIST_DEFERRED);
-    if (node_request_room(connection->front->node, connection->group, false))
+    if (node_request_room(connection->front->node, connection->caller.group, false))
         hand_in_some(connection);
     else
         defer_go_on(connection);
@@ -236,7 +236,7 @@ void defer_turn(struct front *front)
             read_on(at);
             continue;
         }
-        if (!at->broken && (due_ns(at) > front->now_ns || !node_request_room(front->node, at->group, false)))
+        if (!at->broken && (due_ns(at) > front->now_ns || !node_request_room(front->node, at->caller.group, false)))
             continue;
         connection_list_remove(at, LIST_DEFERRED);
         hand_in_some(at);
@@ -248,7 +248,7 @@ int64_t defer_next_ns(const struct front *front)
     int64_t next_ns = INT64_MAX;
     for (const struct connection *at = front->queues[LIST_DEFERRED].first; at != NULL;
          at = at->links[LIST_DEFERRED].next)
-        if (due_ns(at) < next_ns && node_request_room(front->node, at->group, false) && !awaits_reader(at))
+        if (due_ns(at) < next_ns && node_request_room(front->node, at->caller.group, false) && !awaits_reader(at))
             next_ns = due_ns(at);
     return next_ns < front->now_ns ? front->now_ns : next_ns;
 }

@@ -259,7 +259,7 @@ static void ask_home(struct front *front, struct outsider *outsider, const struc
         take_mail(front, outsider, &(struct connector_call){.group = home}, buffer_span(&letters));
     else if (node_speaks(front->node, home) && node_request_room(front->node, home, false) &&
              tx_mail_encode(&command, outsider->number, buffer_span(&letters)))
-        tx_hand_in_unheard(front, home, buffer_span(&command));
+        (void)ask_once(&front->access, &(struct ask){.group = home, .command = buffer_span(&command)}, NULL);
     buffer_free(&letters);
     buffer_free(&command);
 }

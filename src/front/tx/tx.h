@@ -1,6 +1,5 @@
 /* Transactions that stay open or span groups, at the front (service/kv/tx/tx.h has the protocol).
  *
- *     await.c         a command that may wait for one
  *     defer.c         ordinary requests that met one
  *     coordinator.c   steps to groups, one after the other; the end
  *     tx_plan.c       from commands to steps
@@ -25,16 +24,12 @@ void defer_turn(struct front *front);
 int64_t defer_next_ns(const struct front *front);
 
 /* coordinator.c */
-/* False: the cookie is not its. */
-bool tx_answer(struct front *front, uint64_t cookie, const struct answer *answer);
 /* `requested`: clients have handed something in since the last one. */
 void tx_turn(struct front *front, bool requested);
 int64_t tx_next_ns(const struct front *front);
 /* The connection has ended, or is reset: its transaction is aborted. */
 void tx_abandon(struct connection *connection);
 void tx_free_all(struct front *front);
-/* An update whose answer nobody needs, for a group whose window has room. */
-void tx_hand_in_unheard(struct front *front, uint32_t group, struct span command);
 
 /* tx_commands.c */
 front_control front_tx_begin, front_tx_commit, front_tx_abort, front_tx_enlist;

@@ -32,7 +32,7 @@ static const char *plan_call(struct coordinator *coordinator, const struct front
 {
     struct buffer *command = &call->front->other;
     buffer_clear(command);
-    if (front_encoded_size(&call->words, 1) > call->front->command_bytes_max)
+    if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)
         return "ERR command larger than the limit command_bytes_max";
     return front_encode_call(command, call) ? plan_commands(coordinator, buffer_span(command), (struct span){0})
                                             : no_memory;
@@ -142,7 +142,7 @@ enum front_outcome front_tx_begin(struct front_call *call)
         return front_group_error(call, no_memory);
     coordinator->depth = 1;
     coordinator->seniority = front->wall_ns > 0 ? front->wall_ns : 1;
-    coordinator->lease = await_begin(front, (int64_t)lease_ms * NS_PER_MS);
+    coordinator->lease = await_begin(&front->access, (int64_t)lease_ms * NS_PER_MS);
     return answer_ok(call);
 }
 

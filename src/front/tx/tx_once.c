@@ -21,7 +21,7 @@ bool once_begin(struct coordinator *coordinator, const struct front_call *call)
     struct once *once = &coordinator->once;
     once->of_script = !front_same(call_argument(call, 2), "exec");
     return command_argument(&once->arguments, call_argument(call, 1)) &&
-           command_argument(&once->arguments, call->connection->login.user->name);
+           command_argument(&once->arguments, call->connection->caller.user->name);
 }
 
 /* Commands of one group are sent whole, since that group takes their fingerprint with a hash key of its own. */
@@ -66,7 +66,7 @@ bool once_encode(const struct coordinator *coordinator, struct span step, struct
     const struct buffer *first = &coordinator->once.arguments;
     struct buffer known = {.heap = front->heap};
     uint64_t size = AWAIT_EXTRA_SIZE + COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + first->size + step.size;
-    if (step.size == 0 || !list_known_answers(coordinator, &known) || size + known.size > front->command_bytes_max)
+    if (step.size == 0 || !list_known_answers(coordinator, &known) || size + known.size > front->access.command_bytes_max)
         buffer_clear(&known);
     size_t at = command_begin(out, OP_TX_ONCE, front->memory_flags, 5);
     bool whole = at != SIZE_MAX && buffer_append(out, first->data, first->size) &&
@@ -111,7 +111,7 @@ static uint32_t count_recorded(const struct front_call *call, uint32_t group)
     for (uint32_t place = FIRST_TOKEN; place < call->words.count; place++) {
         struct span token = call_argument(call, place);
         buffer_clear(reply);
-        count += front_read_here(call->front, group, OP_ONCE_KNOWS, &token, reply) &&
+        count += access_read_here(&call->front->access, group, OP_ONCE_KNOWS, &token, reply) &&
                  !span_equal(buffer_span(reply), span_string(":0\r\n"));
     }
     return count;
@@ -167,7 +167,7 @@ static void encode_ack_for(const struct front_call *call, uint32_t group, struct
     store_u32(number, group);
     bool whole = command_begin(out, OP_ONCE_ACK_FOR, 0, call->words.count) == 0 &&
                  command_argument(out, span_of(number, sizeof number)) &&
-                 command_argument(out, call->connection->login.user->name);
+                 command_argument(out, call->connection->caller.user->name);
     for (uint32_t place = FIRST_TOKEN; whole && place < call->words.count; place++)
         whole = command_argument(out, call_argument(call, place));
     if (whole)

@@ -27,7 +27,7 @@ struct reports {
 static void reports_begin(struct reports *reports, struct front *front)
 {
     *reports = (struct reports){.front = front, .reply.heap = front->heap};
-    reports->count = front_is_gateway(front) ? 0 : front_key_groups(front, reports->groups);
+    reports->count = route_is_gateway(&front->access) ? 0 : front_key_groups(front, reports->groups);
 }
 
 static bool reports_next(struct reports *reports)
@@ -37,7 +37,7 @@ static bool reports_next(struct reports *reports)
         if (reports->next == reports->count)
             return false;
         reports->group = reports->groups[reports->next++];
-        bool told = front_read_here(reports->front, reports->group, OP_TX_PARTS, NULL, &reports->reply) &&
+        bool told = access_read_here(&reports->front->access, reports->group, OP_TX_PARTS, NULL, &reports->reply) &&
                     reports->reply.size > 0 && reports->reply.data[0] == '$';
         reports->rest = told ? resp_content(buffer_span(&reports->reply)) : (struct span){0};
     }
@@ -98,7 +98,7 @@ void front_tx_list(struct front_call *call, struct buffer *reply)
     struct buffer *list = &call->front->text;
     struct reports reports;
     uint64_t count = 0;
-    if (front_is_gateway(call->front)) {
+    if (route_is_gateway(&call->front->access)) {
         (void)reply_error(reply, "ERR a gateway has no copy of any group; ask a node");
         return;
     }
@@ -271,6 +271,6 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     struct errand *errand = call->connection->errand;
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
-    (void)front_compose(&errand->command, OP_TX_CLOSE, NULL, 0);
+    (void)access_compose(&errand->command, OP_TX_CLOSE, NULL, 0);
     return errand_ask(call, false, drop_closed);
 }

@@ -211,7 +211,7 @@ static void read_key(struct world *world, struct process *const members[GROUPS],
     const struct span words[] = {key_name(touch->key), span_string("0"), span_string("-1")};
     bool list = key_is_list(touch->key);
     uint32_t group = touch->key % GROUPS;
-    assert_true(front_compose(&command, list ? OP_LRANGE : OP_GET, words, list ? 3 : 1));
+    assert_true(access_compose(&command, list ? OP_LRANGE : OP_GET, words, list ? 3 : 1));
     assert_true(node_read_local(members[group]->node, group, buffer_span(&command), &value));
     assert_true(touch_hear(touch, buffer_span(&value)));
     buffer_free(&command);
@@ -388,7 +388,7 @@ static void note_situations(const struct program *program, const struct line *li
     const struct request *first = &program->requests[program->answered];
     bool begins = begins_with(first, "TX.BEGIN") && line->received.size > 0;
     bool reads = begins_with(first, "GET ") || begins_with(first, "LRANGE ");
-    if (begins && !front->rights.confirmed)
+    if (begins && !front->rights.users.confirmed)
         run.situations |= USERS_UNKNOWN;
     if (reads && line->received.size == 0 && line->connection != NULL && line->connection->deferred > 0)
         run.situations |= READ_BEFORE_DEFERRED;

@@ -1,12 +1,12 @@
 /* Handing in a command that may have to wait for a transaction (TX_AWAIT, service/kv/tx/tx_words.h). The group holds it
  * where it can; where not, it is deferred, and handed in again after a rest. */
-#ifndef LOCKSTEP_FRONT_TX_AWAIT_H
-#define LOCKSTEP_FRONT_TX_AWAIT_H
+#ifndef LOCKSTEP_ACCESS_AWAIT_H
+#define LOCKSTEP_ACCESS_AWAIT_H
 
 #include "contract/service.h"
 #include "node/node.h"
 
-struct front;
+struct access;
 
 struct patience {
     int64_t since_ns, until_ns; /* both 0: it has not begun */
@@ -16,15 +16,15 @@ struct patience {
 
 enum { AWAIT_EXTRA_SIZE = 28 + NODE_TIED_EXTRA_SIZE };
 
-struct patience await_begin(const struct front *front, int64_t timeout_ns);
+struct patience await_begin(const struct access *access, int64_t timeout_ns);
 /* What is left of it. */
-uint32_t await_left_ms(const struct front *front, const struct patience *patience);
+uint32_t await_left_ms(const struct access *access, const struct patience *patience);
 /* The group's window has room. `tie` is a connection's, if the command may go on waiting for a key; else 0. NULL, or
  * the error. */
-const char *await_hand_in(struct front *front, uint32_t group, struct span command, struct patience *patience,
+const char *await_hand_in(struct access *access, uint32_t group, struct span command, struct patience *patience,
                           uint64_t tie, uint64_t cookie);
 /* With each answer. */
-void await_answered(struct front *front, struct patience *patience);
+void await_answered(struct access *access, struct patience *patience);
 
 static inline bool await_is_deferred(struct span value)
 {

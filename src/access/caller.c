@@ -1,0 +1,26 @@
+/* The rights of a caller (caller.h). */
+#include "access/caller.h"
+
+#include "contract/command.h"
+
+bool caller_assume_user(struct caller *caller, const char *name)
+{
+    const struct users *users = caller->access->users;
+    struct known_user *user = users_find(users, span_string(name != NULL ? name : USER_DEFAULT));
+    if (user == NULL || !user_has_flag(user->text, "on") || (name == NULL && users_demand_login(users)))
+        return false;
+    caller->user = user;
+    return true;
+}
+
+struct denial caller_judge(const struct caller *caller, const struct user_request *request)
+{
+    return user_judge(caller->user->selectors, request);
+}
+
+bool caller_may_give(const struct caller *caller, const struct command *command)
+{
+    struct user_request request = {
+        .spec = command_by_op(command->op), .argc = command->argc, .encoded = command->arguments};
+    return caller_judge(caller, &request).kind == DENIED_NOTHING;
+}

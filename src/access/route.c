@@ -1,0 +1,65 @@
+/* Routing (route.h). */
+#include "access/route.h"
+
+#include "access/caller.h"
+#include "base/array.h"
+#include "node/node_members.h"
+
+bool route_is_gateway(const struct access *access)
+{
+    struct node_group_status status;
+    return node_group_status(access->node, 0, &status) && status.spec->served_by != NULL;
+}
+
+bool route_is_member(const struct access *access, uint32_t group, uint32_t node)
+{
+    struct roster roster;
+    /* A cluster that is too large for a roster has members only. */
+    return node_roster(access->node, group, &roster) ? roster_has(&roster, node, SEAT_MEMBER) : group == 0;
+}
+
+enum route_reach route_reach(const struct caller *caller, uint32_t group)
+{
+    const struct access *access = caller->access;
+    if (group == 0 || (node_hosts(access->node, group) && !route_came_late(caller, group)))
+        return ROUTE_HERE;
+    if (directory_find_number(node_directory(access->node), group) == NULL)
+        return ROUTE_DROPPED;
+    if (route_is_gateway(access))
+        return ROUTE_NOT_ASKED;
+    return route_is_member(access, group, node_id(access->node)) ? ROUTE_BROKEN : ROUTE_ELSEWHERE;
+}
+
+const struct departure *route_departure(const struct access *access, uint32_t group)
+{
+    for (uint32_t i = 0; i < access->leaving.count; i++)
+        if (access->leaving.groups[i].group == group)
+            return &access->leaving.groups[i];
+    return NULL;
+}
+
+bool route_came_late(const struct caller *caller, uint32_t group)
+{
+    const struct departure *departure = route_departure(caller->access, group);
+    return departure != NULL && caller->id > departure->last_caller_id;
+}
+
+bool route_rosters_changed(const struct access *access)
+{
+    return !access->leaving.known || access->leaving.changes != node_roster_changes(access->node);
+}
+
+void route_follow_rosters(struct access *access)
+{
+    struct leaving now = {.changes = node_roster_changes(access->node), .known = true};
+    uint32_t group;
+    for (uint32_t place = 0; node_group_number(access->node, place, &group); place++) {
+        if (!node_leaves_group(access->node, group))
+            continue;
+        const struct departure *before = route_departure(access, group);
+        now.known &= array_append(access->heap, &now.groups, &now.count, &now.capacity,
+                                  before != NULL ? *before : (struct departure){group, access->last_caller_id});
+    }
+    heap_free(access->heap, access->leaving.groups);
+    access->leaving = now;
+}

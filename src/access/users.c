@@ -1,0 +1,38 @@
+/* Looking into the copy of the users (users.h). */
+#include "access/users.h"
+
+struct known_user *users_find(const struct users *users, struct span name)
+{
+    for (uint32_t low = 0, high = users->count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        int order = span_compare(name, users->list[middle].name);
+        if (order == 0)
+            return &users->list[middle];
+        if (order < 0)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return NULL;
+}
+
+bool users_password_is_of(const struct users *users, struct span name)
+{
+    return users->has_password && span_equal(name, span_string(USER_DEFAULT));
+}
+
+bool users_admit(const struct users *users, const struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
+{
+    if (user == NULL || !user_has_flag(user->text, "on"))
+        return false;
+    if (user_has_hash(user->text, hash))
+        return true;
+    return users_password_is_of(users, user->name) ? user_hashes_equal(users->password_hash, hash)
+                                                   : user_has_flag(user->text, "nopass");
+}
+
+bool users_demand_login(const struct users *users)
+{
+    static const uint8_t no_hash[USER_HASH_SIZE];
+    return !users_admit(users, users_find(users, span_string(USER_DEFAULT)), no_hash);
+}

@@ -1,0 +1,42 @@
+/* A node's copy of the users of its cluster (service/users/kv_users.h).
+ *
+ * The RESP front keeps it up to date, since it has the commands that change users, and the other fronts read it. The
+ * copy is replaced whole, so a pointer to a user is valid only until the next turn of the node or of the RESP front, or
+ * until that front next gets input. */
+#ifndef LOCKSTEP_ACCESS_USERS_H
+#define LOCKSTEP_ACCESS_USERS_H
+
+#include "access/request_limits.h"
+#include "service/users/kv_users.h"
+
+struct known_user {
+    struct span name, text, selectors;
+    bool restricted; /* there is something that it may not do */
+    bool succeeded;  /* in a copy that is being replaced: another user has its name now */
+    uint64_t limits[USER_LIMIT_COUNT];
+    struct request_limits parsing;
+    uint32_t connections; /* that are logged in */
+    int64_t paid_ns;      /* for its limit on the rate of commands */
+};
+
+struct users {
+    struct buffer table; /* which the list points into */
+    uint64_t version;
+    struct known_user *list; /* sorted by name */
+    uint32_t count;
+    bool confirmed; /* by the cluster, since the start; until then the copy may be old */
+    /* The option requirepass is one more password of "default", at this node alone, and outweighs its nopass. */
+    bool has_password;
+    uint8_t password_hash[USER_HASH_SIZE];
+};
+
+/* NULL: there is none of that name. */
+struct known_user *users_find(const struct users *users, struct span name);
+/* Is requirepass one of that user's passwords? */
+bool users_password_is_of(const struct users *users, struct span name);
+/* May someone who gives the password with this hash log in as that user, which may be NULL? */
+bool users_admit(const struct users *users, const struct known_user *user, const uint8_t hash[USER_HASH_SIZE]);
+/* Must clients log in, because "default" does not admit them without a password? */
+bool users_demand_login(const struct users *users);
+
+#endif
