@@ -29,7 +29,8 @@ struct ask {
 
 /* Hands the command in as soon as the group has the level and its window has room, which usually is at once. A command
  * that the group defers, because a transaction holds its keys, is handed in again until it is executed. The deadline
- * ends all three kinds of waiting with an error. While the command is with the node, the node's request timeout applies.
+ * ends all three kinds of waiting with an error. While the command is with the node, the node's request timeout
+ * applies.
  *
  * `done` sees a deferral only if the command names the room for its answer, and the answer needs more
  * (await_room_needed). Returns false, and never calls `done`, if the heap is full. */

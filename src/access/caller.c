@@ -3,9 +3,9 @@
 
 #include "contract/command.h"
 
-bool caller_assume_user(struct caller *caller, const char *name)
+bool caller_assume_user(const struct access *access, struct caller *caller, const char *name)
 {
-    const struct users *users = caller->access->users;
+    const struct users *users = access->users;
     struct known_user *user = users_find(users, span_string(name != NULL ? name : USER_DEFAULT));
     if (user == NULL || !user_has_flag(user->text, "on") || (name == NULL && users_demand_login(users)))
         return false;

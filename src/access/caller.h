@@ -13,7 +13,6 @@
 #include "access/users.h"
 
 struct caller {
-    struct access *access;
     struct known_user *user; /* see users.h for how long it is valid */
     uint64_t id;             /* later callers have higher ones */
     uint32_t group;          /* of its requests that are with the node */
@@ -25,14 +24,14 @@ struct caller {
 /* A new caller, in database 0 and without a user. */
 static inline struct caller caller_begin(struct access *access)
 {
-    return (struct caller){.access = access, .id = ++access->last_caller_id};
+    return (struct caller){.id = ++access->last_caller_id};
 }
 
 /* ---- rights ---- */
 
 /* For a protocol that has no login. Makes the caller the user that the operator has named for such callers; or, with
  * NULL, "default" if that needs no password. False: there is no such user, or it is switched off. */
-bool caller_assume_user(struct caller *caller, const char *name);
+bool caller_assume_user(const struct access *access, struct caller *caller, const char *name);
 
 /* Why the caller, which has a user, may not give this command; the kind is DENIED_NOTHING if it may. */
 struct denial caller_judge(const struct caller *caller, const struct user_request *request);
@@ -56,9 +55,10 @@ static inline bool caller_needs_log(const struct caller *caller, bool read)
 }
 
 /* What the caller's next request, for that group, has to wait for. */
-static inline enum caller_wait caller_must_wait(const struct caller *caller, uint32_t group, bool read)
+static inline enum caller_wait caller_must_wait(const struct access *access, const struct caller *caller,
+                                                uint32_t group, bool read)
 {
-    const struct node *node = caller->access->node;
+    const struct node *node = access->node;
     if (caller->group != group ? caller->reads + caller->updates > 0
                                : caller->updates > 0 && !node_request_may_follow(node, group))
         return CALLER_AWAITS_ALL;

@@ -18,10 +18,9 @@ bool route_is_member(const struct access *access, uint32_t group, uint32_t node)
     return node_roster(access->node, group, &roster) ? roster_has(&roster, node, SEAT_MEMBER) : group == 0;
 }
 
-enum route_reach route_reach(const struct caller *caller, uint32_t group)
+enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group)
 {
-    const struct access *access = caller->access;
-    if (group == 0 || (node_hosts(access->node, group) && !route_came_late(caller, group)))
+    if (group == 0 || (node_hosts(access->node, group) && !route_came_late(access, caller, group)))
         return ROUTE_HERE;
     if (directory_find_number(node_directory(access->node), group) == NULL)
         return ROUTE_DROPPED;
@@ -38,9 +37,9 @@ const struct departure *route_departure(const struct access *access, uint32_t gr
     return NULL;
 }
 
-bool route_came_late(const struct caller *caller, uint32_t group)
+bool route_came_late(const struct access *access, const struct caller *caller, uint32_t group)
 {
-    const struct departure *departure = route_departure(caller->access, group);
+    const struct departure *departure = route_departure(access, group);
     return departure != NULL && caller->id > departure->last_caller_id;
 }
 

@@ -28,7 +28,7 @@ enum route_reach {
     ROUTE_BROKEN,    /* this node should have a member of it, but could not make one */
 };
 /* `default` is always ROUTE_HERE. */
-enum route_reach route_reach(const struct caller *caller, uint32_t group);
+enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group);
 
 /* Is this node a client of its groups rather than a member? */
 bool route_is_gateway(const struct access *access);
@@ -52,6 +52,6 @@ void route_follow_rosters(struct access *access);
 /* NULL: the node does not leave that group. */
 const struct departure *route_departure(const struct access *access, uint32_t group);
 /* Did the caller come when the node was already leaving that group? */
-bool route_came_late(const struct caller *caller, uint32_t group);
+bool route_came_late(const struct access *access, const struct caller *caller, uint32_t group);
 
 #endif

@@ -4,9 +4,8 @@
 #include <stdio.h>
 
 #include "base/panic.h"
-#include "front/front_errand.h"
+#include "front/front_internal.h"
 #include "front/resp_writer.h"
-#include "front/tx/tx.h"
 
 enum {
     SLOTS_MIN = 8,
@@ -67,6 +66,48 @@ struct connection *connection_list_take(struct front *front, enum connection_lis
     return connection;
 }
 
+/* ---- stopping and going on ---- */
+
+enum front_outcome front_stall(struct connection *connection, enum stall stall)
+{
+    connection->stall = (uint8_t)stall;
+    connection->told_full = true;
+    connection_list_add(connection, LIST_STALLED);
+    if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE)
+        connection_list_add(connection, LIST_ROOM);
+    return FRONT_STALL;
+}
+
+void front_unstall(struct connection *connection)
+{
+    bool free = false;
+    switch ((enum stall)connection->stall) {
+    case STALL_NONE:
+    case STALL_HANDOVER:
+    case STALL_TIME:
+    case STALL_USERS:
+    case STALL_MEMORY:
+    case STALL_SUBSCRIBERS:
+    case STALL_ROOM_READ:
+    case STALL_ROOM_UPDATE:
+        return;
+    case STALL_ORDER:
+        free = connection->caller.reads == 0;
+        break;
+    case STALL_PIPELINE:
+        free = connection_unanswered(connection) <= connection->front->options.pipeline_max / 2;
+        break;
+    case STALL_BARRIER:
+        free = connection_unanswered(connection) == 0;
+        break;
+    case STALL_OUTPUT:
+        free = connection_ahead(connection) <= connection->front->reserve.ahead_max / 4;
+        break;
+    }
+    if (free && !connection->ending)
+        connection_list_add(connection, LIST_RUNNABLE);
+}
+
 /* ---- slots ---- */
 
 static bool slots_grow(struct connection *connection)
@@ -117,6 +158,30 @@ uint64_t connection_cookie(const struct connection *connection, uint32_t sequenc
     return access_door_bits(&connection->front->access) |
            ((uint64_t)connection->generation << (COOKIE_SEQUENCE_BITS + COOKIE_PLACE_BITS)) |
            ((uint64_t)connection->place << COOKIE_SEQUENCE_BITS) | (sequence & ((1U << COOKIE_SEQUENCE_BITS) - 1));
+}
+
+struct connection *connection_of_cookie(struct front *front, uint64_t cookie)
+{
+    uint32_t place = (uint32_t)(cookie >> COOKIE_SEQUENCE_BITS) & ((1U << COOKIE_PLACE_BITS) - 1);
+    uint32_t generation = (uint32_t)(cookie >> (COOKIE_SEQUENCE_BITS + COOKIE_PLACE_BITS)) & FRONT_GENERATION_MAX;
+    if (place >= front->place_count || front->places[place].generation != generation)
+        return NULL;
+    return front->places[place].connection;
+}
+
+bool connection_find_slot(const struct connection *connection, uint64_t cookie, uint32_t *sequence)
+{
+    uint32_t distance = ((uint32_t)cookie - connection->head) & ((1U << COOKIE_SEQUENCE_BITS) - 1);
+    *sequence = connection->head + distance;
+    return distance < connection_unanswered(connection);
+}
+
+struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence)
+{
+    if (ask_has_cookie(cookie))
+        cookie = ask_served_cookie(&front->access, cookie);
+    struct connection *connection = connection_of_cookie(front, cookie);
+    return connection != NULL && connection_find_slot(connection, cookie, sequence) ? connection : NULL;
 }
 
 /* ---- output ---- */
@@ -337,7 +402,7 @@ void connection_answer_new(struct connection *connection, struct span value)
 
 /* ---- ends ---- */
 
-static void early_free(struct connection *connection)
+void connection_drop_early(struct connection *connection)
 {
     for (uint32_t at = connection->head; at != connection->tail; at++) {
         struct slot *slot = connection_slot(connection, at);
@@ -355,7 +420,7 @@ void connection_break(struct connection *connection)
     front_untie(connection);
     buffer_free(&connection->output);
     connection->output_sent = connection->share.owed = 0;
-    early_free(connection);
+    connection_drop_early(connection);
     resp_parser_free(&connection->parser);
     reserve_leave(connection);
     front_wait_free(connection);
@@ -381,40 +446,6 @@ void connection_end(struct connection *connection)
         front_untie(connection);
     if (connection_unanswered(connection) == 0)
         connection_list_add(connection, LIST_READY);
-}
-
-void connection_free(struct connection *connection)
-{
-    struct front *front = connection->front;
-    invariant(connection->pending == 0, "a connection is freed after its last answer");
-    connection->gone = true;
-    connection_break(connection);
-    tx_abandon(connection);
-    for (int list = 0; list < LIST_COUNT; list++)
-        connection_list_remove(connection, (enum connection_list)list);
-    early_free(connection);
-    reserve_release_all(connection);
-    front_multi_free(connection);
-    listener_free(connection);
-    errand_free(connection);
-    buffer_free(&connection->withdrawn);
-    heap_free(front->heap, connection->arrival);
-    heap_free(front->heap, connection->order);
-    heap_free(front->heap, connection->asked_group);
-    buffer_free(&connection->blocking);
-    front_wait_free(connection);
-    resp_parser_free(&connection->parser);
-    buffer_free(&connection->output);
-    heap_free(front->heap, connection->slots);
-    char *texts[] = {connection->peer, connection->local, connection->name, connection->library_name,
-                     connection->library_version, connection->login.name};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        heap_free(front->heap, texts[i]);
-    struct connection_place *place = &front->places[connection->place];
-    place->connection = NULL;
-    place->next_free = front->free_place;
-    front->free_place = connection->place;
-    heap_free(front->heap, connection);
 }
 
 void connection_shrink(struct connection *connection)

@@ -150,9 +150,9 @@ enum lack {
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
 struct login {
-    char *name;              /* NULL: "default" */
-    bool on_trial;           /* the users were not confirmed when it gave the password of this hash */
-    bool carried;            /* from an earlier process */
+    char *name;    /* NULL: "default" */
+    bool on_trial; /* the users were not confirmed when it gave the password of this hash */
+    bool carried;  /* from an earlier process */
     uint8_t hash[USER_HASH_SIZE];
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
     int64_t until_ns;
@@ -177,13 +177,14 @@ struct connection {
     struct slot *slots; /* NULL while nothing is unanswered for long */
     uint32_t slot_capacity; /* a power of two, or 0 */
     uint32_t head, tail;
-    uint32_t trial_rest;     /* chances for a trial (front_trial.h) that it still lets pass */
+    uint16_t trial_rest;     /* chances for a trial (front_trial.h) that it still lets pass */
+    uint16_t last_op;        /* the present command's, while there is one */
     uint32_t pending;        /* cookies out */
     uint32_t stall_group;    /* whose window is full (STALL_ROOM_…) */
 
     uint8_t stall;  /* enum stall */
     bool barrier;   /* the next command waits until all slots are answered */
-    bool resp3;
+    bool resp3, last_upper;
     uint32_t heavy_words; /* of long commands, since nothing of it was with the node */
     struct growth growth;
     bool no_touch, no_evict;
@@ -205,6 +206,7 @@ struct connection {
     bool asks_again; /* its input begins with a request that was withdrawn */
 
     bool head_awaited;        /* the request before the deferred ones has had its turn */
+    uint16_t lists;           /* a bit for each that it is in */
     uint32_t deferred;        /* slots */
     struct patience patience; /* of theirs */
 
@@ -230,9 +232,6 @@ struct connection {
     int64_t created_ns, active_ns;
     int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
     uint64_t bytes_in, bytes_out, commands;
-    bool last_upper;
-    uint16_t last_op; /* the present command's, while there is one */
-    uint16_t lists;   /* a bit for each that it is in */
     struct connection_link links[LIST_SUBSCRIBING];
     struct login login;
 };
@@ -270,6 +269,10 @@ struct connection *connection_list_take(struct front *front, enum connection_lis
 uint32_t connection_slot_add(struct connection *connection, enum slot_kind kind, enum slot_meaning meaning, bool *ok);
 struct slot *connection_slot(struct connection *connection, uint32_t sequence);
 uint64_t connection_cookie(const struct connection *connection, uint32_t sequence);
+/* NULL: that connection has been freed. */
+struct connection *connection_of_cookie(struct front *front, uint64_t cookie);
+/* The slot that the cookie names; false if its request has been answered already. */
+bool connection_find_slot(const struct connection *connection, uint64_t cookie, uint32_t *sequence);
 
 /* Answers a slot with a RESP3 value, now or when its turn comes. */
 void connection_answer(struct connection *connection, uint32_t sequence, struct span value);
@@ -288,6 +291,8 @@ void connection_break_slow(struct connection *connection);
 /* No more input is taken; it closes when all is answered and sent. */
 void connection_end(struct connection *connection);
 
+/* Frees what its slots hold. */
+void connection_drop_early(struct connection *connection);
 /* Frees what it holds, and itself. Its last answer must have come. */
 void connection_free(struct connection *connection);
 

@@ -1,8 +1,8 @@
-/* The front (front.h): connections come, bring bytes, and go; what stopped goes on.
+/* The front (front.h): connections come and go; what stopped goes on.
  *
  * A connection stops parsing (it *stalls*) when its next command must wait: for its own unanswered requests, or for
- * room in the node's window. What was received of it is kept, the host is asked not to read more, and a connection that can
- * go on is in one of two lists, which front_turn works off: RUNNABLE, whose own answers have come, and ROOM, in the
+ * room in the node's window. What was received of it is kept, the host is asked not to read more, and a connection that
+ * can go on is in one of two lists, which front_turn works off: RUNNABLE, whose own answers have come, and ROOM, in the
  * order in which they found the window full. Nothing here waits, and nothing looks at all connections but the commands
  * that list them; the sweep that finds idle ones looks at a few a turn. */
 #include "front/front.h"
@@ -19,9 +19,8 @@
 #include "front/tx/tx.h"
 
 enum {
-    SWEEP_PLACES = 16,          /* connections looked at in a turn */
-    SCRATCH_KEPT_MAX = 1 << 20, /* bytes of a shared buffer that are kept for the next use */
-    PIECES_KEPT_MAX = 4096,     /* the same for the places of arguments */
+    SWEEP_PLACES = 16,      /* connections looked at in a turn */
+    PIECES_KEPT_MAX = 4096, /* places of arguments that are kept for the next use */
     SLOWLOG_LEN = 128,
 };
 static const int64_t SLOWLOG_SLOWER_NS = 10 * NS_PER_MS;
@@ -67,6 +66,8 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     front->heap = heap;
     front->node = node;
     front->options = *options;
+    front->plain_of = front_plain_of;
+    front->control_of = front_control_of;
     options_bound(front);
     front->now_ns = front->started_ns = options->now_ns;
     front->wall_ns = options->wall_ns;
@@ -223,170 +224,7 @@ void front_disconnected(struct front *front, struct connection *connection)
         connection_free(connection);
 }
 
-/* ---- receiving ---- */
-
-static void protocol_error(struct front *front, struct connection *connection)
-{
-    front->counters.protocol_errors++;
-    front->counters.over_limit[USER_REQUEST] += front->parse.over_limit;
-    front->parse.over_limit = false;
-    buffer_clear(&front->value);
-    (void)reply_error(&front->value, front->parse.why);
-    connection_answer_new(connection, buffer_span(&front->value));
-    connection_end(connection);
-}
-
-/* Executes what is whole, of what is kept and then of `input`, until nothing is or the connection stops. `input` begins
- * with the commands of so many previews; returns how many of them it took. */
-static uint32_t process(struct front *front, struct connection *connection, struct span input,
-                        const struct preview *previews, uint32_t count)
-{
-    uint32_t taken = 0;
-    while (!connection->ending && connection->stall == STALL_NONE) {
-        if (front->handover.leaves && connection->errand == NULL) {
-            front_stall(connection, STALL_HANDOVER);
-            break;
-        }
-        struct preview parsed;
-        const struct preview *preview = &parsed;
-        enum resp_status status = RESP_COMMAND;
-        if (taken < count && resp_parser_agrees(&connection->parser, connection->limits, &previews[taken].words)) {
-            preview = &previews[taken++];
-        } else {
-            count = 0;
-            status = resp_parser_next(&connection->parser, &front->parse, connection->limits, &input, &parsed.words);
-            if (status == RESP_COMMAND)
-                preview_begin(&parsed);
-        }
-        if (status == RESP_MORE)
-            break;
-        if (status == RESP_BAD) {
-            protocol_error(front, connection);
-            break;
-        }
-        if (status == RESP_COMMAND && front_execute(front, connection, preview) == FRONT_STALL)
-            break;
-        if (!connection->broken)
-            resp_parser_advance(&connection->parser, &input, preview->words.size);
-    }
-    if (connection->ending)
-        resp_parser_free(&connection->parser);
-    else if (input.size > 0 && !resp_parser_keep(&connection->parser, input))
-        connection_break(connection);
-    reserve_check_input(connection);
-    return taken;
-}
-
-static void scratch_shrink(struct buffer *buffer)
-{
-    if (buffer->capacity > SCRATCH_KEPT_MAX)
-        buffer_free(buffer);
-}
-
-static void scratches_shrink(struct front *front)
-{
-    scratch_shrink(&front->value);
-    scratch_shrink(&front->text);
-    scratch_shrink(&front->other);
-}
-
-static uint32_t receive(struct front *front, struct connection *connection, struct span bytes,
-                        const struct preview *previews, uint32_t count)
-{
-    front->counters.bytes_in += bytes.size;
-    connection->bytes_in += bytes.size;
-    connection->active_ns = front->now_ns;
-    if (connection->ending)
-        return 0;
-    if (connection->stall != STALL_NONE) {
-        if (!resp_parser_keep(&connection->parser, bytes))
-            connection_break(connection);
-        connection->told_full = true; /* with these bytes the host may stop reading */
-        connection_list_add(connection, LIST_STALLED);
-        limits_check_input(connection);
-        reserve_check_input(connection);
-        return 0;
-    }
-    uint32_t taken = process(front, connection, bytes, previews, count);
-    scratches_shrink(front);
-    if (front->rights.memory.limit != 0)
-        limits_check_memory(front);
-    return taken;
-}
-
-void front_receive(struct front *front, struct connection *connection, const uint8_t *bytes, size_t size)
-{
-    (void)receive(front, connection, span_of(bytes, size), NULL, 0);
-}
-
-uint32_t front_receive_previewed(struct front *front, struct connection *connection, struct span bytes,
-                                 const struct previews *previews)
-{
-    return receive(front, connection, bytes, previews->list, previews->count);
-}
-
-void connection_input_over(struct connection *connection)
-{
-    connection->over = true;
-    /* Commands of it that wait are still executed; but nobody can tell whether who waits at a service is gone. */
-    if (connection->stall == STALL_NONE || connection_paused(connection) || connection->held || connection->asks_again)
-        connection_end(connection);
-}
-
 /* ---- going on ---- */
-
-enum front_outcome front_stall(struct connection *connection, enum stall stall)
-{
-    connection->stall = (uint8_t)stall;
-    connection->told_full = true;
-    connection_list_add(connection, LIST_STALLED);
-    if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE)
-        connection_list_add(connection, LIST_ROOM);
-    return FRONT_STALL;
-}
-
-void front_unstall(struct connection *connection)
-{
-    bool free = false;
-    switch ((enum stall)connection->stall) {
-    case STALL_NONE:
-    case STALL_HANDOVER:
-    case STALL_TIME:
-    case STALL_USERS:
-    case STALL_MEMORY:
-    case STALL_SUBSCRIBERS:
-    case STALL_ROOM_READ:
-    case STALL_ROOM_UPDATE:
-        return;
-    case STALL_ORDER:
-        free = connection->caller.reads == 0;
-        break;
-    case STALL_PIPELINE:
-        free = connection_unanswered(connection) <= connection->front->options.pipeline_max / 2;
-        break;
-    case STALL_BARRIER:
-        free = connection_unanswered(connection) == 0;
-        break;
-    case STALL_OUTPUT:
-        free = connection_ahead(connection) <= connection->front->reserve.ahead_max / 4;
-        break;
-    }
-    if (free && !connection->ending)
-        connection_list_add(connection, LIST_RUNNABLE);
-}
-
-void front_resume(struct connection *connection)
-{
-    connection->stall = STALL_NONE;
-    connection->unread = false;
-    (void)process(connection->front, connection, (struct span){0}, NULL, 0);
-    if (connection->over && !connection->ending)
-        connection_input_over(connection);
-    if (connection->told_full && connection_wants_read(connection)) {
-        connection->told_full = connection_paused(connection); /* its input may yet reach the limit */
-        connection_list_add(connection, LIST_RESUMED);
-    }
-}
 
 static bool has_room(const struct front *front, const struct connection *connection)
 {
@@ -406,6 +244,14 @@ static void resume_all(struct front *front)
         front_resume(connection);
 }
 
+static void resume_with_memory(struct connection *connection)
+{
+    if (connection->deferred > 0)
+        defer_resume(connection);
+    if (connection->stall == STALL_MEMORY && !connection->broken)
+        front_resume(connection);
+}
+
 static void sweep(struct front *front)
 {
     for (uint32_t i = 0; i < SWEEP_PLACES && i < front->place_count; i++) {
@@ -420,13 +266,6 @@ static void sweep(struct front *front)
             connection_unanswered(connection) == 0 && !connection->may_get_pushes && !listener_only_hears(connection))
             connection_end(connection);
     }
-}
-
-void front_look_at_memory(struct front *front)
-{
-    enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
-    front->full = memory == MEMORY_FULL;
-    front->memory_flags = front->full ? KV_FLAG_FULL : memory == MEMORY_EVICTS ? KV_FLAG_EVICT : 0;
 }
 
 bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
@@ -446,7 +285,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     if (front->handover.arrives)
         handover_arrive_turn(front);
     trials_turn(front);
-    reserve_turn(front);
+    reserve_turn(front, resume_with_memory);
     ask_turn(&front->access);
     defer_turn(front);
     tx_turn(front, requested || front->access.handed_in);
@@ -457,7 +296,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     listening_turn(front);
     sweep(front);
     limits_check_memory(front);
-    scratches_shrink(front);
+    front_shrink_scratch(front);
     if (front->parse.capacity > PIECES_KEPT_MAX)
         resp_scratch_free(&front->parse);
     return front->access.handed_in;

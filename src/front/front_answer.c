@@ -8,17 +8,6 @@
 #include "front/resp_writer.h"
 #include "front/tx/tx.h"
 
-enum { SEQUENCE_MASK = (1 << 24) - 1, PLACE_MASK = (1 << 20) - 1 };
-
-static struct connection *find(struct front *front, uint64_t cookie)
-{
-    uint32_t place = (uint32_t)(cookie >> 24) & PLACE_MASK;
-    uint32_t generation = (uint32_t)(cookie >> 44) & FRONT_GENERATION_MAX;
-    if (place >= front->place_count || front->places[place].generation != generation)
-        return NULL;
-    return front->places[place].connection;
-}
-
 /* The slot's request is no longer with the node. */
 static void settle(struct connection *connection, const struct slot *slot, const struct answer *answer)
 {
@@ -71,28 +60,12 @@ static struct span value_of(struct connection *connection, const struct slot *sl
     return value;
 }
 
-/* Where the slot's request is, or false when it needs no slot any more. */
-static bool find_slot(const struct connection *connection, uint64_t cookie, uint32_t *sequence)
-{
-    uint32_t distance = ((uint32_t)cookie - connection->head) & SEQUENCE_MASK;
-    *sequence = connection->head + distance;
-    return distance < connection_unanswered(connection);
-}
-
-struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence)
-{
-    if (ask_has_cookie(cookie))
-        cookie = ask_served_cookie(&front->access, cookie);
-    struct connection *connection = find(front, cookie);
-    return connection != NULL && find_slot(connection, cookie, sequence) ? connection : NULL;
-}
-
 void front_ordered(void *context, uint64_t cookie)
 {
     struct front *front = context;
-    struct connection *connection = find(front, cookie);
+    struct connection *connection = connection_of_cookie(front, cookie);
     uint32_t sequence;
-    if (connection == NULL || connection->gone || !find_slot(connection, cookie, &sequence))
+    if (connection == NULL || connection->gone || !connection_find_slot(connection, cookie, &sequence))
         return;
     struct slot *slot = connection_slot(connection, sequence);
     if (slot->kind != SLOT_READ)
@@ -168,13 +141,15 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
         ask_answered(&front->access, cookie, answer);
         return;
     }
-    struct connection *connection = find(front, cookie);
+    struct connection *connection = connection_of_cookie(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
     if (front->rights.log_unclaimed)
         rights_log_claim(connection);
     uint32_t sequence;
-    const struct slot *slot = find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence) : NULL;
+    const struct slot *slot = connection_find_slot(connection, cookie, &sequence)
+                                  ? connection_slot(connection, sequence)
+                                  : NULL;
     if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
         if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
             return;

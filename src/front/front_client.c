@@ -93,10 +93,9 @@ void front_client_describe(const struct connection *connection, struct buffer *o
     const struct command_spec *last = command_by_op(connection->last_op);
     const struct transaction *transaction = connection->transaction;
     bool collecting = front_multi_open(connection);
-    front_print(out,
-                "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=", (unsigned long long)connection->caller.id,
-                connection->peer, connection->local, connection->place, text_or_empty(connection->name),
-                (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
+    front_print(out, "id=%llu addr=%s laddr=%s fd=%u name=%s age=%lld idle=%lld flags=",
+                (unsigned long long)connection->caller.id, connection->peer, connection->local, connection->place,
+                text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
                 (long long)((front->now_ns - connection->active_ns) / NS_PER_S));
     print_flags(connection, out);
     front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->caller.db, listener_count(connection, TOPIC_CHANNEL),

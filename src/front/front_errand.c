@@ -43,8 +43,7 @@ void errand_free(struct connection *connection)
 
 static void part_done(const struct ask *ask, const struct answer *answer)
 {
-    const struct node_door *door = ask->context;
-    door->answer(door->context, ask->cookie, answer); /* to its slot, as if the node had answered that */
+    front_answer_for_node(ask->context, ask->cookie, answer);
 }
 
 /* A READONLY connection's read, on this node's own state. */
@@ -76,7 +75,7 @@ static bool part_send(struct connection *connection, struct errand_part *part)
                             .command = command,
                             .timeout_ns = errand->patience_ns,
                             .done = part_done,
-                            .context = &front->door,
+                            .context = front,
                             .cookie = connection_cookie(connection, part->sequence)};
     if (!ok || !ask_begin(&front->access, &ask))
         return false;

@@ -9,10 +9,10 @@
 
 struct errand_part {
     uint32_t group, sequence;
-    bool reached;             /* the service itself has answered */
-    struct buffer answer;     /* one RESP3 value */
-    struct buffer kept;       /* by one step for the next */
-    struct buffer command;    /* in the place of the errand's, unless empty */
+    bool reached;          /* the service itself has answered */
+    struct buffer answer;  /* one RESP3 value */
+    struct buffer kept;    /* by one step for the next */
+    struct buffer command; /* in the place of the errand's, unless empty */
 };
 
 struct errand {

@@ -50,7 +50,8 @@ bool front_goes_everywhere(const struct front_call *call)
     if ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0)
         return front_config_is_shared(call);
     /* A gateway hears of new groups late, so it asks before a change. */
-    return front_keys_are_spread(call->front) || (call->spec->kind == COMMAND_UPDATE && route_is_gateway(&call->front->access));
+    return front_keys_are_spread(call->front) ||
+           (call->spec->kind == COMMAND_UPDATE && route_is_gateway(&call->front->access));
 }
 
 static enum front_outcome answer(struct front_call *call, const struct buffer *value)
@@ -251,8 +252,9 @@ static const struct directory_group *group_elsewhere(const struct connection *co
     const struct front *front = connection->front;
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
-        if (has_keys(&directory->groups[i]) && (!node_hosts(front->node, directory->groups[i].number) ||
-                                                route_came_late(&connection->caller, directory->groups[i].number)))
+        if (has_keys(&directory->groups[i]) &&
+            (!node_hosts(front->node, directory->groups[i].number) ||
+             route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
             return &directory->groups[i];
     return NULL;
 }

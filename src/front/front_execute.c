@@ -5,7 +5,6 @@
  * takes a slot when others are unanswered. */
 #include <stdio.h>
 
-#include "base/panic.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
@@ -14,52 +13,8 @@
 #include "front/topics/topics.h"
 #include "front/tx/tx.h"
 #include "service/kv/kv_futile.h"
-#include "service/kv/kv_room.h"
 
-/* ---- encoding ---- */
-
-enum { OP_AT = 4, FLAGS_AT = 6, COUNT_AT = 8 }; /* in a command (contract/command.h) */
-
-uint64_t front_encoded_size(const struct resp_command *words, uint32_t first)
-{
-    uint64_t size = COMMAND_HEADER_SIZE;
-    for (uint32_t i = first; i < words->count; i++)
-        size += ARGUMENT_HEADER_SIZE + (uint64_t)words->pieces[i].size;
-    return size;
-}
-
-bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first)
-{
-    size_t size = (size_t)front_encoded_size(words, first);
-    uint8_t *to = buffer_grow(out, size);
-    if (to == NULL)
-        return false;
-    invariant(size - COMMAND_HEADER_SIZE <= UINT32_MAX, "a command's size fits 32 bits: the front bounds it");
-    store_u32(to, (uint32_t)(size - COMMAND_HEADER_SIZE));
-    store_u16(to + OP_AT, op);
-    store_u16(to + FLAGS_AT, flags);
-    store_u32(to + COUNT_AT, words->count - first);
-    to += COMMAND_HEADER_SIZE;
-    for (uint32_t i = first; i < words->count; i++) {
-        struct span word = resp_argument(words, i);
-        store_u32(to, (uint32_t)word.size);
-        if (word.size > 0)
-            memcpy(to + ARGUMENT_HEADER_SIZE, word.data, word.size);
-        to += ARGUMENT_HEADER_SIZE + word.size;
-    }
-    return true;
-}
-
-void front_set_follows(uint8_t *command, bool follows)
-{
-    uint16_t others = load_u16(command + FLAGS_AT) & (uint16_t)~KV_FLAG_FOLLOWS;
-    store_u16(command + FLAGS_AT, follows ? others | KV_FLAG_FOLLOWS : others);
-}
-
-void front_set_room(uint8_t *command, unsigned room)
-{
-    store_u16(command + FLAGS_AT, (load_u16(command + FLAGS_AT) & (uint16_t)~KV_FLAG_ROOM) | kv_room_flags(room));
-}
+/* ---- to the node ---- */
 
 static bool append_laid_out(struct buffer *out, struct span laid_out, uint16_t flags)
 {
@@ -67,11 +22,9 @@ static bool append_laid_out(struct buffer *out, struct span laid_out, uint16_t f
     if (command == NULL)
         return false;
     memcpy(command, laid_out.data, laid_out.size);
-    store_u16(command + FLAGS_AT, flags);
+    store_u16(command + COMMAND_FLAGS_AT, flags);
     return true;
 }
-
-/* ---- to the node ---- */
 
 static enum front_outcome reject(struct front_call *call, const char *error)
 {
@@ -81,36 +34,6 @@ static enum front_outcome reject(struct front_call *call, const char *error)
     (void)reply_error(&front->value, error);
     connection_answer_new(call->connection, buffer_span(&front->value));
     return FRONT_DONE;
-}
-
-bool front_may_submit(struct connection *connection, uint32_t group, bool read)
-{
-    enum caller_wait wait = caller_must_wait(&connection->caller, group, read);
-    switch (wait) {
-    case CALLER_GOES:
-        return true;
-    case CALLER_AWAITS_ALL:
-        front_stall(connection, STALL_BARRIER);
-        break;
-    case CALLER_AWAITS_READS:
-        if (connection->caller.trials > 0)
-            connection->trial_rest = TRIAL_REST;
-        front_stall(connection, STALL_ORDER);
-        break;
-    case CALLER_AWAITS_READ_ROOM:
-    case CALLER_AWAITS_UPDATE_ROOM:
-        connection->stall_group = group;
-        front_stall(connection, wait == CALLER_AWAITS_READ_ROOM ? STALL_ROOM_READ : STALL_ROOM_UPDATE);
-        break;
-    }
-    return false;
-}
-
-void front_submitted(struct connection *connection, uint32_t group, bool by_log)
-{
-    caller_submitted(&connection->caller, group, by_log);
-    connection->pending++;
-    connection->front->access.handed_in = true;
 }
 
 /* A READONLY connection's read, on this node's own state. False: it has none now, or order asks for another way. */
@@ -209,61 +132,10 @@ static enum front_outcome submit(struct front_call *call)
 
 /* ---- the front's own ---- */
 
-enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain)
-{
-    struct buffer *reply = &call->front->value;
-    buffer_clear(reply);
-    plain(call, reply);
-    /* A full heap leaves an answer with parts missing; then the stream of answers cannot go on. */
-    if (resp_value_size(buffer_span(reply)) != reply->size || reply->size == 0) {
-        call->front->counters.closed_slow++;
-        connection_break(call->connection);
-        return FRONT_DONE;
-    }
-    connection_answer_new(call->connection, buffer_span(reply));
-    return FRONT_DONE;
-}
-
 /* These act at once while a transaction collects. */
 static bool acts_in_transaction(uint16_t op)
 {
     return op == OP_EXEC || op == OP_DISCARD || op == OP_MULTI || op == OP_WATCH || op == OP_QUIT || op == OP_RESET;
-}
-
-/* The error is in front->value. A transaction that collects will abort; an EXEC that is itself wrong aborts it now. */
-static enum front_outcome refuse(struct front_call *call)
-{
-    struct front *front = call->front;
-    call->rejected = true;
-    front_multi_failed(call->connection);
-    tx_refused(call->connection);
-    if (front_is_exec(call) && front->value.size > 5) {
-        size_t prefix = memcmp(front->value.data, "-ERR ", 5) == 0 ? 5 : 1;
-        front_multi_reset(call->connection);
-        buffer_clear(&front->text);
-        front_print(&front->text, "EXECABORT Transaction discarded because of: %.*s",
-                    (int)(front->value.size - prefix - 2), front->value.data + prefix);
-        buffer_clear(&front->value);
-        (void)resp_error_write(&front->value, buffer_span(&front->text));
-    }
-    connection_answer_new(call->connection, buffer_span(&front->value));
-    return FRONT_DONE;
-}
-
-enum front_outcome front_refuse_with(struct front_call *call, struct span error)
-{
-    if (call->spec->op == OP_SELECT)
-        call->connection->lacks |= LACKS_DATABASE;
-    buffer_clear(&call->front->value);
-    (void)reply_append(&call->front->value, error);
-    return refuse(call);
-}
-
-enum front_outcome front_refuse(struct front_call *call, const char *error)
-{
-    buffer_clear(&call->front->other);
-    (void)reply_error(&call->front->other, error);
-    return front_refuse_with(call, buffer_span(&call->front->other));
 }
 
 static bool needs_memory(const struct front_call *call)
@@ -284,7 +156,7 @@ static enum front_outcome refuse_without_database(struct front_call *call)
         front_multi_reset(call->connection); /* its transaction is over for the client, whatever the answer is */
     (void)reply_error(&call->front->value, "ERR no database is selected, since the last SELECT of this connection was "
                                            "refused. SELECT 0 to 15 or RESET lets it go on");
-    return refuse(call);
+    return front_refuse_value(call);
 }
 
 /* A web page can make a browser on this machine send any text to this port: a request's head, then commands as its
@@ -303,6 +175,9 @@ static enum front_outcome close_http(struct front_call *call)
     return FRONT_DONE;
 }
 
+/* Sends a command that the connection may give on its way. */
+static front_control front_dispatch;
+
 static enum front_outcome execute_any(struct front_call *call)
 {
     struct front *front = call->front;
@@ -314,7 +189,7 @@ static enum front_outcome execute_any(struct front_call *call)
     if (call->spec == NULL) {
         if (front_same(call_argument(call, 0), "select"))
             connection->lacks |= LACKS_DATABASE;
-        return refuse(call);
+        return front_refuse_value(call);
     }
     connection->last_op = call->spec->op;
     bool stranger = front_login_missing(connection);
@@ -322,7 +197,7 @@ static enum front_outcome execute_any(struct front_call *call)
         return FRONT_STALL;
     if (stranger && (call->spec->flags & CMD_NO_AUTH) == 0) {
         front_login_demand(front, "NOAUTH Authentication required.", &front->value);
-        return refuse(call);
+        return front_refuse_value(call);
     }
     buffer_clear(&front->other);
     if ((connection->lacks & LACKS_FREEDOM) != 0 && !rights_allow(call, &front->other))
@@ -333,10 +208,10 @@ static enum front_outcome execute_any(struct front_call *call)
     if (elsewhere != NULL)
         return front_refuse(call, elsewhere);
     if (!listen_allows(call, &front->value))
-        return refuse(call);
+        return front_refuse_value(call);
     if (front->full && needs_memory(call)) {
         (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
-        return refuse(call);
+        return front_refuse_value(call);
     }
     int64_t paused_ns = front_paused_until_ns(call);
     return paused_ns != 0 ? front_postpone(connection, paused_ns) : front_dispatch(call);
@@ -346,7 +221,7 @@ static enum front_outcome refuse_unsupported(struct front_call *call)
 {
     buffer_clear(&call->front->value);
     front_print(&call->front->value, "-ERR %s\r\n", call->spec->summary);
-    return refuse(call);
+    return front_refuse_value(call);
 }
 
 static enum front_outcome collect(struct front_call *call)
@@ -361,7 +236,7 @@ static enum front_outcome collect(struct front_call *call)
     }
     bool travels = call->spec->kind != COMMAND_FRONT || call->spec->op == OP_ACL_SETUSER ||
                    call->spec->op == OP_ACL_DELUSER;
-    if ((call->spec->flags & CMD_NO_MULTI) != 0 || (!travels && front_plain_of(call->spec->op) == NULL))
+    if ((call->spec->flags & CMD_NO_MULTI) != 0 || (!travels && call->front->plain_of(call->spec->op) == NULL))
         return front_refuse(call, "ERR Command not allowed inside a transaction");
     if (topic_of_call(call, &(struct topic){0}))
         return front_refuse(call,
@@ -372,7 +247,7 @@ static enum front_outcome collect(struct front_call *call)
     return FRONT_DONE;
 }
 
-enum front_outcome front_dispatch(struct front_call *call)
+static enum front_outcome front_dispatch(struct front_call *call)
 {
     struct front *front = call->front;
     if (call->connection->coordinator != NULL && tx_takes(call))
@@ -382,7 +257,7 @@ enum front_outcome front_dispatch(struct front_call *call)
     bool collects = front_multi_open(call->connection) && !acts_in_transaction(call->spec->op);
     uint32_t group;
     if (front_level_unknown(call, &group))
-        return front_level_ask(call, group);
+        return front_level_ask(call, group, front_dispatch);
     if (front_goes_everywhere(call) && (!collects || front_keys_are_spread(front)))
         return front_everywhere(call);
     if (collects)
@@ -393,10 +268,10 @@ enum front_outcome front_dispatch(struct front_call *call)
         return submit(call);
     if (listen_would_overtake(call))
         return front_stall(call->connection, STALL_BARRIER);
-    front_control *control = front_control_of(call->spec->op);
+    front_control *control = front->control_of(call->spec->op);
     if (control != NULL)
         return control(call);
-    front_plain *plain = front_plain_of(call->spec->op);
+    front_plain *plain = front->plain_of(call->spec->op);
     return plain != NULL ? front_execute_plain(call, plain) : refuse_unsupported(call);
 }
 
@@ -425,7 +300,9 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
 static bool goes_straight(const struct front_call *call)
 {
     return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->caller.db == 0) ||
-           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 && call->front->access.known.list[0].level >= LEVEL_TYPES && node_directory(call->front->node)->count == 0 && !command_wraps(call->spec->op));
+           ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 &&
+            call->front->access.known.list[0].level >= LEVEL_TYPES && node_directory(call->front->node)->count == 0 &&
+            !command_wraps(call->spec->op));
 }
 
 /* Members execute what was handed in together without a pause, and a word can be an element to insert. A full pipeline

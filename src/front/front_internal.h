@@ -1,10 +1,14 @@
 /* What the files of the front share.
  *
- *     front.c              making one, accepting, receiving, turns, lists
- *     connection.c         slots, answers in order, output
+ *     front.c              making one, accepting, turns
+ *     front_receive.c      from bytes to commands
+ *     connection.c         lists, slots, answers in order, output
+ *     connection_free.c    what each feature holds of a connection that has ended
  *     front_preview.c      what other threads can do for a command
- *     front_resolve.c      a parsed command: table, arity, function
- *     front_execute.c      its way: order, encoding for the node
+ *     front_resolve.c      a parsed command: its line of the table, its arity
+ *     front_table.c        its function, if the front executes it
+ *     front_execute.c      its way: checks, and then to that function or to the node
+ *     front_submit.c       what those functions use: encoding, order, refusals
  *     front_wrapper.c      commands that wrap another: ONCE GUARD
  *     front_answer.c       an answer of the node: to its slot
  *     front_trial.c        writes that are tried as reads
@@ -141,11 +145,23 @@ struct coordinators {
     uint64_t count; /* of all that were begun */
 };
 
+/* What became of a command. */
+enum front_outcome {
+    FRONT_DONE,  /* it has its answer or its slot */
+    FRONT_STALL, /* it must be tried again: connection->stall says why */
+};
+
+struct front_call;
+typedef void front_plain(struct front_call *call, struct buffer *reply);
+typedef enum front_outcome front_control(struct front_call *call);
+
 struct front {
     struct heap *heap;
     struct node *node;
     struct node_door door;
     struct front_options options;
+    front_plain *(*plain_of)(uint16_t op); /* those of front_table.c */
+    front_control *(*control_of)(uint16_t op);
     struct request_limits limits;
     uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */
     size_t password_size;                /* 0: none is asked for */
@@ -190,12 +206,12 @@ struct front {
     uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
     uint32_t tls_changed;      /* the same, of the settings of TLS */
     char tls_address[288];     /* for clients; "": none */
-    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE];  /* values of config_idle; empty: not set */
-    struct shared_settings heard, wished;        /* from `default`; by this node's options */
-    uint64_t wished_places;                      /* bits: the names that those used */
-    int64_t upkeep_ns;       /* none before */
-    bool upkeep_done;        /* all is told, or under way, */
-    uint64_t upkeep_changes; /* as of these node_group_changes */
+    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
+    struct shared_settings heard, wished;       /* from `default`; by this node's options */
+    uint64_t wished_places;                     /* bits: the names that those used */
+    int64_t upkeep_ns;                          /* none before */
+    bool upkeep_done;                           /* all is told, or under way, */
+    uint64_t upkeep_changes;                    /* as of these node_group_changes */
     struct access access;
 };
 
@@ -216,29 +232,23 @@ static inline struct span call_argument(const struct front_call *call, uint32_t 
     return resp_argument(&call->words, place);
 }
 
-/* What became of a command. */
-enum front_outcome {
-    FRONT_DONE,  /* it has its answer or its slot */
-    FRONT_STALL, /* it must be tried again: connection->stall says why */
-};
-
-typedef void front_plain(struct front_call *call, struct buffer *reply);
-typedef enum front_outcome front_control(struct front_call *call);
-
 /* front_resolve.c */
 /* The spec of the words, its subcommand resolved, and its arity checked; NULL: `reply` has the error. */
 const struct command_spec *front_resolve(struct front *front, const struct resp_command *words, struct buffer *reply);
 /* The same, whatever it wraps. */
 const struct command_spec *front_resolve_outer(struct front *front, const struct resp_command *words,
                                                struct buffer *reply);
-front_plain *front_plain_of(uint16_t op);
-/* A command that has both is plain inside a transaction. */
-front_control *front_control_of(uint16_t op);
 /* HELP of any container, from the table. */
 front_plain front_help;
 
-/* front_execute.c */
+/* front_table.c: NULL where the command has no function of that kind. */
+front_plain *front_plain_of(uint16_t op);
+/* A command that has both is plain inside a transaction. */
+front_control *front_control_of(uint16_t op);
+
+/* front_execute.c, front_submit.c */
 enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview);
+enum { COMMAND_OP_AT = 4, COMMAND_FLAGS_AT = 6, COMMAND_COUNT_AT = 8 }; /* in its header (contract/command.h) */
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
 bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
 /* The same for the service, with the connection's flags (front_script.c). */
@@ -248,15 +258,12 @@ void front_script_strip(struct command *command);
 struct service_tally front_script_tally(struct front *front);
 bool front_runs_script(const struct command_spec *spec);
 
-/* Sets `full` and `memory_flags`. */
-void front_look_at_memory(struct front *front);
-
-/* Sends a command that the connection may give on its way. */
-front_control front_dispatch;
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);
 /* Nothing was executed, and an open transaction will abort. An error's text; or its value, not in front->value. */
 enum front_outcome front_refuse(struct front_call *call, const char *error);
 enum front_outcome front_refuse_with(struct front_call *call, struct span error);
+/* The same where the error is in front->value. */
+enum front_outcome front_refuse_value(struct front_call *call);
 
 /* That the next command is meant for. */
 static inline uint8_t front_database(const struct connection *connection)
@@ -283,6 +290,8 @@ bool front_may_submit(struct connection *connection, uint32_t group, bool read);
 void front_submitted(struct connection *connection, uint32_t group, bool by_log);
 /* Writes the room for its answer (service/kv/kv_room.h) into an encoded command. */
 void front_set_room(uint8_t *command, unsigned room);
+/* Frees the shared buffers that have grown large. */
+void front_shrink_scratch(struct front *front);
 /* Lets a stalled connection go on with its input; not inside the node's turn. */
 void front_resume(struct connection *connection);
 /* Stops the connection's stream for that reason. */
@@ -310,6 +319,8 @@ struct front_rates front_rates_now(const struct front *front);
 bool front_service_figures(const struct front *front, struct service_figures *out);
 /* The data of all groups here. */
 uint64_t front_data_bytes(const struct front *front);
+/* Sets `full` and `memory_flags`. */
+void front_look_at_memory(struct front *front);
 /* Notes how much is used, for the peak. */
 void front_memory_look(struct front *front);
 void front_stats_init(struct front *front);
@@ -329,7 +340,7 @@ front_plain front_cluster_slots, front_cluster_shards, front_cluster_info, front
 /* The hash slot of a key in Redis Cluster. */
 uint32_t front_key_slot(struct span key);
 
-/* front.c: after something was answered, a connection that stopped for it goes on in front_turn. */
+/* connection.c: after something was answered, a connection that stopped for it goes on in front_turn. */
 void front_unstall(struct connection *connection);
 /* A connection with more than that ahead of it (connection_ahead) executes nothing new: its answers would take the
  * memory, and making them the others' time. */
@@ -370,8 +381,8 @@ front_control front_everywhere;
 /* front_level.c: of groups that are served here. */
 /* True when the command needs a level of that group, which is not known to have it. */
 bool front_level_unknown(struct front_call *call, uint32_t *group);
-/* Finds out, and then dispatches or refuses the command. */
-enum front_outcome front_level_ask(struct front_call *call, uint32_t group);
+/* Finds out, and then refuses the command or goes on with `then`. */
+enum front_outcome front_level_ask(struct front_call *call, uint32_t group, front_control *then);
 front_plain front_lockstep_raise;
 /* The answer as it is, unless it says that the group does not know a command of LEVEL_TRANSACTIONS. */
 struct span front_explain_unknown(struct span value);
@@ -389,9 +400,14 @@ struct span front_group_answer(struct connection *connection, struct span value,
 
 /* front_answer.c */
 void front_answer(void *context, uint64_t cookie, const struct answer *answer);
+/* Answers a request of a connection as the node would, for a request that the node does not have under that cookie. */
+static inline void front_answer_for_node(struct front *front, uint64_t cookie, const struct answer *answer)
+{
+    front->door.answer(front, cookie, answer);
+}
 /* A read that has become an update: those behind it on its connection go the same way. */
 void front_ordered(void *context, uint64_t cookie);
-/* The connection and the slot that wait under a cookie, or NULL. */
+/* connection.c: the connection and the slot that wait under a cookie, or NULL. */
 struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence);
 /* In a cookie, between the place and these bits. */
 enum { FRONT_GENERATION_MAX = (1 << 14) - 1 };

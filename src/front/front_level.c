@@ -48,6 +48,13 @@ bool front_level_unknown(struct front_call *call, uint32_t *group)
 static const char not_yet[] = "TRYAGAIN the group takes this command once all its members have been connected at "
                               "the same time; nothing was executed";
 
+static enum front_outcome go_on(struct front_call *call)
+{
+    front_control *then = call->connection->errand->afterwards;
+    errand_free(call->connection);
+    return then(call);
+}
+
 static enum front_outcome level_heard(struct front_call *call)
 {
     const struct errand_part *part = &call->connection->errand->parts[0];
@@ -63,8 +70,7 @@ static enum front_outcome level_heard(struct front_call *call)
         return front_refuse(call, "ERR this needs all nodes of the cluster upgraded and connected; until then there "
                                   "are strings in database 0 only");
     }
-    errand_free(call->connection);
-    return front_dispatch(call);
+    return go_on(call);
 }
 
 static enum front_outcome users_level_heard(struct front_call *call)
@@ -78,14 +84,14 @@ static enum front_outcome users_level_heard(struct front_call *call)
                                       : "ERR changing users, and scripts of users with limited rights, need all nodes "
                                         "of the cluster upgraded and connected, and its level raised to 4");
     known_group_note_level(&call->front->access, part->group, LEVEL_OPERATED);
-    errand_free(call->connection);
-    return front_dispatch(call);
+    return go_on(call);
 }
 
-enum front_outcome front_level_ask(struct front_call *call, uint32_t group)
+enum front_outcome front_level_ask(struct front_call *call, uint32_t group, front_control *then)
 {
     if (!errand_begin(call->connection, &group, 1))
         return FRONT_STALL;
+    call->connection->errand->afterwards = then;
     if (!needs_users(call))
         return errand_look(call, OP_SETTINGS, level_heard);
     (void)rights_question(call->front, &call->connection->errand->command);

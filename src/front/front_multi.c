@@ -205,7 +205,7 @@ static void execute_local(struct connection *connection, const struct command *c
         .words = {.base = command->whole.data, .pieces = pieces, .count = command->argc, .size = command->whole.size},
     };
     size_t begin = reply->size;
-    front_plain *plain = front_plain_of(command->op);
+    front_plain *plain = connection->front->plain_of(command->op);
     if (plain != NULL)
         plain(&call, reply);
     else

@@ -32,7 +32,8 @@ void front_pause_turn(struct front *front)
 static bool declares_no_writes(struct front *front, uint16_t op, struct span script)
 {
     buffer_clear(&front->text);
-    return access_read_here(&front->access, 0, op == OP_FCALL ? OP_FUNCTION_READS : OP_SCRIPT_READS, &script, &front->text) &&
+    return access_read_here(&front->access, 0, op == OP_FCALL ? OP_FUNCTION_READS : OP_SCRIPT_READS, &script,
+                            &front->text) &&
            span_equal(buffer_span(&front->text), span_string(":1\r\n"));
 }
 

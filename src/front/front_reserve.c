@@ -261,29 +261,26 @@ static enum reserve_verdict ask(struct connection *connection, uint64_t bytes, b
     return RESERVE_WAIT;
 }
 
-static void serve(struct connection *connection, bool refuses)
+static void serve(struct connection *connection, bool refuses, reserve_resume *resume)
 {
     struct front *front = connection->front;
     connection_list_remove(connection, LIST_MEMORY);
     connection->active_ns = front->now_ns; /* it was not read while it waited */
     front->reserve.served = connection;
     front->reserve.refuses = refuses;
-    if (connection->deferred > 0)
-        defer_resume(connection);
-    if (connection->stall == STALL_MEMORY && !connection->broken)
-        front_resume(connection);
+    resume(connection);
     front->reserve.served = NULL;
 }
 
 /* Everybody who cannot be served now is refused. */
-static void refuse_all(struct front *front)
+static void refuse_all(struct front *front, reserve_resume *resume)
 {
     const struct connection *last = front->queues[LIST_MEMORY].last;
     front->reserve.moved_ns = front->now_ns;
     for (struct connection *first = NULL; first != last && (first = front->queues[LIST_MEMORY].first) != NULL;) {
         if (!connection_is_in(last, LIST_MEMORY))
             return;
-        serve(first, true);
+        serve(first, true, resume);
     }
 }
 
@@ -305,7 +302,7 @@ static void read_again(struct front *front)
     }
 }
 
-void reserve_turn(struct front *front)
+void reserve_turn(struct front *front, reserve_resume *resume)
 {
     struct reserve *reserve = &front->reserve;
     struct connection *first;
@@ -313,13 +310,13 @@ void reserve_turn(struct front *front)
         read_again(front);
     while ((first = front->queues[LIST_MEMORY].first) != NULL && has_space_for(first)) {
         reserve->moved_ns = front->now_ns;
-        serve(first, false);
+        serve(first, false, resume);
     }
     if (first == NULL || front->now_ns < reserve->look_ns)
         return;
     reserve->look_ns = front->now_ns + LOOK_NS;
     if (front->now_ns - reserve->moved_ns >= PATIENCE_NS + node_request_timeout_ns(front->node))
-        refuse_all(front);
+        refuse_all(front, resume);
     else if (front->now_ns - reserve->moved_ns >= IDLE_NS)
         close_largest(front, idle_bytes, 2 * SMALL_BYTES, first->share.wanted - free_bytes(reserve));
 }

@@ -58,8 +58,9 @@ struct answer_promise {
 enum reserve_verdict { RESERVE_GRANTED, RESERVE_WAIT, RESERVE_REFUSED };
 
 void reserve_init(struct front *front);
-/* Serves the queue. */
-void reserve_turn(struct front *front);
+/* Serves the queue: `resume` lets a connection ask again for what it has waited for. */
+typedef void reserve_resume(struct connection *connection);
+void reserve_turn(struct front *front, reserve_resume *resume);
 int64_t reserve_next_ns(const struct front *front);
 
 /* ---- buffers ---- */

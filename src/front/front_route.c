@@ -91,7 +91,7 @@ static const char *not_asked(struct connection *asker, const struct directory_gr
 const char *front_reach(struct connection *asker, uint32_t group, struct span key)
 {
     struct front *front = asker->front;
-    switch (route_reach(&asker->caller, group)) {
+    switch (route_reach(&asker->front->access, &asker->caller, group)) {
     case ROUTE_HERE:
         return NULL;
     case ROUTE_DROPPED:
@@ -106,7 +106,8 @@ const char *front_reach(struct connection *asker, uint32_t group, struct span ke
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CLUSTERDOWN the member of group '%s' on this node could not be made (memory, disk, or a protocol that "
-                "this build lacks); nothing was executed", front_name_of_group(front, group));
+                "this build lacks); nothing was executed",
+                front_name_of_group(front, group));
     return front_error_text(front);
 }
 

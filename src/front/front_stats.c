@@ -220,3 +220,10 @@ void front_stats_reset(struct front *front)
     front->counters = (struct front_counters){.clients = front->counters.clients};
     front->marks[front->mark_place] = mark_now(front);
 }
+
+void front_look_at_memory(struct front *front)
+{
+    enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
+    front->full = memory == MEMORY_FULL;
+    front->memory_flags = front->full ? KV_FLAG_FULL : memory == MEMORY_EVICTS ? KV_FLAG_EVICT : 0;
+}

@@ -85,7 +85,7 @@ static void hand_in(struct connection *connection, uint32_t sequence)
     if (!node_hosts(front->node, connection->caller.group))
         error = "-TRYAGAIN the group is no longer on this node; nothing was executed\r\n";
     else if (!access_hand_in(&front->access, connection->caller.group, false, span_of(slot->bytes, slot->size),
-                            connection_cookie(connection, sequence)))
+                             connection_cookie(connection, sequence)))
         error = "-OOM no memory left to hold the request\r\n";
     heap_free(front->heap, slot->bytes);
     slot->bytes = NULL;

@@ -24,7 +24,8 @@ static bool inheritance_encode(struct front *front, struct buffer *out)
     struct span dump = span_string("dump");
     buffer_clear(commands);
     buffer_clear(functions);
-    if (!front_settings_encode(&settings, commands) || !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
+    if (!front_settings_encode(&settings, commands) ||
+        !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
         return false;
     size_t first_size = commands->size;
     struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};

@@ -125,7 +125,8 @@ enum front_outcome front_watch(struct front_call *call)
     if (transaction == NULL)
         return front_group_error(call, no_memory);
     uint64_t size = front_encoded_size(&call->words, 1);
-    if (size > front->access.command_bytes_max || transaction->watched.size + size > connection->limits->query_bytes_max)
+    if (size > front->access.command_bytes_max ||
+        transaction->watched.size + size > connection->limits->query_bytes_max)
         return front_group_error(call, "ERR too many watched keys for the limits of a command");
     if (front_crosses(call))
         return watch_in_groups(call);

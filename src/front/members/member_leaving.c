@@ -16,7 +16,8 @@ uint32_t front_staying_count(const struct front *front, uint32_t group)
     uint32_t count = 0;
     for (uint32_t place = 0; place < front->place_count; place++) {
         const struct connection *connection = front->places[place].connection;
-        count += connection != NULL && !connection->gone && !route_came_late(&connection->caller, group);
+        count += connection != NULL && !connection->gone &&
+                 !route_came_late(&connection->front->access, &connection->caller, group);
     }
     return count;
 }

@@ -35,7 +35,7 @@ static bool needs_default(struct front_call *call)
     uint32_t group;
     if (spec->kind == COMMAND_FRONT && spec->op != OP_WATCH)
         return front_config_is_shared(call) || spec->group == GROUP_GROUPS ||
-               ((spec->flags & CMD_ADMIN) != 0 && front_control_of(spec->op) != NULL && spec->op != OP_SAVE &&
+               ((spec->flags & CMD_ADMIN) != 0 && call->front->control_of(spec->op) != NULL && spec->op != OP_SAVE &&
                 spec->op != OP_MONITOR && spec->parent != OP_DEBUG);
     if (spec->kind == COMMAND_READ && call->connection->readonly && !front_multi_open(call->connection))
         return false;

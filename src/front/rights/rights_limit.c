@@ -46,7 +46,7 @@ void limits_apply_all(struct front *front)
 const char *limits_output_name(const struct connection *connection)
 {
     return connection->output_bytes_max == connection->caller.user->limits[USER_OUTPUT] ? "the user's maxoutput"
-                                                                                       : "client-output-buffer-max";
+                                                                                        : "client-output-buffer-max";
 }
 
 void limits_check_input(struct connection *connection)

@@ -98,7 +98,8 @@ static const char *cluster_refusal(const struct front *front)
 static bool encode(struct buffer *out, const void *context)
 {
     const struct wish *wish = context;
-    return access_compose(out, OP_TOPIC_CREATE, (struct span[]){wish->name, wish->prefix, span_of(&wish->manner, 1)}, 3);
+    return access_compose(out, OP_TOPIC_CREATE, (struct span[]){wish->name, wish->prefix, span_of(&wish->manner, 1)},
+                          3);
 }
 
 enum front_outcome topic_create(struct front_call *call)

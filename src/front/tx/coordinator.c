@@ -105,7 +105,7 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
     if (coordinator->job != JOB_COMMAND && coordinator->job != JOB_ENLIST)
         tx_abandon(coordinator->connection);
     coordinator->job = JOB_NONE;
-    front_answer(front, coordinator->cookie, &answer);
+    front_answer_for_node(front, coordinator->cookie, &answer);
     buffer_free(value);
 }
 

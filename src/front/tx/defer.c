@@ -42,7 +42,7 @@ static void refuse(struct connection *connection, uint32_t sequence, const char 
     const struct answer answer = {
         .kind = ANSWER_REFUSED, .bytes = span_string(error), .taken_ns = front->now_ns, .now_ns = front->now_ns};
     connection->pending++;
-    front_answer(front, connection_cookie(connection, sequence), &answer);
+    front_answer_for_node(front, connection_cookie(connection, sequence), &answer);
 }
 
 /* One that is deferred behind it does not count: updates in between may have been executed. */
@@ -128,7 +128,8 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
 /* A read that only lacked room needs no place in the log, once nothing is before it. */
 static const char *hand_in_as_read(struct connection *connection, uint32_t sequence, struct span command)
 {
-    if (!access_hand_in(&connection->front->access, connection->caller.group, true, command, connection_cookie(connection, sequence)))
+    if (!access_hand_in(&connection->front->access, connection->caller.group, true, command,
+                        connection_cookie(connection, sequence)))
         return "OOM no memory left to hold the request";
     connection_slot(connection, sequence)->kind = SLOT_READ;
     connection->caller.updates--;
@@ -168,7 +169,8 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
         error = hand_in_as_read(connection, sequence, command);
     else if (alone)
         error = hand_in_alone(connection, sequence, command);
-    else if (!access_hand_in(&front->access, connection->caller.group, false, command, connection_cookie(connection, sequence)))
+    else if (!access_hand_in(&front->access, connection->caller.group, false, command,
+                             connection_cookie(connection, sequence)))
         error = "OOM no memory left to hold the request";
     if (error == NULL)
         connection->pending++;
@@ -186,7 +188,8 @@ static void hand_in_some(struct connection *connection)
         if (!connection_slot(connection, at)->deferred)
             continue;
         bool alone = !together || is_blocking(connection, at);
-        if ((alone && connection->pending > 0) || !node_request_room(connection->front->node, connection->caller.group, false))
+        if ((alone && connection->pending > 0) ||
+            !node_request_room(connection->front->node, connection->caller.group, false))
             return;
         bool handed_in = hand_in(connection, at, alone);
         if (!handed_in && !alone)

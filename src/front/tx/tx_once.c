@@ -66,7 +66,8 @@ bool once_encode(const struct coordinator *coordinator, struct span step, struct
     const struct buffer *first = &coordinator->once.arguments;
     struct buffer known = {.heap = front->heap};
     uint64_t size = AWAIT_EXTRA_SIZE + COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + first->size + step.size;
-    if (step.size == 0 || !list_known_answers(coordinator, &known) || size + known.size > front->access.command_bytes_max)
+    if (step.size == 0 || !list_known_answers(coordinator, &known) ||
+        size + known.size > front->access.command_bytes_max)
         buffer_clear(&known);
     size_t at = command_begin(out, OP_TX_ONCE, front->memory_flags, 5);
     bool whole = at != SIZE_MAX && buffer_append(out, first->data, first->size) &&
