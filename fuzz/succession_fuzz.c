@@ -5,7 +5,7 @@
  * An operation is a byte that says what, a byte that says to whom and how, a byte of length, and so many bytes. */
 #include "base/panic.h"
 #include "node/node_testing.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
 
 enum { MEMBERS = 4, LIAR = 4, LEARNER = 5, OPERATIONS_MAX = 40 };

@@ -30,6 +30,6 @@ with_threads() {
 }
 with_threads src/host/real/crew_test.c src/host/real/crew.c
 with_threads src/front/front_threads_test.c src/front/front_preview.c src/front/front_route.c src/front/resp_parser.c \
-    src/node/node_ahead.c src/service/kv/kv.c src/base/heap.c src/base/buffer.c
+    src/node/kernel/node_ahead.c src/service/kv/kv.c src/base/heap.c src/base/buffer.c
 "$build/lockstep" sim raft --nodes 5 --seeds 1..20 --time 20s
 "$build/lockstep" sim raft --service desk --seeds 1..10 --time 20s

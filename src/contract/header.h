@@ -11,7 +11,7 @@
  *  32 u64 position   log: the member's position; network: the incarnation that the message is meant for, or 0
  *  40 u64 sequence   log: number of the record in the node's log; network: the instance of the group (spec.h)
  *  48 u64 synced     log: all records with a lower sequence were durable when this was written; network: digest of the
- *                    lost disks that the sender knows of (node/node_lives.c), 0: of none
+ *                    lost disks that the sender knows of (node/identity/node_lives.c), 0: of none
  */
 #ifndef LOCKSTEP_CONTRACT_HEADER_H
 #define LOCKSTEP_CONTRACT_HEADER_H

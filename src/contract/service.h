@@ -91,7 +91,7 @@ static inline bool service_left_unbuilt(struct span answer)
 
 /* The command that the node whose member orders proposes when a tick is due; it has no arguments. Its answer goes
  * nowhere. Op numbers below 16 belong to the contract. LEVEL (u32) raises the group's level; node/ executes it, and no
- * service hears of it, nor of those behind it (node/node_speech.h). */
+ * service hears of it, nor of those behind it (node/speech/speech_internal.h). */
 enum {
     OP_TICK = 1,
     OP_LEVEL,

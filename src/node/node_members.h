@@ -11,7 +11,7 @@
 #define LOCKSTEP_NODE_NODE_MEMBERS_H
 
 #include "node/node.h"
-#include "node/succession/roster.h"
+#include "node/roster.h"
 
 /* The newest that this node knows of any group, hosted or not, at a gateway too. False: there is no such group, or it
  * has more than ROSTER_MEMBERS_MAX members. */

@@ -7,7 +7,7 @@
 #define LOCKSTEP_NODE_NODE_TOPICS_H
 
 #include "node/node.h"
-#include "node/succession/roster.h"
+#include "node/roster.h"
 #include "service/topic/kv_topics.h"
 
 /* In the place of a group's number, for node_request_room and below: all topics. */

@@ -3,7 +3,7 @@
  * A file that is gone leaves nothing behind that could be missed: a log without its last segment looks whole, and an
  * older checkpoint like the youngest. So it is noted how far the log reached, which groups had anything, and their
  * youngest checkpoints. All of this is written after the fact: a directory that holds more is whole. If the inventory
- * itself is lost, less is missed until it is written again (node/node_restore.c has what is judged without it).
+ * itself is lost, less is missed until it is written again (node/kernel/node_restore.c has what is judged without it).
  *
  * A disk may be so full that not even this file finds room; until it does, a second file that goes is not missed.
  *

@@ -1,6 +1,6 @@
 /* Reading MEMBER.LIST (member_view.h). */
 #include "cli/members/member_view.h"
-#include "node/node_speech.h"
+#include "node/speech/speech_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_HOST_REAL_JOINING_H
 #define LOCKSTEP_HOST_REAL_JOINING_H
 
-#include "node/succession/roster.h"
+#include "node/roster.h"
 #include "service/directory/directory.h"
 
 enum { JOINING_TEXT_SIZE = 256 };

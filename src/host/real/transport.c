@@ -14,7 +14,7 @@
 #include "host/real/acceptor.h"
 #include "host/real/clock.h"
 #include "host/real/transport_internal.h"
-#include "node/succession/roster.h"
+#include "node/roster.h"
 
 enum {
     ACCEPTED_PER_TURN_MAX = 16,

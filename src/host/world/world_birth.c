@@ -1,6 +1,6 @@
 /* A cluster that begins by itself: its members start with empty disks and --init in their start command, at every
  * start, as operators do who leave it there for ever. They find out from each other that they are new
- * (node/node_arrive.c).
+ * (node/identity/node_arrive.c).
  *
  * Once one member has started, all nodes have stored the cluster's first list: so nobody may begin a second one, a disk
  * that is lost is one like any other, and the rest hold all that there is to remember. Before that, the others may wait

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "host/world/world_state.h"
-#include "node/succession/roster.h"
+#include "node/roster.h"
 
 const char *world_fault_name(enum world_fault_bit bit)
 {

@@ -2,7 +2,7 @@
 #include "node/backup/former.h"
 
 #include "contract/safeguard.h"
-#include "node/node_speech.h"
+#include "node/speech/speech_internal.h"
 #include "service/kv/kv.h"
 
 static const char ANSWER_LOST[] = "-INDETERMINATE the cluster was made anew before the call was answered\r\n";

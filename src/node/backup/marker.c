@@ -1,7 +1,7 @@
-/* Markers (marker.h), as all members of a group execute them alike. */
+/* Markers (marker_internal.h), as all members of a group execute them alike. */
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 enum {
     WORD_SIZE = 12,

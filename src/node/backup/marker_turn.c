@@ -1,6 +1,6 @@
-/* Markers (marker.h): what a node says, from what its own copies show. A word that is lost costs one round. */
+/* Markers (marker_internal.h): what a node says, from what its own copies show. A word that is lost costs one round. */
 #include "node/node_members.h"
-#include "node/node_speech.h"
+#include "node/speech/speech_internal.h"
 #include "protocol/registry.h"
 
 enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30 };

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "node/node_members.h"
-#include "node/node_speech.h"
+#include "node/speech/speech_internal.h"
 
 static struct member *whole_copy(const struct node *node, uint32_t group)
 {

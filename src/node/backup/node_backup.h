@@ -4,7 +4,7 @@
 
 #include "node/node_stream.h"
 
-/* ---- markers (marker.h) ---- */
+/* ---- markers (marker_internal.h) ---- */
 
 enum { MARKER_HOLD_MS = 100, MARKER_HOLD_MS_MAX = 1000, MARKER_INTERVAL_MS = 1000 };
 enum { MARKER_FAR_MS_MAX = 5000 }; /* from LEVEL_DISTANCE on: of a round between distant nodes */

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "node/backup/former.h"
-#include "node/node_start.h"
-#include "node/succession/succession.h"
+#include "node/kernel/node_start.h"
+#include "node/succession/succession_internal.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
 static const size_t WORKING_BYTES = (size_t)8 << 30;

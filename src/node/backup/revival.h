@@ -4,7 +4,7 @@
 #define LOCKSTEP_NODE_BACKUP_REVIVAL_H
 
 #include "node/backup/archive.h"
-#include "node/succession/roster.h"
+#include "node/roster.h"
 #include "service/kv/tx/tx_settle.h"
 
 struct revival;

@@ -5,7 +5,7 @@
 #ifndef LOCKSTEP_NODE_COMPANION_CASTING_H
 #define LOCKSTEP_NODE_COMPANION_CASTING_H
 
-#include "node/companion/companion.h"
+#include "node/companion/companion_internal.h"
 #include "node/node_topics.h"
 
 /* Ops of the commands in its bundles. */

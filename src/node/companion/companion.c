@@ -1,5 +1,5 @@
 /* Making and stepping a companion (companion.h). */
-#include "node/companion/companion.h"
+#include "node/companion/companion_internal.h"
 
 #include "base/hash.h"
 #include "base/panic.h"

@@ -6,7 +6,7 @@
  * (node_view.c). All other peers are judged as without a detector, by the answers that leaders get. So nodes may change
  * their detector one by one. */
 #include "base/hash.h"
-#include "node/companion/companion.h"
+#include "node/companion/companion_internal.h"
 #include "protocol/detect/heartbeat.h"
 
 struct detecting {

@@ -1,6 +1,6 @@
-/* From one instance to the next: a core stops, ends, and another begins (steps 3 and 4 of succession.h). */
+/* From one instance to the next: a core stops, ends, and another begins (steps 3 and 4 of succession_internal.h). */
 #include "base/panic.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 enum { EARLY_BYTES_MAX = 1 << 20 };
 

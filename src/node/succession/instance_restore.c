@@ -1,7 +1,7 @@
 /* After a restart: the last of node/'s own records LEARN and BEGIN says which core a member has, and the core is told
  * the records behind it. The state that it began with comes from the checkpoint and from node/'s records before it. */
 #include "base/panic.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 void member_restore_instance(struct member *member)
 {

@@ -5,7 +5,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 #define NOTE_MARK UINT64_MAX /* no directory has that version */
 enum { STRANGER_S = 2 };

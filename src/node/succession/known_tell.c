@@ -5,7 +5,7 @@
  *   - when a quorum of the members that are known has signed it as their STOP. The last of these certificates are told
  *     along, so that who was away follows the chain from the members that it knew; or
  *   - when more of them, or of the cluster's members, have signed that they know it than may lie. */
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
 
 enum { CHAIN_BYTES_MAX = 16 << 10, LABEL_SIZE = 8 };

@@ -4,7 +4,7 @@
  * It asks all when nothing has come for a heartbeat, and otherwise only those who answer first. A delivery or a
  * checkpoint is believed when more say the same than may lie, of the members or, up to the last STOP, of those
  * before it. */
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 enum { UNWRITTEN_BYTES_MAX = 8 << 20, ASKS_BEFORE_CHECKPOINT = 4 };
 

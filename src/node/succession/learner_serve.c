@@ -1,6 +1,6 @@
 /* Filling learners: a question is answered by one batch of the stream, as soon as there is one; or by the checkpoint
  * that has taken its place. */
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 enum { BATCH_BYTES_MAX = 256 << 10, FAR_BATCH_BYTES_MAX = 2 << 20 };
 

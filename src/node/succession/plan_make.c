@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "contract/safeguard.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 static bool refuse(char *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static bool refuse(char *why, const char *format, ...)

@@ -1,6 +1,6 @@
 /* Saying what a plan lacks, again and again until it shows in the state: so it goes on after any crash. */
 #include "base/time.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 enum { SILENCE_S = 3 /* each node is asked for the time once a second */, GONE_TIMEOUTS = 10 };
 

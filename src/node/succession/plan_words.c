@@ -4,7 +4,7 @@
  *     OP_READY   the speaker is filled for the plan that was made at an index (number)
  *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first
  *     OP_LEAVE   a learner (who) gives up the seat that it has in an instance (number) */
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 #define PLAN_MARK UINT32_C(0x4e414c50)
 enum { PLAN_HEAD_SIZE = 12 + 8 * ROSTER_MEMBERS_MAX };

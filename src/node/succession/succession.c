@@ -1,5 +1,5 @@
 /* Succession's messages, and its part of a turn. */
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 static const struct field ask_fields[] = {MESSAGE_FIELDS(fill_ask, FILL_ASK_FIELDS)};
 static const struct field batch_fields[] = {MESSAGE_FIELDS(fill_batch, FILL_BATCH_FIELDS)};

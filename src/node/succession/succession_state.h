@@ -1,9 +1,9 @@
-/* What members and nodes keep for succession.h. */
+/* What members and nodes keep for succession_internal.h. */
 #ifndef LOCKSTEP_NODE_SUCCESSION_SUCCESSION_STATE_H
 #define LOCKSTEP_NODE_SUCCESSION_SUCCESSION_STATE_H
 
 #include "base/buffer.h"
-#include "node/succession/roster.h"
+#include "node/roster.h"
 #include "storage/checkpoint.h"
 
 enum { TRAIL_HOLDS_MAX = 32 };

@@ -10,7 +10,7 @@
 
 #include "base/crc32c.h"
 #include "node/node_testing.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
 
 enum { FOUNDERS = 4, NODES = 8, COOKIE_OF_PLANS = 1 << 20 };

@@ -5,7 +5,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/succession/succession.h"
+#include "node/succession/succession_internal.h"
 
 enum { STEP_SIZE_MAX = 30, HELD_MEMORY_SHARE = 16, HELD_BYTES_MAX = 1 << 30 /* beside as many as the data has */ };
 

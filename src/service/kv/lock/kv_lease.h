@@ -10,7 +10,7 @@
  * and when the name has become another group's.
  *
  * A lease has no end in agreed time, which may jump although most clocks are right: who hears two clocks that
- * contradict each other must go by the earlier, until a third is heard (node/node_clock.c). Nothing tells the service a
+ * contradict each other must go by the earlier, until a third is heard (node/time/node_clock.c). Nothing tells the service a
  * jump from time that has passed, except that it asked for a tick in between. So a TTL is *counted down* in steps with
  * a tick at the end of each, and time that has gone by beyond that tick does not count. A jump then costs one step at
  * most. */

@@ -114,7 +114,7 @@ bool tx_stops_waiter(struct kv *kv, const struct command *command)
     return stops;
 }
 
-/* ---- deferring (node/node_defer.c has the other half) ---- */
+/* ---- deferring (node/kernel/node_defer.c has the other half) ---- */
 
 static bool would_overtake(const struct kv_call *call, const struct command *command, struct item_key origin)
 {

@@ -1,0 +1,86 @@
+/* Markers: one point over all groups, for backups. Private to node/.
+ *
+ * Clients carry knowledge from group to group outside of any channel, so a cut (cf. Chandy and Lamport, "Distributed
+ * Snapshots", TOCS 1985) must be the state of one instant. It is made in *rounds*:
+ *
+ *     BEGIN   the marker. The first group orders it; who sees that says it in the other groups
+ *     READY   in the first group, to which all nodes belong: another has ordered its marker
+ *     END     in each group, by who knows that all have
+ *     NUDGE   nothing but a delivery, by whose agreed time a round is given up, or with which followers hear of
+ *             the commit before it sooner than by a heartbeat
+ *
+ * Between BEGIN and END a group goes on ordering, but *holds* what is delivered instead of executing it. So no answer,
+ * read, push or call, at a member or through a gateway, can tell of a write behind a marker before all markers have
+ * their places; and reads do not wait. What is held is replicated state, and executes in its order, under its own
+ * index and time. Giving up is a function of the deliveries too. So a round that is *whole* in every group is a point,
+ * whatever clocks do, and anybody can tell that from the streams.
+ *
+ * After a round that was given up, *trials* follow, which hold nothing and are no points, until one ends in time: a
+ * group that is down delays the others once. Where lies are masked, k+1 members must say a word; but anybody may begin
+ * a round in the first group, since the others end it.
+ *
+ * Between distant nodes a round takes several round trips. It is given that much more time, and the nodes' own rounds
+ * come less often, so that clients are not held up for most of the time. */
+#ifndef LOCKSTEP_NODE_BACKUP_MARKER_INTERNAL_H
+#define LOCKSTEP_NODE_BACKUP_MARKER_INTERNAL_H
+
+#include "base/time.h"
+#include "node/backup/node_backup.h"
+
+struct member;
+
+enum { MARKER_MEMBERS_MAX = 64 };
+
+enum marker_kind { MARKER_BEGIN, MARKER_READY, MARKER_END, MARKER_NUDGE };
+
+/* The one argument of OP_MARKER. */
+struct marker_word {
+    enum marker_kind kind;
+    uint64_t round;
+    uint32_t hold_ms;  /* BEGIN; 0: a trial */
+    uint32_t group;    /* READY */
+    uint32_t trial_ms; /* BEGIN of a trial, as in struct marker */
+};
+
+struct marking {
+    /* Replicated. */
+    struct marker last;
+    struct buffer held;                /* deliveries (node_stream.h) */
+    uint64_t said[MARKER_MEMBERS_MAX]; /* by place: each member's last word that needs witnesses, */
+    uint32_t instance;                 /* among the members of this one */
+
+    /* This node's own. */
+    bool releasing;
+    bool news;                     /* followers may be waiting for what was just committed */
+    uint64_t words;                /* executed; all other indices count as writes, */
+    uint64_t writes_marked;        /* of which so many lie before the last marker */
+    struct buffer ready;           /* u64 by place in the directory: a bit for each member that said so */
+    uint64_t spoken[MARKER_NUDGE]; /* by kind: the last round for which this node has */
+    int64_t begin_ns, nudge_ns;    /* monotone: it says these no earlier */
+};
+
+static inline int64_t marker_patience_ns(const struct marker *marker)
+{
+    uint32_t trial_ms = marker->trial_ms > 0 ? marker->trial_ms : MARKER_HOLD_MS;
+    return (marker->hold_ms > 0 ? marker->hold_ms : trial_ms) * NS_PER_MS;
+}
+
+/* marker.c */
+/* OP_MARKER, in its place in the order. */
+void member_marker_execute(struct member *member, const struct delivery *delivery);
+/* Sees each update before it is executed, while a round is open. True: it is held. */
+bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns, struct span bundle);
+/* Gives the round up, and executes what is held. */
+void member_marker_give_up(struct member *member);
+/* False: there is no room for it now. */
+bool member_marker_say(struct member *member, const struct marker_word *word);
+/* In a checkpoint; before the first round it takes no bytes. False: no memory, or malformed. */
+bool marking_write(const struct marking *marking, struct buffer *out);
+bool marking_read(struct marking *marking, struct span *rest);
+
+/* marker_turn.c: says what is due, and returns when more may be. */
+int64_t node_markers_turn(struct node *node);
+/* Has the member a part in a round, or wants one now? */
+bool member_marker_is_due(const struct member *member);
+
+#endif

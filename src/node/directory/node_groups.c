@@ -1,0 +1,477 @@
+/* Groups that come and go while the node runs.
+ *
+ * The directory of groups is replicated state in the node's first group (service/directory/). The node follows it: when
+ * the directory there is of a later version than the one that it knows, it first notes the new one in the file
+ * "groups", durably, and only then drops members that are no longer listed and makes those that are new. So
+ *
+ *   - a restart knows which members it has before it reads the log: a member stores nothing before it is in the note;
+ *   - a crash between note and deed is made good at the next start, which makes every member of the note and removes
+ *     what is left of others (records, checkpoints);
+ *   - a directory that is still catching up after a restart (its version is lower than the note's) takes nothing away.
+ *
+ * Has a new member forgotten promises? Numbers of groups are never used again, so a node that kept its disk has never
+ * been in a group that is new to its note: START_FIRST. A node that lost its disk may have been in any group that was
+ * created up to the moment at which it was filled from the others: those members start amnesiac. `first_from` in the
+ * note is that bound: the last index of default's log when its member counted again, and "no bound yet" before.
+ *
+ * If the note itself is lost, the groups that have something on the disk are undecided: neither hosted nor forgotten,
+ * until the directory has come to the number of the youngest of them. Since numbers only rise, it then lists each of
+ * them or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "base/hash.h"
+#include "base/panic.h"
+#include "base/time.h"
+#include "node/kernel/node_internal.h"
+#include "node/kernel/node_start.h"
+#include "node/succession/succession_internal.h"
+#include "protocol/registry.h"
+#include "service/kv/tx/tx_ablation.h"
+#include "service/registry.h"
+#include "storage/note.h"
+
+enum { RETRY_S = 1, NOTE_HEAD_SIZE = 8 };
+
+static const char note_name[] = "groups";
+static const char dropped_refused[] = "ERR the group was dropped before the command was executed";
+static const char dropped_unknown[] = "INDETERMINATE the group was dropped; the command may have been executed before";
+
+_Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + NODE_MEMBERS_MAX * (ROSTER_BYTES_MAX + 32) <= NOTE_BYTES_MAX,
+               "all but the chains of rosters fits");
+
+/* ---- the note ---- */
+
+bool node_has_directory(const struct node *node)
+{
+    return node->options->groups_max > 0 && !node_learns_directory(node);
+}
+
+static int write_note(struct node *node, const struct directory *directory, uint64_t first_from)
+{
+    struct buffer bytes = {.heap = node->heap};
+    int error = ERROR_NO_MEMORY;
+    size_t size = directory_size(directory);
+    size_t room = node->identity.level >= LEVEL_TRANSACTIONS ? NOTE_BYTES_MAX : NOTE_BYTES_FEW;
+    if (buffer_grow(&bytes, NOTE_HEAD_SIZE) != NULL && node_known_note(node, &bytes, room > size ? room - size : 0) &&
+        buffer_reserve(&bytes, size)) {
+        store_u64(bytes.data, first_from);
+        bytes.size += directory_encode(directory, bytes.data + bytes.size);
+        error = note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id,
+                           buffer_span(&bytes));
+    }
+    buffer_free(&bytes);
+    if (error != OK)
+        return error;
+    if (!directory_copy(&node->directory, directory))
+        return ERROR_NO_MEMORY;
+    node->first_from = first_from;
+    node->known_note_ns = INT64_MAX;
+    for (uint32_t i = 0; node->known_count > 0 && i < node->member_count; i++) {
+        if (node->members[i]->rest.state != REST_RESTS) { /* it may have waited for it */
+            node->members[i]->succession.next_ns = 0;
+            member_wake(node->members[i]);
+        }
+        node->known_next_ns = 0;
+    }
+    return OK;
+}
+
+int node_groups_read(struct node *node)
+{
+    struct buffer bytes = {.heap = node->heap};
+    int error = note_read(node->disk, note_name, node->options->cluster, node->options->id, &bytes);
+    struct span rest = buffer_span(&bytes);
+    if (error == OK && (span_take(&rest, NOTE_HEAD_SIZE) == NULL || !node_known_recall(node, &rest) ||
+                        !directory_decode(rest, &node->directory)))
+        error = ERROR_CORRUPT;
+    if (error == OK)
+        node->first_from = load_u64(bytes.data);
+    buffer_free(&bytes);
+    return error;
+}
+
+int node_groups_note(struct node *node, uint64_t first_from)
+{
+    return write_note(node, &node->directory, first_from);
+}
+
+/* ---- members of the directory ---- */
+
+/* What a member that was made from the directory needs beside itself. */
+struct home {
+    struct member member;
+    struct directory_group group;
+    struct group_spec spec;
+};
+
+static void fill_spec(const struct node *node, struct home *home)
+{
+    const struct group_spec *first = &node->options->groups[0];
+    const struct directory_group *group = &home->group;
+    home->spec = (struct group_spec){
+        .group = group->number,
+        .name = group->name,
+        .self = node->options->id,
+        .members = group->members,
+        .member_count = group->member_count,
+        .k = group->k,
+        .protocol = protocol_find(group->protocol),
+        .service = service_find(group->service),
+        .settings = group->settings,
+        .hash_key = {hash_mix(first->hash_key[0], group->number), hash_mix(first->hash_key[1], group->number)},
+        .tuning = first->tuning,
+        .ablations = first->ablations & TX_ABLATIONS,
+        .safeguards_off = first->safeguards_off};
+    if (node_learns_directory(node)) node_learn_spec(node, group, &home->spec);
+}
+
+/* This build may lack the protocol or service that a later one created the group with. */
+static bool can_host(const struct node *node, const struct group_spec *spec)
+{
+    char why[REASON_SIZE];
+    bool asks = node_learns_directory(node);
+    return (spec->served_by != NULL) == asks && spec->protocol != NULL && spec->service != NULL &&
+           spec_check(spec, why, sizeof why) == OK;
+}
+
+static void insert(struct node *node, struct member *member)
+{
+    uint32_t place = node->member_count++;
+    for (; place > 1 && node->members[place - 1]->spec->group > member->spec->group; place--)
+        node->members[place] = node->members[place - 1];
+    node->members[place] = member;
+    node->hosting_changes++;
+    node_awake_add(member);
+}
+
+uint64_t node_group_seed(uint64_t seed, uint32_t group)
+{
+    return hash_mix(seed, group);
+}
+
+struct member *node_host_group(struct node *node, const struct directory_group *group)
+{
+    if (node->member_count == NODE_MEMBERS_MAX) return NULL;
+    struct home *home = heap_alloc_zero(node->heap, sizeof *home);
+    if (home == NULL) return NULL;
+    home->group = *group;
+    fill_spec(node, home);
+    uint64_t seed = node_group_seed(node->options->seed, group->number);
+    if (!can_host(node, &home->spec) || !member_make(node, &home->member, &home->spec, seed)) {
+        heap_free(node->heap, home);
+        return NULL;
+    }
+    home->member.home = home;
+    home->member.sessions.level = node->identity.birth_level;
+    insert(node, &home->member);
+    if (node->observer.succeeded != NULL && !member_learns(&home->member))
+        node->observer.succeeded(node->observer.context, group->number, home->member.spec);
+    return &home->member;
+}
+
+bool node_group_was_lost(const struct node *node, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(&node->directory, number);
+    return group != NULL && group->created <= node->first_from;
+}
+
+/* ---- when the note was lost ---- */
+
+bool node_is_undecided(const struct node *node, uint32_t group)
+{
+    for (uint32_t i = 0; i < node->undecided_count; i++)
+        if (node->undecided[i] == group)
+            return true;
+    return false;
+}
+
+void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count)
+{
+    /* At a node that is alone, a member without anything on the disk can have promised nothing to others. */
+    node->first_from = node_is_alone(node) ? 0 : FIRST_FROM_UNKNOWN;
+    for (uint32_t i = 0; i < count; i++)
+        if (node_member_of(node, groups[i]) == NULL && !node_is_undecided(node, groups[i]))
+            invariant(array_append(node->heap, &node->undecided, &node->undecided_count, &node->undecided_capacity,
+                                   groups[i]),
+                      "the list of groups has room in the node's heap");
+}
+
+static bool decides(const struct node *node, const struct directory *directory)
+{
+    for (uint32_t i = 0; i < node->undecided_count; i++)
+        if (node->undecided[i] >= directory->next_number)
+            return false;
+    return true;
+}
+
+/* A later version than the one that is noted, which may be followed. */
+static bool is_news(const struct node *node, const struct directory *directory)
+{
+    return directory != NULL && directory->version > node->directory.version && decides(node, directory);
+}
+
+/* The node may have been in the group before: no position and no number is used again. */
+static void go_on_from(struct member *member, const struct known *known)
+{
+    if (known->next_position > 0)
+        wal_set_next_position(member->node->wal, known->group, known->next_position);
+    if (known->next_number > 0)
+        member->lanes[0].next_number = member->lanes[0].first_incomplete = known->next_number;
+}
+
+/* A new member, which has nothing on the disk, unless its note was lost. */
+static bool add_group(struct node *node, const struct directory_group *group)
+{
+    for (uint32_t i = 0; i < node->leaving_count; i++)
+        if (node->leaving[i]->spec->group == group->number)
+            return false;
+    struct member *member = node_host_group(node, group);
+    if (member == NULL) return false;
+    enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
+    if (node_is_undecided(node, group->number))
+        kind = node_restore_late(node, member);
+    else if (node_known_roster(node, group->number) != NULL)
+        go_on_from(member, node_known(node, group->number));
+    member->start = (struct event_start){
+        .kind = kind, .incarnation = node->incarnation, .position = wal_next_position(node->wal, group->number) - 1};
+    member->stored_told = wal_stored_position(node->wal, group->number);
+    member->room_told = wal_room(node->wal);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].connected) member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
+    return true;
+}
+
+/* ---- dropping ---- */
+
+static void answer_all(struct member *member, struct lane *lane)
+{
+    lane_close_bundle(member, lane);
+    for (uint64_t number = lane->first_incomplete; number < lane->next_number; number++) {
+        const struct outgoing *outgoing = lane_find(lane, number);
+        bool unknown = !lane->read && outgoing != NULL && outgoing->handed > 0;
+        struct answer answer = {.kind = unknown ? ANSWER_INDETERMINATE : ANSWER_REFUSED,
+                                .bytes = span_string(unknown ? dropped_unknown : dropped_refused)};
+        lane_answer(member, lane, number, &answer);
+    }
+}
+
+static void answer_counts(struct member *member)
+{
+    struct node *node = member->node;
+    for (uint32_t i = 0; i < member->count_requests; i++) {
+        struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(dropped_refused)};
+        node_answer(node, member->counts[i].cookie, &answer);
+    }
+    member->count_requests = 0;
+}
+
+static bool disk_holds(const struct member *member)
+{
+    return (member->checkpointing.writer != NULL && checkpoint_busy(member->checkpointing.writer)) ||
+           (member->adopting.writer != NULL && checkpoint_busy(member->adopting.writer));
+}
+
+static void forget_files(struct node *node, uint32_t group)
+{
+    /* A file that stays because the disk fails is removed at the next start. */
+    (void)checkpoint_remove_all(node->disk, group);
+    wal_forget(node->wal, group);
+}
+
+static void member_end(struct member *member)
+{
+    struct node *node = member->node;
+    uint32_t group = member->spec->group;
+    void *home = member->home;
+    member_close_files(member);
+    member_free(member);
+    heap_free(node->heap, home);
+    forget_files(node, group);
+}
+
+static void drop_member(struct node *node, uint32_t place)
+{
+    struct member *member = node->members[place];
+    invariant(member->home != NULL, "only members of the directory are dropped");
+    for (uint32_t i = place; i + 1 < node->member_count; i++) node->members[i] = node->members[i + 1];
+    node->member_count--;
+    node->hosting_changes++;
+    node_awake_remove(member);
+    answer_all(member, &member->lanes[0]);
+    answer_all(member, &member->lanes[1]);
+    answer_counts(member);
+    member_ties_drop(member);
+    member_notices_dropped(member);
+    if (node_known_roster(node, member->spec->group) != NULL) {
+        struct known *known = node_known(node, member->spec->group);
+        known->next_position = wal_next_position(node->wal, known->group);
+        known->next_number = member->lanes[0].next_number;
+        node_keep_hosted(node);
+    }
+    if (!disk_holds(member))
+        member_end(member);
+    else
+        invariant(array_append(node->heap, &node->leaving, &node->leaving_count, &node->leaving_capacity, member),
+                  "the list of groups has room in the node's heap");
+}
+
+static void end_leaving(struct node *node)
+{
+    for (uint32_t i = node->leaving_count; i > 0; i--) {
+        if (disk_holds(node->leaving[i - 1])) continue;
+        member_end(node->leaving[i - 1]);
+        node->leaving[i - 1] = node->leaving[--node->leaving_count];
+    }
+}
+
+void node_leaving_complete(struct node *node, uint64_t token, int status)
+{
+    for (uint32_t i = 0; i < node->leaving_count; i++) {
+        struct member *member = node->leaving[i];
+        if (member->checkpointing.writer != NULL) (void)checkpoint_complete(member->checkpointing.writer, token, status);
+        else if (member->adopting.writer != NULL) (void)checkpoint_complete(member->adopting.writer, token, status);
+    }
+}
+
+/* ---- following the directory ---- */
+
+/* A node that lost its disk learns here up to where it may have promised something. */
+static uint64_t bound_of_promises(const struct node *node)
+{
+    if (node->first_from != FIRST_FROM_UNKNOWN) return node->first_from;
+    const struct member *first = node->members[0];
+    struct member_status status;
+    member_status(first, &status);
+    return first->started && status.voter && first->adopting.phase == ADOPT_NONE ? status.last_index
+                                                                                 : FIRST_FROM_UNKNOWN;
+}
+
+/* Where the note was lost, what the disk has of a group tells whether the node has a seat. */
+static bool concerns(const struct node *node, const struct directory_group *group)
+{
+    if (group == NULL)
+        return false;
+    if (node_learns_directory(node))
+        return node_learn_suits(node, group);
+    return node_has_seat(node, group) || node_is_undecided(node, group->number);
+}
+
+/* True when every group of the directory that this node is in is hosted. */
+static bool do_as_noted(struct node *node)
+{
+    for (uint32_t i = node->member_count; i > 1; i--)
+        if (node->members[i - 1]->home != NULL &&
+            !concerns(node, directory_find_number(&node->directory, node->members[i - 1]->spec->group)))
+            drop_member(node, i - 1);
+    bool all = true;
+    for (uint32_t i = 0; i < node->directory.count; i++) {
+        const struct directory_group *group = &node->directory.groups[i];
+        if (!concerns(node, group) || node_member_of(node, group->number) != NULL)
+            continue;
+        if (!add_group(node, group)) all = false;
+    }
+    for (uint32_t i = 0; all && i < node->undecided_count; i++)
+        if (node_member_of(node, node->undecided[i]) == NULL)
+            forget_files(node, node->undecided[i]);
+    if (all)
+        node->undecided_count = 0;
+    return all;
+}
+
+static void follow(struct node *node, const struct directory *directory)
+{
+    bool newer = is_news(node, directory);
+    uint64_t bound = bound_of_promises(node);
+    if (!newer && node->undecided_count > 0 && !node->groups_undone)
+        return;
+    if (!newer && bound == node->first_from && !node->groups_undone && node->known_note_ns > node->now_ns)
+        return;
+    if (node->groups_again_ns > node->now_ns) return;
+    if (newer || bound != node->first_from || !node_known_is_noted(node)) {
+        /* The disk is full, say: what is not noted is not done. */
+        if (write_note(node, newer ? directory : &node->directory, bound) != OK) {
+            node->groups_undone = true;
+            node->groups_again_ns = node->now_ns + RETRY_S * NS_PER_S;
+            return;
+        }
+    }
+    node_enrol_clients(node);
+    node->groups_undone = !do_as_noted(node);
+    node->groups_again_ns = node->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
+}
+
+/* At a client's node: what was heard is done, without a note. */
+static void follow_heard(struct node *node)
+{
+    bool news = node_learn_turn(node);
+    if (!news && (!node->groups_undone || node->groups_again_ns > node->now_ns)) return;
+    node->groups_undone = !do_as_noted(node);
+    node->groups_again_ns = node->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
+}
+
+/* A node that is alone, and went on without data that was lost (node_restore.c): that all is executed again and the
+ * directory is still older than the note can have no other reason. The groups are still there, so the note holds. */
+static const struct directory *directory_kept(struct node *node, const struct directory *directory)
+{
+    struct member *first = node->members[0];
+    if (!node_is_alone(node) || directory == NULL || directory->version >= node->directory.version)
+        return directory;
+    struct member_status status;
+    member_status(first, &status);
+    if (first->orderer != node->options->id || first->state_index < status.last_index)
+        return directory;
+    (void)kv_groups_put_directory(first->service, first->service_self, &node->directory); /* else in the next turn */
+    return directory;
+}
+
+void node_groups_turn(struct node *node)
+{
+    if (node_learns_directory(node)) follow_heard(node);
+    if (!node_has_directory(node)) {
+        if (node->known_note_ns <= node->now_ns && node_groups_note(node, node->first_from) != OK)
+            node->known_note_ns = node->now_ns + RETRY_S * NS_PER_S;
+        return;
+    }
+    const struct member *first = node->members[0];
+    if (node->leaving_count > 0) end_leaving(node);
+    follow(node, directory_kept(node, kv_groups_directory(first->service, first->service_self)));
+}
+
+bool node_groups_wants_turn(const struct node *node)
+{
+    if (node->learning.news) return true;
+    if (!node_has_directory(node)) return false;
+    for (uint32_t i = 0; i < node->leaving_count; i++)
+        if (!disk_holds(node->leaving[i])) return true;
+    const struct member *first = node->members[0];
+    const struct directory *directory = kv_groups_directory(first->service, first->service_self);
+    return is_news(node, directory) && node->groups_again_ns <= node->now_ns;
+}
+
+int64_t node_groups_next_ns(const struct node *node)
+{
+    int64_t next = node->groups_undone                           ? node->groups_again_ns
+                   : node->arriving || node_known_is_noted(node) ? INT64_MAX
+                                                                 : node->known_note_ns;
+    if (!node_learns_directory(node) || node_learn_next_ns(node) > next) return next;
+    return node_learn_next_ns(node);
+}
+
+/* ---- looking in ---- */
+
+const struct directory *node_directory(const struct node *node) { return &node->directory; }
+bool node_hosts(const struct node *node, uint32_t group) { return node_member_of(node, group) != NULL; }
+
+uint64_t node_group_changes(const struct node *node)
+{
+    return node->directory.version + node->hosting_changes;
+}
+
+bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
+{
+    if (place >= node->member_count) return false;
+    *group = node->members[place]->spec->group;
+    return true;
+}

@@ -1,0 +1,447 @@
+/* A node with an empty directory: is it new, or has it lost what it knew?
+ *
+ * Nobody can tell that alone, so it asks. Until it knows, no member of it starts.
+ *
+ *   - A majority of the others are members of a cluster: it was one of them, or is to be. It takes over the cluster's
+ *     number, counts its starts on from the last one that they know, and begins a new life: START_AMNESIAC. (A majority,
+ *     so that its new life is later than any that the group still counts.)
+ *   - All others are as new, or were named as missing, and one of them may begin a cluster (node_options.founds): the first
+ *     of them draws the cluster's number, stores the list of all with their present starts, and sends it. Nobody starts
+ *     before all have stored it, or one that did so is a member already; and no list is ever replaced. Who finds a start
+ *     in the list that its directory remembers has forgotten nothing: START_FIRST. Who finds an older one, or none, has.
+ *
+ * If a disk is lost while the list is on its way, the others may wait for ever for the node that has lost it; then
+ * nothing was ever acknowledged, and the cluster can be begun anew with empty directories. */
+#include <string.h>
+
+#include "base/hash.h"
+#include "base/panic.h"
+#include "base/time.h"
+#include "contract/text.h"
+#include "node/identity/identity_internal.h"
+#include "node/kernel/node_internal.h"
+#include "node/succession/succession_internal.h"
+
+enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
+
+/* ---- who has said what ---- */
+
+static bool is_other(const struct peer *peer)
+{
+    return peer->id != 0 && !peer->client;
+}
+
+/* It is no learner. */
+static bool counts(const struct node *node, const struct peer *peer)
+{
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    return is_other(peer) && (cluster == NULL || roster_has(cluster, peer->id, SEAT_MEMBER));
+}
+
+static uint32_t others(const struct node *node)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        count += counts(node, &node->peers[i]);
+    return count;
+}
+
+static bool is_missing(const struct node *node, uint32_t id)
+{
+    for (uint32_t i = 0; i < node->options->missing_count; i++)
+        if (node->options->missing[i] == id)
+            return true;
+    return false;
+}
+
+/* One of a build that knows no lives is taken for a member: it cannot say otherwise. */
+static bool is_member(const struct peer *peer)
+{
+    return is_other(peer) && peer->connected &&
+           (peer->card.level < LEVEL_LIVES || (peer->card.standing == STANDING_MEMBER && peer->told_known));
+}
+
+static bool is_new(const struct peer *peer)
+{
+    return is_other(peer) && peer->connected && peer->card.level >= LEVEL_LIVES && peer->card.standing == STANDING_NEW;
+}
+
+/* ---- becoming a member ---- */
+
+static void start_as(struct node *node, enum start_kind kind)
+{
+    node->arriving = false;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        /* What a member that has no others ever promised is here, if anything is. */
+        bool alone = member->spec->member_count == 1 && member->start.kind == START_RESTARTED;
+        if (!alone)
+            member->start.kind = kind;
+        member->start.incarnation = node->incarnation;
+        if (member->state_index == 0)
+            member->sessions.level = node->identity.birth_level;
+        member->touched = true;
+    }
+    node_lives_announce(node);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].connected)
+            node_lives_greeted(node, &node->peers[i]);
+    node->lives_due = true; /* what was heard of others meanwhile */
+}
+
+static bool store(struct node *node, const struct identity *identity)
+{
+    if (node_identity_write(node, identity) == OK)
+        return true;
+    node->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS; /* the disk is full, say */
+    return false;
+}
+
+/* The cluster that enough of the members name. */
+static const struct peer *find_cluster(const struct node *node)
+{
+    uint32_t needed = node_witnesses(node);
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        uint32_t say = 0;
+        for (uint32_t j = 0; j < node->peer_count && is_member(&node->peers[i]); j++)
+            say += is_member(&node->peers[j]) && node->peers[j].card.cluster == node->peers[i].card.cluster &&
+                   node->peers[j].card.birth_level == node->peers[i].card.birth_level &&
+                   node->peers[j].card.tag == node->peers[i].card.tag;
+        if (say >= needed)
+            return &node->peers[i];
+    }
+    return NULL;
+}
+
+/* The last start of this node that enough of them know of. */
+static uint64_t last_start(const struct node *node)
+{
+    uint32_t needed = node_witnesses(node);
+    uint64_t last = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        uint32_t say = 0;
+        for (uint32_t j = 0; j < node->peer_count; j++)
+            say += is_member(&node->peers[j]) && node->peers[j].known_of_self >= node->peers[i].known_of_self;
+        if (is_member(&node->peers[i]) && say >= needed && node->peers[i].known_of_self > last)
+            last = node->peers[i].known_of_self;
+    }
+    return last;
+}
+
+static bool has_data(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (node->members[i]->kept)
+            return true;
+    return false;
+}
+
+/* Its files bear a tag that is not the cluster's: the addresses have changed since that began. Where nothing was stored
+ * yet the next opening makes them anew (aside.h). */
+static void take_tag(struct node *node, struct identity *identity, uint64_t tag)
+{
+    if (has_data(node)) {
+        node_fail(
+            node,
+            "its data directory has lost its identity, and its data is another cluster's than the other nodes'; give "
+            "the right --data: %s (%s)",
+            "the identity", ERROR_WRONG_CLUSTER);
+        return;
+    }
+    identity->tag = tag;
+    identity->standing = STANDING_NEW;
+    int error = node_identity_write(node, identity);
+    node->begins_anew = error == OK || error == ERROR_NO_SPACE; /* a start waits for room */
+    node_fail(node, "its empty directory takes over the tag of its cluster: %s (%s)", "the identity was written",
+              error);
+}
+
+static void join(struct node *node)
+{
+    uint32_t members = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        members += is_member(&node->peers[i]) && counts(node, &node->peers[i]);
+    const struct peer *of = members >= others(node) / 2 + 1 ? find_cluster(node) : NULL;
+    if (of == NULL)
+        return;
+    struct identity identity = node->identity;
+    if (of->card.tag != 0 && of->card.tag != node->options->cluster) {
+        take_tag(node, &identity, of->card.tag);
+        return;
+    }
+    uint64_t last = last_start(node);
+    if (last > node->incarnation)
+        node_set_incarnation(node, last + 1);
+    identity.cluster = of->card.cluster;
+    identity.birth_level = of->card.birth_level;
+    identity.level = identity.birth_level;
+    identity.standing = STANDING_MEMBER;
+    identity.incarnation = identity.since = node->incarnation;
+    node_forget_starts(&identity);
+    identity.initialised = false;
+    identity.life_count = 0;
+    if (store(node, &identity))
+        start_as(node, START_AMNESIAC);
+}
+
+/* ---- beginning a cluster ---- */
+
+/* One that was named as missing. Without the rule that all must be there, in the laboratory, also who has not said that
+ * it is new, once a majority has. */
+static bool is_done_without(const struct node *node, const struct peer *peer)
+{
+    uint32_t news = 1;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        news += is_new(&node->peers[i]);
+    bool enough = (node->options->groups[0].ablations & ABLATION_BEGIN_BY_MAJORITY) != 0 && 2 * news > others(node) + 1;
+    return is_missing(node, peer->id) || (enough && !is_new(peer));
+}
+
+/* Do all that are to take part stand before the beginning, and may one of them begin it? */
+static bool all_new(const struct node *node)
+{
+    bool founds = node->options->founds;
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        const struct peer *peer = &node->peers[i];
+        if (!is_other(peer) || is_done_without(node, peer))
+            continue;
+        if (!is_new(peer))
+            return false;
+        founds = founds || peer->card.founds;
+    }
+    return founds && node->known_count == 0 && !member_learns(node->members[0]);
+}
+
+static bool is_first(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (is_other(&node->peers[i]) && node->peers[i].id < node->options->id &&
+            !is_done_without(node, &node->peers[i]))
+            return false;
+    return true;
+}
+
+static void send_birth(struct node *node)
+{
+    const struct identity *identity = &node->identity;
+    uint8_t lives[(IDENTITY_LIVES_MAX + 1) * LIFE_SIZE];
+    for (uint32_t i = 0; i < identity->life_count; i++) {
+        store_u32(lives + i * LIFE_SIZE, identity->lives[i].node);
+        store_u64(lives + i * LIFE_SIZE + 4, identity->lives[i].since);
+    }
+    const struct node_birth birth = {.cluster = identity->cluster,
+                                     .level = (uint8_t)identity->birth_level,
+                                     .lives = span_of(lives, identity->life_count * LIFE_SIZE)};
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (is_new(&node->peers[i]))
+            node_talk_send(node, &node->peers[i], NODE_BIRTH, &birth);
+}
+
+/* Draws the number, and stores the list before anybody else has it. */
+static void found(struct node *node)
+{
+    struct identity identity = node->identity;
+    identity.cluster = hash_mix(node->options->seed, node->options->cluster) | 1;
+    identity.standing = STANDING_BORN;
+    identity.incarnation = node->incarnation;
+    identity.since = 0;
+    identity.birth_level = LEVEL_NEWEST;
+    identity.life_count = 0;
+    identity.lives[identity.life_count++] = (struct identity_life){.node = node->options->id,
+                                                                   .since = node->incarnation};
+    for (uint32_t i = 0; i < node->peer_count && identity.life_count < IDENTITY_LIVES_MAX; i++) {
+        const struct peer *peer = &node->peers[i];
+        if (!is_other(peer) || is_done_without(node, peer))
+            continue;
+        identity.lives[identity.life_count++] = (struct identity_life){.node = peer->id, .since = peer->incarnation};
+        if (peer->card.level < identity.birth_level)
+            identity.birth_level = peer->card.level;
+    }
+    identity.level = identity.birth_level;
+    if (!store(node, &identity))
+        return;
+    node_lives_announce(node);
+    send_birth(node);
+}
+
+static const struct identity_life *listed(const struct identity *identity, uint32_t node)
+{
+    for (uint32_t i = 0; i < identity->life_count; i++)
+        if (identity->lives[i].node == node)
+            return &identity->lives[i];
+    return NULL;
+}
+
+void node_arrive_birth(struct node *node, const struct node_birth *birth)
+{
+    if (!node->arriving || node->identity.standing != STANDING_NEW)
+        return;
+    if (birth->lives.size % LIFE_SIZE != 0 || birth->lives.size / LIFE_SIZE > IDENTITY_LIVES_MAX ||
+        birth->level < LEVEL_LIVES || birth->level > LEVEL_NEWEST || birth->cluster == 0) {
+        node_reject(node, REJECT_BODY);
+        return;
+    }
+    struct identity identity = node->identity;
+    const struct identity_life *own = listed(&identity, node->options->id);
+    uint64_t first = own != NULL ? own->since : node->incarnation; /* of its starts with this directory */
+    identity.cluster = birth->cluster;
+    identity.birth_level = identity.level = birth->level;
+    identity.standing = STANDING_BORN;
+    identity.incarnation = node->incarnation;
+    identity.life_count = (uint32_t)(birth->lives.size / LIFE_SIZE);
+    for (uint32_t i = 0; i < identity.life_count; i++)
+        identity.lives[i] = (struct identity_life){.node = load_u32(birth->lives.data + i * LIFE_SIZE),
+                                                   .since = load_u64(birth->lives.data + i * LIFE_SIZE + 4)};
+    own = listed(&identity, node->options->id);
+    bool whole = own != NULL && own->since >= first && own->since <= node->incarnation;
+    identity.since = whole ? 0 : node->incarnation;
+    if (!whole)
+        node_forget_starts(&identity);
+    if (store(node, &identity))
+        node_lives_announce(node);
+}
+
+/* All that are listed have stored the list, or one of them knows that they have. */
+static bool stored_by_all(const struct node *node)
+{
+    bool all = true;
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        const struct peer *peer = &node->peers[i];
+        if (!is_other(peer) || listed(&node->identity, peer->id) == NULL)
+            continue;
+        bool same = peer->connected && peer->card.cluster == node->identity.cluster;
+        if (same && peer->card.standing == STANDING_MEMBER)
+            return true;
+        all = all && same;
+    }
+    return all;
+}
+
+static void begin(struct node *node)
+{
+    struct identity identity = node->identity;
+    bool whole = identity.since == 0;
+    identity.standing = STANDING_MEMBER;
+    identity.initialised = whole;
+    identity.life_count = 0;
+    if (store(node, &identity))
+        start_as(node, whole ? START_FIRST : START_AMNESIAC);
+}
+
+/* ---- each turn ---- */
+
+void node_arrive_turn(struct node *node)
+{
+    if (!node->arriving || node->failed)
+        return;
+    if (node->identity.standing == STANDING_BORN) {
+        if (stored_by_all(node))
+            begin(node);
+        else if (node->arrive_again_ns <= node->now_ns)
+            send_birth(node);
+    } else if (all_new(node)) {
+        if (is_first(node))
+            found(node);
+    } else {
+        join(node);
+    }
+    if (!node->arriving || node->arrive_again_ns > node->now_ns)
+        return;
+    node->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
+    node_lives_announce(node); /* who has not answered is asked again */
+}
+
+int64_t node_arrive_next_ns(const struct node *node)
+{
+    return node->arriving ? node->arrive_again_ns : INT64_MAX;
+}
+
+/* ---- what it waits for ---- */
+
+/* "2,3": those who have not said what is needed of them. */
+static void list_silent(const struct node *node, struct text *out)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        const struct peer *peer = &node->peers[i];
+        if (!is_other(peer) || is_missing(node, peer->id) || is_member(peer) || is_new(peer))
+            continue;
+        text_add(out, count++ == 0 ? "" : ",");
+        text_add_u64(out, peer->id);
+    }
+    if (count == 0)
+        text_add(out, "none");
+}
+
+/* A member that may have forgotten promises does not count before it was filled. */
+static bool member_waits(const struct node *node, struct text *out)
+{
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
+        struct member_status status;
+        struct member_progress progress;
+        member_status(member, &status);
+        if ((status.voter && !status.doubts) || member->spec->served_by != NULL)
+            continue;
+        if (member_learns(member) && member->orderer != 0)
+            continue;
+        if (member_learns(member)) {
+            const struct roster *roster = node_known_roster(node, member->spec->group);
+            bool leaves = node_is_removed(node) ||
+                          (roster != NULL && roster_has(roster, node->options->id, SEAT_LEAVES));
+            text_add(out, leaves ? "it was removed, and hears of no leader of group "
+                                 : "it is being filled with the data of group ");
+            text_add(out, member->spec->name);
+            return true;
+        }
+        text_add(out, status.doubts ? "the last write cannot be read (it counts as torn 30 s after the start)"
+                                    : "the disk was lost or damaged");
+        text_add(out, ". In group '");
+        text_add(out, member->spec->name);
+        text_add(out, "' the node does not count before it is filled from the others; missing answers of nodes: ");
+        uint32_t count = 0;
+        for (uint32_t place = 0;
+             member->protocol->progress != NULL && member->protocol->progress(member->self, place, &progress);
+             place++) {
+            if (!progress.awaited)
+                continue;
+            text_add(out, count++ == 0 ? "" : ", ");
+            text_add_u64(out, progress.node);
+        }
+        if (count == 0)
+            text_add(out, "none");
+        return true;
+    }
+    return false;
+}
+
+bool node_waits(const struct node *node, char *out, size_t size)
+{
+    struct text text = text_begin(out, size);
+    if (!node->arriving)
+        return member_waits(node, &text);
+    uint32_t members = 0, news = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        members += is_member(&node->peers[i]);
+        news += is_new(&node->peers[i]);
+    }
+    text_add(&text,
+             node->members[0]->kept ? "the data directory has lost its identity. " : "the data directory is empty. ");
+    if (node->identity.standing == STANDING_BORN) {
+        text_add(&text, "A new cluster begins once all its nodes have stored its first list; missing: ");
+        list_silent(node, &text);
+    } else if (members > 0) {
+        text_add(&text, "The node joins its cluster again once a majority of the others has answered; missing: ");
+        list_silent(node, &text);
+    } else if (news == others(node) && !all_new(node)) {
+        text_add(&text, "So are those of all other nodes: start one of them with --init to begin a new cluster");
+    } else {
+        text_add(&text, "It is not known yet whether its cluster is new; missing answers of nodes: ");
+        list_silent(node, &text);
+        text_add(
+            &text,
+            ". If they are gone for good and the cluster is new, start the node with the lowest number with --init "
+            "--init-without and their numbers");
+    }
+    return true;
+}

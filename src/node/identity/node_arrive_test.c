@@ -1,0 +1,263 @@
+/* Nodes with empty directories: a cluster begins with all its nodes, and nobody who forgot is taken for new. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/error.h"
+#include "base/time.h"
+#include "node/kernel/node_internal.h"
+#include "node/node_testing.h"
+
+static int set_up(void **state)
+{
+    *state = bench_create(3, &puppet_protocol, &tally_service);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    bench_free(*state);
+    return 0;
+}
+
+/* As the real host starts it: it does not know whether the cluster is new. */
+static struct machine *start(struct bench *bench, uint32_t id, bool founds)
+{
+    struct machine *machine = bench_machine(bench, id);
+    machine->options.founds = founds;
+    assert_int_equal(machine_start(machine, false), 0);
+    for (uint32_t other = 1; other <= bench->node_count; other++)
+        if (other != id && bench_machine(bench, other)->node != NULL)
+            bench_connect(bench, id, other);
+    bench_settle(bench);
+    return machine;
+}
+
+static void lose_disk(struct machine *machine)
+{
+    machine_stop(machine);
+    disk_testing_free(&machine->disk);
+    disk_testing_init(&machine->disk, machine->disk_heap, 5);
+}
+
+/* -1: it has not started. */
+static int kind_of(struct machine *machine)
+{
+    const struct puppet_seen *seen = puppet_nth(machine_puppet(machine), EVENT_START, 0);
+    return seen == NULL ? -1 : (int)seen->a;
+}
+
+static void expect_waits(struct machine *machine, const char *words)
+{
+    char sentence[512];
+    assert_int_equal(kind_of(machine), -1);
+    assert_true(node_waits(machine->node, sentence, sizeof sentence));
+    if (strstr(sentence, words) == NULL)
+        fail_msg("'%s' does not say '%s'", sentence, words);
+}
+
+static void a_cluster_begins_with_all_its_nodes(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *first = start(bench, 1, true), *second = start(bench, 2, false);
+    expect_waits(first, "missing answers of nodes: 3");
+    expect_waits(second, "missing answers of nodes: 3");
+    struct machine *third = start(bench, 3, false);
+    assert_int_equal(kind_of(first), START_FIRST);
+    assert_int_equal(kind_of(second), START_FIRST);
+    assert_int_equal(kind_of(third), START_FIRST);
+    assert_int_not_equal(first->node->identity.cluster, 0);
+    assert_true(first->node->identity.cluster == third->node->identity.cluster);
+    assert_int_equal(second->node->identity.birth_level, LEVEL_NEWEST);
+}
+
+static void somebody_must_begin_it(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, false);
+    expect_waits(bench_machine(bench, 1), "--init");
+    machine_stop(bench_machine(bench, 2));
+    (void)start(bench, 2, true); /* it is said later */
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_int_equal(kind_of(bench_machine(bench, id)), START_FIRST);
+}
+
+static void the_missing_are_named_and_come_later(void **state)
+{
+    struct bench *bench = *state;
+    static const uint32_t missing[] = {3};
+    struct machine *first = bench_machine(bench, 1);
+    first->options.missing = missing;
+    first->options.missing_count = 1;
+    (void)start(bench, 1, true);
+    (void)start(bench, 2, false);
+    assert_int_equal(kind_of(first), START_FIRST);
+    assert_int_equal(kind_of(bench_machine(bench, 2)), START_FIRST);
+    struct machine *third = start(bench, 3, true);
+    assert_int_equal(kind_of(third), START_AMNESIAC);
+    assert_true(third->node->identity.cluster == first->node->identity.cluster);
+}
+
+/* Node 1 is down, 2 and 3 acknowledge a write, 3 loses its disk and comes back with --init while 2 is down. */
+static void init_left_in_a_start_command_forgets_nothing(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    machine_stop(bench_machine(bench, 1));
+    lose_disk(bench_machine(bench, 3));
+    machine_stop(bench_machine(bench, 2));
+    (void)start(bench, 1, true);
+    struct machine *third = start(bench, 3, true);
+    expect_waits(third, "missing: 2");
+    (void)start(bench, 2, true);
+    assert_int_equal(kind_of(third), START_AMNESIAC);
+    assert_int_equal(kind_of(bench_machine(bench, 2)), START_RESTARTED);
+}
+
+/* The list is stored by some, and everything stops: it is the same cluster that goes on, and nobody has forgotten
+ * anything, neither now nor when it starts again. */
+static void a_crash_while_the_cluster_begins(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *first = start(bench, 1, true);
+    (void)start(bench, 2, false);
+    struct machine *third = bench_machine(bench, 3);
+    assert_int_equal(machine_start(third, false), 0);
+    bench_connect(bench, 1, 3);
+    machine_settle(first);
+    assert_int_equal(first->node->identity.standing, STANDING_BORN);
+    uint64_t cluster = first->node->identity.cluster;
+    for (uint32_t id = 1; id <= 3; id++)
+        machine_crash(bench_machine(bench, id));
+    for (uint32_t id = 3; id >= 1; id--)
+        (void)start(bench, id, false); /* nobody has to say it again */
+    bench_advance(bench, NS_PER_S);
+    for (uint32_t id = 1; id <= 3; id++) {
+        struct machine *machine = bench_machine(bench, id);
+        assert_int_equal(kind_of(machine), START_FIRST);
+        assert_true(machine->node->identity.cluster == cluster);
+    }
+    for (uint32_t id = 1; id <= 3; id++) {
+        machine_stop(bench_machine(bench, id));
+        struct machine *again = start(bench, id, false);
+        assert_false(node_begins_anew(again->node));
+        assert_int_equal(kind_of(again), START_RESTARTED);
+    }
+}
+
+/* Its starts are counted on from what the others know, though its clock was set back. */
+static void a_new_life_is_later_than_the_old_ones(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct machine *third = bench_machine(bench, 3);
+    uint64_t former = node_incarnation(third->node);
+    lose_disk(third);
+    bench->now_ns = 1;
+    (void)start(bench, 3, false);
+    assert_int_equal(kind_of(third), START_AMNESIAC);
+    assert_true(node_incarnation(third->node) > former);
+    for (uint32_t id = 1; id <= 2; id++)
+        assert_true(node_peer_of(bench_machine(bench, id)->node, 3)->since == node_incarnation(third->node));
+    /* Who was not there hears it from the others, and remembers it. */
+    machine_stop(third);
+    machine_stop(bench_machine(bench, 1));
+    (void)start(bench, 1, false);
+    assert_true(node_peer_of(bench_machine(bench, 1)->node, 3)->since > former);
+}
+
+/* What a machine's snapshot or a restored copy brings back. */
+static void a_directory_that_went_back_in_time_has_forgotten(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct machine *third = bench_machine(bench, 3);
+    machine_stop(third);
+    struct disk_testing_file *file = disk_testing_file(&third->disk, "identity");
+    uint8_t copy[2 * 4096];
+    assert_int_equal(file->size, sizeof copy);
+    memcpy(copy, file->seen, sizeof copy);
+    (void)start(bench, 3, false);
+    assert_int_equal(kind_of(third), START_RESTARTED);
+    for (uint32_t id = 1; id <= 3; id++)
+        machine_stop(bench_machine(bench, id));
+    for (uint32_t id = 1; id <= 2; id++)
+        (void)start(bench, id, false); /* their disks know of that start */
+    file = disk_testing_file(&third->disk, "identity");
+    memcpy(file->seen, copy, sizeof copy);
+    memcpy(file->stable, copy, sizeof copy);
+    assert_int_equal(machine_start(third, false), 0);
+    machine_stop(third); /* nobody has heard of that start, which is later than all that are known, */
+    assert_int_equal(machine_start(third, false), 0);
+    for (uint32_t id = 1; id <= 2; id++)
+        bench_connect(bench, id, 3);
+    machine_stop(third); /* and this time it has not heard from them */
+    (void)start(bench, 3, false);
+    assert_true(node_begins_anew(third->node));
+    assert_non_null(strstr(node_failure(third->node), "went back in time"));
+    machine_stop(third);
+    (void)start(bench, 3, false);
+    assert_int_equal(kind_of(third), START_AMNESIAC);
+    assert_false(node_begins_anew(third->node));
+}
+
+/* A node of an older build is among them: its greeting has no card. */
+static void nothing_new_is_said_before_all_understand_it(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *first = bench_machine(bench, 1);
+    assert_int_equal(machine_start(first, true), 0);
+    struct member *member = first->node->members[0];
+    member->sessions.level = first->node->identity.birth_level = first->node->identity.level = LEVEL_OLDEST;
+    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 1, .card = {.level = LEVEL_OLDEST}});
+    node_peer_connected(first->node, &(struct greeting){.node = 3, .incarnation = 1, .card = {.level = LEVEL_NEWEST}});
+    bench->now_ns += 3 * NS_PER_S;
+    machine_settle(first);
+    assert_int_equal(member_level(member), LEVEL_OLDEST);
+    struct node_card holding = {.level = LEVEL_NEWEST, .holds_level = true};
+    node_level_ask(first->node); /* too early, and not remembered */
+    machine_settle(first);
+    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 2, .card = holding});
+    bench->now_ns += 3 * NS_PER_S;
+    machine_settle(first);
+    assert_int_equal(member_level(member), LEVEL_OLDEST);
+    assert_int_equal(node_levels(first->node).holder, 2);
+    node_peer_connected(first->node, &(struct greeting){.node = 2, .incarnation = 3, .card = {.level = LEVEL_NEWEST}});
+    bench->now_ns += 3 * NS_PER_S;
+    machine_settle(first);
+    assert_int_equal(member_level(member), LEVEL_NEWEST);
+    assert_int_equal(first->node->identity.level, LEVEL_NEWEST); /* an older build refuses the directory from here on */
+    uint8_t greeting[NODE_GREETING_SIZE_MAX];
+    (void)node_greeting(first->node, 0, greeting);
+    struct header header;
+    header_decode(greeting, &header);
+    assert_int_equal(header.position, LEVEL_NEWEST);
+    machine_stop(first);
+    assert_int_equal(machine_start(first, false), 0);
+    machine_settle(first);
+    assert_int_equal(member_level(first->node->members[0]), LEVEL_NEWEST);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_cluster_begins_with_all_its_nodes),
+        TEST(somebody_must_begin_it),
+        TEST(the_missing_are_named_and_come_later),
+        TEST(init_left_in_a_start_command_forgets_nothing),
+        TEST(a_crash_while_the_cluster_begins),
+        TEST(a_new_life_is_later_than_the_old_ones),
+        TEST(a_directory_that_went_back_in_time_has_forgotten),
+        TEST(nothing_new_is_said_before_all_understand_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,233 @@
+/* The members that a directory began with, and options that contradict them (node_founders.h). */
+#include "node/identity/node_founders.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "contract/safeguard.h"
+#include "contract/text.h"
+#include "node/succession/succession_internal.h"
+
+enum { LIST_TEXT_SIZE = 200 };
+
+/* ---- sets of nodes ---- */
+
+static bool set_has(const struct identity_nodes *set, uint32_t id)
+{
+    for (uint32_t i = 0; i < set->count; i++)
+        if (set->ids[i] == id)
+            return true;
+    return false;
+}
+
+static void set_add(struct identity_nodes *set, const uint32_t *ids, uint32_t count)
+{
+    for (uint32_t i = 0; i < count && set->count < IDENTITY_LIVES_MAX; i++) {
+        if (set_has(set, ids[i]))
+            continue;
+        uint32_t place = set->count++;
+        for (; place > 0 && set->ids[place - 1] > ids[i]; place--)
+            set->ids[place] = set->ids[place - 1];
+        set->ids[place] = ids[i];
+    }
+}
+
+static struct identity_nodes set_of(const uint32_t *ids, uint32_t count)
+{
+    struct identity_nodes set = {0};
+    set_add(&set, ids, count);
+    return set;
+}
+
+static bool set_is_within(const struct identity_nodes *part, const struct identity_nodes *whole)
+{
+    for (uint32_t i = 0; i < part->count; i++)
+        if (!set_has(whole, part->ids[i]))
+            return false;
+    return true;
+}
+
+static bool set_equal(const struct identity_nodes *one, const struct identity_nodes *other)
+{
+    return one->count == other->count && set_is_within(one, other);
+}
+
+static const char *set_print(const struct identity_nodes *set, char out[LIST_TEXT_SIZE])
+{
+    struct text text = text_begin(out, LIST_TEXT_SIZE);
+    for (uint32_t i = 0; i < set->count; i++) {
+        text_add(&text, i > 0 ? "," : "");
+        text_add_u64(&text, set->ids[i]);
+    }
+    return out;
+}
+
+/* ---- what the options and the roster say ---- */
+
+static const struct group_spec *first_spec(const struct node *node)
+{
+    return &node->options->groups[0];
+}
+
+static bool is_checked(const struct node *node)
+{
+    return node->options->checks_members && !safeguard_is_off(first_spec(node), SAFEGUARD_STORED_MEMBERS);
+}
+
+static struct identity_nodes given_members(const struct node *node)
+{
+    return set_of(first_spec(node)->members, first_spec(node)->member_count);
+}
+
+/* A transfer of the lead also makes a roster, so having one does not mean that a node has come or gone. */
+static bool nodes_have_changed(const struct roster *roster)
+{
+    return roster->departed > 0 || roster->seat_count != roster->founder_count;
+}
+
+/* ---- at a start ---- */
+
+static int refuse(const struct opening *opening, const struct identity_nodes *stored)
+{
+    const struct identity_nodes given = given_members(opening->node);
+    char stored_text[LIST_TEXT_SIZE], given_text[LIST_TEXT_SIZE];
+    if (stored->count == 1)
+        snprintf(opening->why, opening->why_size,
+                 "the data directory is that of a cluster of one, and --peers lists the nodes %s; start this node "
+                 "without --peers, and let the others join it (`lockstep help member`)",
+                 set_print(&given, given_text));
+    else if (given.count == 1)
+        snprintf(opening->why, opening->why_size,
+                 "the data directory belongs to a cluster of the nodes %s, and --peers is missing or lists this node "
+                 "alone; list those nodes in --peers",
+                 set_print(stored, stored_text));
+    else
+        snprintf(opening->why, opening->why_size,
+                 "the data directory belongs to a cluster of the nodes %s, and --peers lists the nodes %s; list the "
+                 "former in --peers, even if the members have changed while this node was down. Only `lockstep member` "
+                 "changes members",
+                 set_print(stored, stored_text), set_print(&given, given_text));
+    return ERROR_WRONG_CLUSTER;
+}
+
+static int record(struct opening *opening, const struct identity_nodes *founders)
+{
+    if (opening->identity.founders.count == 0)
+        opening->identity.founders = opening->node->identity.founders = *founders;
+    return 0;
+}
+
+static int require(struct opening *opening, const struct identity_nodes *founders)
+{
+    const struct identity_nodes given = given_members(opening->node);
+    return set_equal(&given, founders) ? record(opening, founders) : refuse(opening, founders);
+}
+
+static int check_with_roster(struct opening *opening, const struct roster *roster)
+{
+    const struct identity_nodes founders = set_of(roster->founders, roster->founder_count);
+    const struct identity_nodes given = given_members(opening->node);
+    if (!nodes_have_changed(roster))
+        return require(opening, &founders);
+    /* The only node of a cluster cannot have missed a change, so nodes that it has never admitted would wait for ever.
+     */
+    if (roster->seat_count == 1 && given.ids[given.count - 1] > roster->highest && given.count > 1)
+        return refuse(opening, &(struct identity_nodes){1, {roster->seats[0].node}});
+    return record(opening, &founders);
+}
+
+/* The nodes that a directory without recorded founders mentions: in its tag, as peers that it has met, and as members
+ * of its other groups. */
+static struct identity_nodes mentioned_nodes(const struct opening *opening)
+{
+    const struct node *node = opening->node;
+    struct identity_nodes nodes = node->options->tagged_members;
+    set_add(&nodes, &node->options->id, 1);
+    for (uint32_t i = 0; i < opening->identity.life_count; i++)
+        set_add(&nodes, &opening->identity.lives[i].node, 1);
+    for (uint32_t i = 0; i < node->directory.count; i++)
+        set_add(&nodes, node->directory.groups[i].members, node->directory.groups[i].member_count);
+    return nodes;
+}
+
+/* The directory is from an earlier release, or has lost its identity. */
+static int check_unrecorded(struct opening *opening)
+{
+    const struct identity *identity = &opening->identity;
+    const struct identity_nodes *tagged = &opening->node->options->tagged_members;
+    const struct identity_nodes given = given_members(opening->node), mentioned = mentioned_nodes(opening);
+    if (set_equal(&given, tagged))
+        return record(opening, &given);
+    /* From the second level on, an identity lists every peer that the node has met. */
+    bool lists_peers = identity->level >= LEVEL_LIVES && identity->standing == STANDING_MEMBER &&
+                       (identity->initialised || identity->life_count > 0);
+    if (tagged->count > 0 || lists_peers || !set_is_within(&mentioned, &given))
+        return require(opening, &mentioned);
+    if (given.count == 1) {
+        snprintf(opening->why, opening->why_size,
+                 "the data directory was begun with other --peers or another --cluster-name, and this start would make "
+                 "its node a cluster of one; start it once with the options that it had");
+        return ERROR_WRONG_CLUSTER;
+    }
+    /* A node that is not a member yet becomes one only with peers that agree with its list. */
+    return identity->standing == STANDING_MEMBER ? 0 : record(opening, &given);
+}
+
+int node_founders_check(struct opening *opening)
+{
+    const struct node *node = opening->node;
+    const struct identity *identity = &opening->identity;
+    if (!is_checked(node) || first_spec(node)->served_by != NULL)
+        return 0;
+    const struct identity_nodes given = given_members(node);
+    const struct roster *roster = node_known_roster(node, first_spec(node)->group);
+    /* A node that has joined is not in its own list, so it never votes by it. */
+    if (opening->unborn || !set_has(&given, node->options->id))
+        return record(opening, &given);
+    if (roster != NULL)
+        return check_with_roster(opening, roster);
+    if (identity->founders.count > 0)
+        return require(opening, &identity->founders);
+    bool just_restored = identity->standing == STANDING_MEMBER && identity->incarnation == 0;
+    return just_restored ? 0 : check_unrecorded(opening);
+}
+
+bool node_founders_are_unconfirmed(const struct node *node, const struct identity *identity)
+{
+    return is_checked(node) && first_spec(node)->served_by == NULL && identity->founders.count == 0 &&
+           identity->level < LEVEL_LIVES;
+}
+
+/* ---- between nodes ---- */
+
+uint32_t node_founders_hash(const struct node *node)
+{
+    const struct group_spec *spec = first_spec(node);
+    const struct roster *roster = node_known_roster(node, spec->group);
+    /* A gateway that masks lies takes its k from its list. Another gateway may list only the nodes that it asks. */
+    bool matters = spec->served_by != NULL ? spec_proven(spec) : spec_member_place(spec, node->options->id) >= 0;
+    if (!is_checked(node) || !matters || (roster != NULL && nodes_have_changed(roster)))
+        return 0;
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < spec->member_count; i++)
+        hash = hash_mix(hash, spec->members[i]);
+    return (uint32_t)hash | 1;
+}
+
+bool node_founders_agree(const struct node *node, const struct node_card *card, char *why, size_t why_size)
+{
+    uint32_t own = node_founders_hash(node);
+    /* A node of the first release runs only with the list that its tag was computed from, and tells no hash. */
+    bool differs = card->level < LEVEL_LIVES ? node_founders_are_unconfirmed(node, &node->identity)
+                                             : card->founders != 0 && card->founders != own;
+    if (own == 0 || !differs)
+        return true;
+    const struct identity_nodes given = given_members(node);
+    char text[LIST_TEXT_SIZE];
+    snprintf(why, why_size,
+             "its --peers differs from this node's, which lists the nodes %s; give both the list that the cluster "
+             "began with",
+             set_print(&given, text));
+    return false;
+}

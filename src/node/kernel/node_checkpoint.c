@@ -1,0 +1,448 @@
+/* Writing a checkpoint while serving.
+ *
+ * Its content is the protocol's own part, ledger and sessions, and the service's pieces; all but these are taken at the
+ * CHECKPOINT effect, the service's state is frozen then (checkpoint_begin) and written one piece a turn, at most one a
+ * millisecond while there is no hurry, so that no command waits for more than one piece. When the file is durable and
+ * verified the member learns it as STATE, and the log before the position that it named may go.
+ *
+ * Members ask for one after so much of their own doing; how much of the disk that takes only the log knows. So they are
+ * told when it is too much, or when the disk is full: then a checkpoint is the way to get room, if it finds some
+ * itself. One that finds none is tried again as soon as there may be enough, and from then on the log leaves it some.
+ * When nobody has made room for a while, it takes the place of the older of the two that are kept.
+ *
+ * A log also leaves room while it is far beyond its size, as when a checkpoint or an adoption takes long. If it took
+ * the whole disk, nothing could be written that lets it be cut. */
+#include <string.h>
+
+#include "base/panic.h"
+#include "base/time.h"
+#include "contract/safeguard.h"
+#include "node/kernel/node_crowd.h"
+#include "node/kernel/node_internal.h"
+#include "node/succession/succession_internal.h"
+
+enum {
+    PIECE_BYTES = 64 * 1024,
+    PIECE_INTERVAL_US = 1000,
+    FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
+    CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
+    LOOK_MS = 1000,
+    SPACING_LOGS_MAX = 4,
+    SPACING_SEGMENTS_MAX = 128, /* each is an open file */
+    CROWDED_OPEN_MAX = 4,
+    HURRY_BYTES_A_NUMBER = 4096,
+    REPLAY_STEPS_MAX = 150000000,
+    CUT_BYTES_A_GROUP = 16 * 1024, /* of log that a PBFT member writes for a checkpoint of its own */
+    CUT_AGAIN_MS = 10000,          /* the same in any case; or when the log could not be cut as far as was wished */
+};
+
+/* By the service, which had no memory for the old versions. */
+static bool is_given_up(const struct member *member)
+{
+    return member->grant.memory != NULL && member->grant.memory->checkpoint_given_up;
+}
+
+static bool can_go_on(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    if (state->writer == NULL)
+        return false;
+    if (is_given_up(member))
+        return !checkpoint_busy(state->writer); /* the disk may still read its buffers */
+    return state->finishing ? checkpoint_wants_step(state->writer) : checkpoint_ready(state->writer);
+}
+
+bool member_checkpoint_busy(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    return can_go_on(member) && state->next_piece_ns <= member->node->now_ns;
+}
+
+int64_t member_checkpoint_next_ns(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    return can_go_on(member) ? state->next_piece_ns : INT64_MAX;
+}
+
+/* ---- the log's size ---- */
+
+/* Half of the data: then checkpoints write twice as much as the log, and a restart executes half as much as it loads.
+ */
+uint64_t member_checkpoint_spacing(const struct member *member)
+{
+    uint64_t size = member->node->options->log_bytes, half = member->service->bytes_used(member->service_self) / 2;
+    uint64_t most = SPACING_SEGMENTS_MAX * member->node->options->wal_segment_bytes;
+    if (most > SPACING_LOGS_MAX * size)
+        most = SPACING_LOGS_MAX * size;
+    return half <= size / 4 ? 0 : half < most ? half : most;
+}
+
+/* Is it time to say it again? */
+static bool may_tell(const struct member *member, uint64_t cut)
+{
+    const struct cutting *state = &member->cutting;
+    const struct node *node = member->node;
+    int64_t passed_ns = node->now_ns - state->told_ns;
+    if (state->told == 0 || passed_ns >= CUT_AGAIN_MS * NS_PER_MS)
+        return true;
+    if (state->failures == 0)
+        return cut > state->told;
+    return passed_ns >= FULL_RETRY_MS * NS_PER_MS &&
+           node->disk->room(node->disk) >= member->service->bytes_used(member->service_self);
+}
+
+static uint64_t tell_cut(struct member *member, uint64_t cut)
+{
+    member->cutting.told = cut;
+    member->cutting.told_ns = member->node->now_ns;
+    return cut;
+}
+
+/* A long log has many segments, and this is asked in every turn. */
+static bool may_be_long(struct member *member)
+{
+    struct cutting *state = &member->cutting;
+    const struct node *node = member->node;
+    uint64_t segments = wal_counters(node->wal)->segments;
+    if (node->options->log_bytes == 0 || (segments == state->segments && node->now_ns < state->look_ns))
+        return false;
+    state->segments = segments;
+    state->look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
+    return true;
+}
+
+/* A gap in the log would be met at each start: once the member was filled, a checkpoint can stand for what lies
+ * before. */
+static uint64_t gap_cut(struct member *member)
+{
+    struct member_status status;
+    if (member->mended_from == 0)
+        return 0;
+    if (wal_first_position(member->node->wal, member->spec->group) >= member->mended_from)
+        member->mended_from = 0;
+    member_status(member, &status);
+    return status.voter || member_learns(member) ? member->mended_from : 0;
+}
+
+/* A PBFT member writes to the log in order to cut it: a few records, or below LEVEL_BOUNDS empty requests up to its
+ * next regular checkpoint. If the log were shorter than what all groups write for that, they would never stop. */
+static bool is_worth_hurry(const struct member *member)
+{
+    const struct node *node = member->node;
+    bool alone = member_level(member) >= LEVEL_BOUNDS && !safeguard_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
+    uint64_t each = alone ? CUT_BYTES_A_GROUP
+                          : (uint64_t)member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
+    return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, node->member_count * each, 0) != 0;
+}
+
+void node_checkpoint_ask(struct node *node, uint32_t group)
+{
+    struct member *member = node_member_of(node, group);
+    if (member->state_index == member->checkpoint_index) {
+        member->saving.saved_wall_ns = node->wall_ns; /* it is there */
+        return;
+    }
+    member->saving.asked = member->cutting.asked = true;
+    member_wake(member);
+}
+
+/* A short log of expensive commands can take long to execute again. A step is some nanoseconds (contract/memory.h), as
+ * is a byte of a checkpoint; so with much data a restart may replay for about as long as it loads. */
+static bool is_long_to_replay(struct member *member)
+{
+    struct service_memory *memory = member->grant.memory;
+    if (memory == NULL || memory->work < REPLAY_STEPS_MAX ||
+        memory->work < member->service->bytes_used(member->service_self) / 2 ||
+        safeguard_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
+        return false;
+    memory->work /= 2; /* if the member does not make one now, it is asked again later */
+    return true;
+}
+
+/* On a tight disk the first checkpoint that finds no room may be one too late: nothing could cut the log then. */
+static void note_tight_disk(struct member *member)
+{
+    struct node *node = member->node;
+    if (node->leaves_room || !spec_proven(member->spec))
+        return;
+    const struct adopting *adopting = &member->adopting;
+    uint64_t files = member->service->bytes_used(member->service_self) + CHECKPOINT_OVERHEAD +
+                     (adopting->phase != ADOPT_NONE ? adopting->seal.size : 0);
+    node->leaves_room = node->disk->room(node->disk) < files + 2 * node->options->log_bytes;
+}
+
+static uint64_t cut_due(struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t bytes = node->options->log_bytes, cut = 0;
+    if (member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE)
+        return 0;
+    if (member->spec->ablations & ABLATION_LOG_NOT_CUT)
+        return 0;
+    if (member->cutting.asked || is_long_to_replay(member)) {
+        member->cutting.asked = false;
+        return member->cutting.told > 0 ? member->cutting.told : 1; /* no more of the log need go for it */
+    }
+    if (node->now_ns - member->cutting.told_ns >= LOOK_MS * NS_PER_MS && member_carries_too_much(member))
+        return tell_cut(member, member->cutting.told > 0 ? member->cutting.told : 1);
+    uint64_t gap = gap_cut(member);
+    if (gap > 0 && may_tell(member, gap))
+        return tell_cut(member, gap);
+    if (wal_is_short(node->wal))
+        cut = wal_cut(node->wal, member->spec->group, 0, 0);
+    else if (member->trail.release_ns == 0 && may_be_long(member))
+        cut = wal_cut(node->wal, member->spec->group, bytes / 8 * 5, bytes / 4);
+    if (cut == 0 || !may_tell(member, cut) || !is_worth_hurry(member))
+        return 0;
+    /* A checkpoint of much data for little log would only be work. */
+    uint64_t data = member->service->bytes_used(member->service_self);
+    if (!wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, data, 0) == 0)
+        return 0;
+    return tell_cut(member, cut);
+}
+
+/* All groups share the log, so it gets too long for all at once. Where they are many they take turns: else clients
+ * would wait for a thousand files. */
+uint64_t member_log_cut(struct member *member)
+{
+    struct node *node = member->node;
+    note_tight_disk(member);
+    if (!directory_is_crowded(&node->directory) || member == node->members[0])
+        return cut_due(member);
+    if (node->urged_turn != node->counters.turns)
+        node->checkpoints_urged = 0;
+    node->urged_turn = node->counters.turns;
+    uint64_t cut = node->checkpoints_open + node->checkpoints_urged < CROWDED_OPEN_MAX ? cut_due(member) : 0;
+    node->checkpoints_urged += cut > 0;
+    return cut;
+}
+
+/* What the checkpoint that it fetches has yet to take of the disk. It may be far more than the member's own data. */
+static uint64_t bytes_to_fetch(const struct member *member)
+{
+    const struct adopting *state = &member->adopting;
+    uint64_t size = state->head.size > state->seal.size ? state->head.size : state->seal.size;
+    if (state->phase == ADOPT_FETCH)
+        return size - state->have;
+    return state->phase == ADOPT_LEAVE || state->phase == ADOPT_REST ? size : 0;
+}
+
+void node_leave_room(struct node *node)
+{
+    uint64_t segment = node->options->wal_segment_bytes, size = node->options->log_bytes;
+    uint64_t log = wal_counters(node->wal)->segment_bytes, data = 0, fetched = 0, room = 0;
+    bool is_long = size > 0 && log > size, awaited = false, proven = false;
+    for (uint32_t i = 0; i < node->member_count && (is_long || node->leaves_room); i++) {
+        const struct member *member = node->members[i];
+        uint64_t used = member->service->bytes_used(member->service_self);
+        data = used > data ? used : data;
+        proven |= spec_proven(member->spec);
+        fetched += bytes_to_fetch(member);
+        awaited |= member->adopting.phase == ADOPT_SEAL && !member->adopting.finish_called;
+    }
+    /* PBFT stores requests before they are ordered, so all of the log may yet become data. */
+    uint64_t own = data + (proven ? log : 0), files = (fetched > own ? fetched : own) + CHECKPOINT_OVERHEAD;
+    if (is_long && log - size > data)
+        room = files + segment; /* an adoption begins with a record */
+    else if (node->leaves_room)
+        room = files;
+    /* That keeps new requests out. Votes may take of it, since nothing is executed or cut without them. */
+    uint64_t needed = (fetched > data ? fetched : data) + CHECKPOINT_OVERHEAD + segment;
+    wal_leave_room(node->wal, room, awaited || (proven && room > 0 && node->disk->room(node->disk) >= needed));
+}
+
+void member_make_room(struct member *member)
+{
+    struct node *node = member->node;
+    node->leaves_room = true;
+    node_leave_room(node);
+    member->cutting.told_ns = node->now_ns;
+    /* What cannot be removed is in the way of nothing but room. */
+    if (++member->cutting.failures > 1 && member->checkpoint_index > 0)
+        (void)checkpoint_remove_others(node->disk, member->spec->group, member->checkpoint_index);
+}
+
+/* ---- the tables ---- */
+
+bool member_tables_write(const struct member *member, struct buffer *out)
+{
+    static const uint8_t no_sessions[4];
+    if (!plan_write(&member->succession.plan, out) || !marking_write(&member->marking, out) ||
+        !ledger_write(&member->speech.ledger, out))
+        return false;
+    if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT)
+        return buffer_append(out, no_sessions, sizeof no_sessions);
+    return session_table_write(&member->sessions, out);
+}
+
+bool member_tables_read(struct member *member, struct span bytes)
+{
+    return plan_read(&member->succession.plan, &bytes) && marking_read(&member->marking, &bytes) &&
+           ledger_read(&member->speech.ledger, &bytes) && session_table_read(&member->sessions, bytes);
+}
+
+/* ---- writing ---- */
+
+static void close_service(struct member *member)
+{
+    if (member->checkpointing.service_open) member->service->checkpoint_end(member->service_self);
+    member->checkpointing.service_open = false;
+}
+
+static void finished(struct member *member, int result)
+{
+    struct checkpointing *state = &member->checkpointing;
+    struct event_state event = {.kind = STATE_FAILED, .index = state->head.index};
+    close_service(member);
+    member->saving.took_ns = member->node->now_ns - member->saving.began_ns;
+    member->saving.failed = result != 1;
+    if (result == 1) {
+        member->saving.saved_wall_ns = member->node->wall_ns;
+        const struct checkpoint_head *head = checkpoint_written(state->writer);
+        event = (struct event_state){.kind = STATE_DURABLE,
+                                     .index = head->index,
+                                     .position = head->keep_from,
+                                     .digest = head->digest,
+                                     .seal = head->seal};
+        member->checkpoint_index = head->index;
+        member->checkpoint_digest = head->digest;
+        member_checkpoint_kept(member);
+        member->checkpoint_head = *head;
+        member_trail_release(member);
+        member_grant_checkpoint_durable(member);
+        member->node->counters.checkpoints++;
+        member->cutting.failures = 0;
+    } else {
+        member->node->counters.checkpoints_failed++;
+        member->node->counters.checkpoint_error = result;
+        if (result == ERROR_NO_SPACE)
+            member_make_room(member);
+    }
+    checkpoint_writer_free(state->writer);
+    state->writer = NULL;
+    member->node->checkpoints_open--;
+    buffer_free(&state->piece);
+    if (!member->succession.checkpoint_orphaned)
+        member_queue_state(member, &event, (struct span){0});
+    member->succession.checkpoint_orphaned = false;
+}
+
+void member_checkpoint_begin(struct member *member, const struct effect_checkpoint *effect)
+{
+    struct node *node = member->node;
+    struct checkpointing *state = &member->checkpointing;
+    invariant(state->writer == NULL && member->adopting.phase == ADOPT_NONE, "one CHECKPOINT or ADOPT at a time");
+    *state = (struct checkpointing){.head = {.group = member->spec->group,
+                                             .node = node->options->id,
+                                             .cluster = node->options->cluster,
+                                             .index = member->state_index,
+                                             .keep_from = effect->keep_from,
+                                             .sealed = spec_proven(member->spec),
+                                             .part_size = effect->part.size}};
+    state->began_position = wal_next_position(node->wal, member->spec->group);
+    state->data_bytes = member->service->bytes_used(member->service_self);
+    buffer_init(&state->piece, node->heap);
+    bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
+    good = good && member_tables_write(member, &state->piece);
+    state->head.table_size = state->piece.size - state->head.part_size;
+    member->saving.began_ns = node->now_ns;
+    member->saving.asked = member->cutting.asked = false;
+    int error = good ? checkpoint_begin(&state->writer, node->heap, node->disk, &state->head) : ERROR_NO_MEMORY;
+    if (error < 0) {
+        if (error == ERROR_NO_SPACE)
+            member_make_room(member);
+        struct event_state event = {.kind = STATE_FAILED, .index = state->head.index};
+        state->writer = NULL;
+        buffer_free(&state->piece);
+        member->saving.failed = true;
+        node->counters.checkpoints_failed++;
+        node->counters.checkpoint_error = error;
+        member_queue_state(member, &event, (struct span){0});
+        return;
+    }
+    node->checkpoints_open++;
+    member->service->checkpoint_begin(member->service_self);
+    member_grant_checkpoint_begun(member);
+    if (member->grant.memory != NULL)
+        member->grant.memory->work = 0;
+    state->service_open = true;
+}
+
+/* Old values for the checkpoint take much of the memory that an operator has limited, or that is left. */
+static bool keeps_much(const struct member *member)
+{
+    enum { NOTICED_BYTES = 4 << 20 };
+    const struct node *node = member->node;
+    uint64_t data = member->service->bytes_used(member->service_self);
+    bool scarce = node->grants.maxmemory != 0 || node->grants.heap_bytes > node_data_share(node) / 8 * 7;
+    return scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES;
+}
+
+/* A member keeps only so many entries behind its last checkpoint, and asks for the next at half of that. It takes no
+ * more writes once the other half is used up too, so seven eighths of that are spread over the data. Hurrying no sooner
+ * matters, since clients feel it. */
+static bool is_behind(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    uint64_t records = wal_next_position(member->node->wal, member->spec->group) - state->began_position;
+    uint64_t eighth = member->spec->tuning.log_entries_max / 16;
+    uint64_t done = state->added_bytes < state->data_bytes ? 6 * eighth * state->added_bytes / state->data_bytes
+                                                           : 6 * eighth;
+    return (records > eighth + done || keeps_much(member)) && !state->finishing; /* reading back is fast, and is done on
+                                                                                    the loop */
+}
+
+/* Hands the writer what is laid out, in bounded pieces; true when nothing is left. */
+static bool add_piece(struct member *member, int *error)
+{
+    struct checkpointing *state = &member->checkpointing;
+    if (state->piece_sent == state->piece.size) return true;
+    size_t left = state->piece.size - state->piece_sent;
+    size_t size = left < PIECE_BYTES ? left : PIECE_BYTES;
+    *error = checkpoint_add(state->writer, (struct span){state->piece.data + state->piece_sent, size});
+    state->piece_sent += size;
+    state->added_bytes += size;
+    if (state->piece_sent < state->piece.size) return false;
+    buffer_clear(&state->piece);
+    if (state->piece.capacity > 4 * PIECE_BYTES)
+        buffer_free(&state->piece); /* it held one large value */
+    state->piece_sent = 0;
+    return true;
+}
+
+void member_checkpoint_drive(struct member *member)
+{
+    struct checkpointing *state = &member->checkpointing;
+    if (!member_checkpoint_busy(member))
+        return;
+    int result = 0;
+    state->next_piece_ns = member->node->now_ns + (is_behind(member) ? 0 : PIECE_INTERVAL_US * NS_PER_US);
+    if (state->finishing) {
+        result = checkpoint_step(state->writer);
+    } else if (is_given_up(member)) {
+        result = ERROR_NO_MEMORY;
+    } else {
+        if (state->piece.size == 0 && !state->service_done)
+            state->service_done = !member->service->checkpoint_next(member->service_self, &state->piece, PIECE_BYTES);
+        bool empty = add_piece(member, &result);
+        if (result == 0 && empty && state->service_done) {
+            close_service(member);
+            state->finishing = true;
+            state->next_piece_ns = 0; /* only a file that is read back in several parts has to wait */
+            result = checkpoint_finish(state->writer, &state->head);
+        }
+    }
+    if (result != 0) finished(member, result);
+}
+
+void member_checkpoint_complete(struct member *member, uint64_t token, int status)
+{
+    struct checkpointing *state = &member->checkpointing;
+    if (state->writer != NULL) {
+        int result = checkpoint_complete(state->writer, token, status);
+        if (result != 0) finished(member, result);
+    } else if (member->adopting.writer != NULL) {
+        int result = checkpoint_complete(member->adopting.writer, token, status);
+        if (result != 0) member->adopting.sealed = result;
+    }
+}

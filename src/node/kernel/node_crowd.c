@@ -1,0 +1,80 @@
+/* When a node dies, all PBFT groups that it led change their view at the same moment. No group knows of the others, so
+ * the node limits what they cost together, in two ways.
+ *
+ * A view change carries every sequence number since the group's checkpoint. When all groups together have too many of
+ * those, the ones that have more than the average are asked for a checkpoint. A node with a few groups never gets
+ * there.
+ *
+ * A member sends its part of a view change again to those who seem to lack it. On a busy node they only have not read
+ * it yet, and each copy would make them later still. So all groups share one rate of repeated bytes for each peer. */
+#include "node/kernel/node_crowd.h"
+
+#include "base/time.h"
+#include "contract/safeguard.h"
+
+enum {
+    RECORDS_A_NUMBER = 3,       /* the request and two votes */
+    CARRIED_INTERVALS_MAX = 8,  /* all groups together carry as many numbers as so many checkpoint intervals have */
+    CARRIED_SHARE_MIN = 32,     /* a group may always carry one part in so many of an interval */
+    DATA_BYTES_A_RECORD = 4096, /* a checkpoint of more data than this for each record would cost more than it saves */
+    LOOK_MS = 100,
+    REPEATED_BYTES_A_NUMBER = 1024, /* a second, for each number of a checkpoint interval: by default 4 MiB */
+    BURST_MS = 50,
+    UNSENT_BYTES_MAX = 256 << 10, /* while more waits for the peer, the first copy may still be among it */
+};
+
+/* ---- numbers since the checkpoint ---- */
+
+static uint64_t carried_records(const struct member *member)
+{
+    const struct node *node = member->node;
+    if (!spec_proven(member->spec) || member->spec->served_by != NULL ||
+        member->state_index == member->checkpoint_index)
+        return 0;
+    uint64_t first = wal_first_position(node->wal, member->spec->group), began = member->checkpointing.began_position;
+    return wal_next_position(node->wal, member->spec->group) - (began > first ? began : first);
+}
+
+static void look_at_all(struct node *node, uint64_t interval_records)
+{
+    uint64_t total = 0, groups = 0;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        uint64_t records = carried_records(node->members[i]);
+        total += records;
+        groups += records > 0;
+    }
+    node->carried_records_max = total > CARRIED_INTERVALS_MAX * interval_records ? total / groups - 1 : UINT64_MAX;
+    node->carried_look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
+}
+
+bool member_carries_too_much(struct member *member)
+{
+    struct node *node = member->node;
+    if (node->member_count == 1 || !spec_proven(member->spec) || member_level(member) < LEVEL_BOUNDS ||
+        safeguard_is_off(member->spec, SAFEGUARD_WINDOWS_BOUNDED))
+        return false;
+    uint64_t interval_records = (uint64_t)RECORDS_A_NUMBER * member->spec->tuning.checkpoint_interval;
+    if (node->carried_look_ns <= node->now_ns)
+        look_at_all(node, interval_records);
+    uint64_t records = carried_records(member);
+    return records > node->carried_records_max && records > interval_records / CARRIED_SHARE_MIN &&
+           member->service->bytes_used(member->service_self) <= records * DATA_BYTES_A_RECORD;
+}
+
+/* ---- repeated messages ---- */
+
+bool member_may_repeat(struct member *member, const struct effect_send *send)
+{
+    struct node *node = member->node;
+    struct peer *peer = node_peer_of(node, send->to[0]);
+    if (peer == NULL || safeguard_is_off(member->spec, SAFEGUARD_REPEATS_PACED))
+        return true;
+    if (peer->repeats_paid_ns > node->now_ns + BURST_MS * NS_PER_MS ||
+        peer->out.size - peer->out_sent + peer->large_bytes > UNSENT_BYTES_MAX)
+        return false;
+    int64_t from_ns = peer->repeats_paid_ns > node->now_ns ? peer->repeats_paid_ns : node->now_ns;
+    int64_t bytes = (int64_t)(HEADER_SIZE + send->head.size + send->tail.size);
+    int64_t bytes_a_second = (int64_t)member->spec->tuning.checkpoint_interval * REPEATED_BYTES_A_NUMBER;
+    peer->repeats_paid_ns = from_ns + bytes * NS_PER_S / bytes_a_second;
+    return true;
+}

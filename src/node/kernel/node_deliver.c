@@ -1,0 +1,406 @@
+/* Commands to services, and their answers.
+ *
+ * A delivered bundle of an ordered group goes through the session table, which lets each command execute once and in
+ * the order sent. Groups without a total order deliver in different orders on different members, so there the protocol
+ * itself sees to that, and a bundle goes straight to the service. */
+#include <string.h>
+
+#include "base/hash.h"
+#include "base/panic.h"
+#include "contract/reply.h"
+#include "node/last_resort.h"
+#include "node/kernel/node_ahead.h"
+#include "node/succession/succession_internal.h"
+
+enum { LARGE_BYTES = 16 << 10 }; /* for a smaller bundle it does not pay to free its copies early */
+
+static const char out_of_memory[] = "INDETERMINATE this node has no memory left for the data, and stops";
+static const char reply_lost[] = "INDETERMINATE the command was executed once, but its answer was too large to keep";
+
+/* The bulk of a stored record is its bundle: what follows the fixed fields and the bulk's length. */
+int member_bundle_at(struct member *member, uint64_t position, struct span *out)
+{
+    uint8_t slot;
+    uint16_t type;
+    int error = wal_read(member->node->wal, member->spec->group, position, &slot, &type, out);
+    if (error < 0)
+        return error;
+    invariant(type < RECORD_TYPES_MAX, "DELIVER names a record of its protocol");
+    size_t head = slot == RECORD_SLOT_OWN ? STREAM_HEAD_SIZE : member->record_head_size[type];
+    invariant(span_take(out, head) != NULL, "DELIVER names a record that ends in a bundle");
+    return OK;
+}
+
+static void queue_calls(struct member *member, const struct service_out *out)
+{
+    for (uint32_t i = 0; i < out->call_count; i++) {
+        const struct service_call *call = &out->calls[i];
+        size_t size = BUNDLE_HEADER_SIZE + call->bytes.size;
+        uint8_t *entry = buffer_grow(&member->calls, 12 + size);
+        invariant(entry != NULL, "a service's calls have room in the node's heap");
+        store_u32(entry, call->to.node);
+        store_u32(entry + 4, call->to.group);
+        store_u32(entry + 8, (uint32_t)size);
+        struct bundle header = {.node = member->node->options->id,
+                                .count = 1,
+                                .incarnation = member->node->incarnation,
+                                .level = member_level(member)};
+        bundle_header_write(entry + 12, &header);
+        memcpy(entry + 12 + BUNDLE_HEADER_SIZE, call->bytes.data, call->bytes.size);
+        member->touched = true;
+    }
+}
+
+static void tamper_answer(struct member *member, const struct delivery *delivery, struct buffer *reply, size_t from)
+{
+    const struct node_tamper *tamper = &member->node->tamper;
+    if (tamper->answered != NULL && reply->size > from)
+        tamper->answered(tamper->context, member->spec->group, delivery, reply->data + from, reply->size - from);
+}
+
+/* Who is alone may refuse what it has no room for. */
+static bool starves(const struct member *member)
+{
+    return member->node->options->region_make != NULL && member->spec->member_count > 1;
+}
+
+/* Others had room for it. What this member holds now is not the group's state, and its answer not the group's. */
+static void stop_starved(struct member *member)
+{
+    node_fail(member->node,
+              "there is no memory left for the data of group %s (%s); give it more: ulimit -v, "
+              "vm.overcommit_memory, or a larger machine",
+              member->spec->name, ERROR_NO_MEMORY);
+    buffer_clear(&member->reply);
+    (void)reply_error(&member->reply, out_of_memory);
+}
+
+void member_execute(struct member *member, const struct delivery *delivery)
+{
+    struct service_call calls[DELIVER_CALLS_MAX];
+    struct service_out out = {.reply = &member->reply,
+                              .built_max = member->node->answer_bytes_max,
+                              .tick_at_ns = member->tick_at_ns,
+                              .log = &member->node->options->service_log,
+                              .tally = &member->node->doors[0].tally,
+                              .calls = calls,
+                              .call_capacity = DELIVER_CALLS_MAX,
+                              .notices_wanted = member->node->notices_wanted,
+                              .voice = member->speech.delivery != NULL ? &member->speech.voice : NULL};
+    /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
+    if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
+    buffer_clear(&member->reply);
+    if (delivery->command.op == OP_LEVEL && member->protocol->traits.one_log) {
+        if (spec_member_place(member->spec, delivery->origin) >= 0)
+            member_level_raise(member, &delivery->command);
+        invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
+        return;
+    }
+    if (member->ahead != NULL)
+        member_ahead_take(member, false, delivery->index, &out);
+    else
+        member->service->deliver(member->service_self, delivery, &out);
+    if (heap_refused(member->service_heap) > member->refused_to_reads && starves(member))
+        stop_starved(member);
+    else if (out.notices.list.size > 0 || out.notices.missed)
+        member_notices_tell(member, delivery, &out.notices);
+    member->upkeep.reports |= out.reports;
+    if (out.needs_voice && !delivery->read)
+        member_give_voice(member);
+    if (out.departed && !spec_proven(member->spec)) /* where lies are masked, so is this, and no word stops a member */
+        node_fail(member->node,
+                  "scripts have written other data here than at the majority of group %s (%s); give this node the "
+                  "build that the others run, and an empty data directory",
+                  member->spec->name, ERROR_CORRUPT);
+    tamper_answer(member, delivery, &member->reply, 0);
+    member->tick_at_ns = out.tick_at_ns;
+    if (out.call_count > 0)
+        queue_calls(member, &out);
+}
+
+void member_start_service(struct member *member)
+{
+    if (member->service->start == NULL || member->start.kind != START_FIRST || member->spec->instance > 0)
+        return;
+    struct service_call calls[DELIVER_CALLS_MAX];
+    struct service_out out = {.reply = &member->reply,
+                              .tick_at_ns = member->tick_at_ns,
+                              .calls = calls,
+                              .call_capacity = DELIVER_CALLS_MAX};
+    member->service->start(member->service_self, member->node->options->id, &out);
+    member->tick_at_ns = out.tick_at_ns;
+    queue_calls(member, &out);
+}
+
+static void queue_result(struct member *member, uint64_t tag)
+{
+    uint8_t *entry = buffer_grow(&member->results, 12);
+    invariant(entry != NULL, "results have room in the node's heap");
+    store_u64(entry, tag);
+    store_u32(entry + 8, (uint32_t)member->reply.size);
+    invariant(buffer_append(&member->results, member->reply.data, member->reply.size), "results have room");
+    member->touched = true;
+}
+
+static bool own(const struct member *member, const struct bundle *bundle)
+{
+    return bundle->node == member->node->options->id && bundle->incarnation == member->node->incarnation;
+}
+
+static void answer_own(struct member *member, uint64_t number, uint64_t index, struct span bytes)
+{
+    struct answer answer = {.kind = ANSWER_VALUE, .bytes = bytes, .index = index};
+    lane_answer(member, &member->lanes[0], number, &answer);
+}
+
+static void execute_update(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,
+                           const struct command *command, uint64_t index)
+{
+    struct delivery delivery = delivery_of_update(member, deliver, bundle, command, index);
+    member->asked_number = delivery.asked_here && !delivery.read ? bundle->first_number + (index - deliver->index) : 0;
+    if (!member_hears(member) && command->op >= OP_SERVICE_FIRST)
+        member_execute(member, &delivery);
+    else
+        member_speech_execute(member, &delivery, bundle->incarnation);
+    member->asked_number = 0;
+    struct node *node = member->node;
+    node->counters.updates++;
+    if (node->observer.applied != NULL)
+        node->observer.applied(node->observer.context, member->spec->group, &delivery);
+    if (deliver->result) queue_result(member, deliver->tag);
+}
+
+static void tell_again(struct member *member, const struct peer *client, const struct session *session, uint64_t number)
+{
+    struct client_answer answer = {.number = number};
+    answer.lost = !session_reply(session, number, &answer.bytes);
+    member_tell_client(member, client, false, &answer);
+}
+
+/* Executes a command of an ordered group so that a crash in it can be traced to it. False: the node has stopped. */
+static bool execute_entry(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,
+                          const struct command *command, uint64_t index)
+{
+    struct last_resort *resort = member->node->options->last_resort;
+    bool careful = resort != NULL && resort->careful;
+    enum entry_verdict verdict = careful ? last_resort_judge(member, index, command) : ENTRY_EXECUTE;
+    if (verdict != ENTRY_EXECUTE)
+        return verdict == ENTRY_SKIP;
+    entry_enter(resort, 0, member->spec->group, index, command);
+    execute_update(member, deliver, bundle, command, index);
+    entry_leave(resort, 0);
+    if (careful)
+        last_resort_acquit(resort, member->spec->group, index);
+    return true;
+}
+
+/* The command's number decides whether it executes now. */
+static void deliver_in_session(struct member *member, const struct effect_deliver *deliver,
+                               const struct bundle *bundle, struct session *session, const struct command *command,
+                               uint32_t place)
+{
+    struct node *node = member->node;
+    const struct peer *client = member_client(member, bundle->node, bundle->incarnation);
+    uint64_t number = bundle->first_number + place, index = deliver->index + place;
+    struct span reply = {0};
+    switch (session == NULL ? SESSION_STALE : session_judge(session, number)) {
+    case SESSION_EXECUTE:
+        if (!execute_entry(member, deliver, bundle, command, index))
+            break;
+        reply = (struct span){member->reply.data, member->reply.size};
+        session_record(&member->sessions, session, number, reply);
+        node->answering.executed = command;
+        if (own(member, bundle)) answer_own(member, number, index, reply);
+        node->answering.executed = NULL;
+        if (client != NULL)
+            member_tell_client(member, client, false, &(struct client_answer){.number = number, .index = index, .bytes = reply});
+        break;
+    case SESSION_DUPLICATE:
+        node->counters.duplicates++;
+        if (client != NULL) tell_again(member, client, session, number);
+        if (!own(member, bundle) || !lane_waiting(&member->lanes[0], number)) break;
+        if (session_reply(session, number, &reply)) {
+            answer_own(member, number, index, reply);
+        } else {
+            struct answer answer = {.kind = ANSWER_INDETERMINATE, .bytes = span_string(reply_lost)};
+            lane_answer(member, &member->lanes[0], number, &answer);
+        }
+        break;
+    case SESSION_STALE: node->counters.duplicates++; break;
+    case SESSION_GAP: node->counters.gaps_skipped++; break;
+    }
+}
+
+static void deliver_plain(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,
+                          const struct command *command, uint32_t place)
+{
+    execute_update(member, deliver, bundle, command, deliver->index + place);
+    if (deliver->result || deliver->kind == DELIVER_READ || bundle->first_number == 0 || !own(member, bundle)) return;
+    answer_own(member, bundle->first_number + place, deliver->index + place,
+               (struct span){member->reply.data, member->reply.size});
+}
+
+/* The group knows a younger life of this node: its disk was lost and its clock has been set back since. The next start
+ * must count from there, or none of its requests would ever execute. */
+static void overtaken(struct member *member, uint32_t self)
+{
+    struct node *node = member->node;
+    struct identity identity = node->identity;
+    for (uint32_t i = 0; i < member->sessions.count; i++)
+        if (member->sessions.sessions[i].node == self) identity.incarnation = member->sessions.sessions[i].incarnation;
+    int error = node_identity_write(node, &identity);
+    node_fail(node, "the group knows a later start of this node: its clock was set back after its disk was lost; "
+              "start it again: %s (%s)", "the number of starts is corrected now", error);
+}
+
+void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
+{
+    struct bundle bundle;
+    if (!bundle_open(bytes, &bundle)) {
+        node_reject(member->node, REJECT_BODY);
+        return;
+    }
+    /* A question (a vote, say) changes nothing, so it is no matter of the session's. */
+    bool ordered = member->protocol->traits.sessions == SESSIONS_BY_NODE && deliver->kind == DELIVER_UPDATE;
+    /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
+    bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->succession.plan.roster.departed ||
+                    member_seats(member, bundle.node);
+    struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
+    if (ordered && session == NULL && bundle.count > 0 && own(member, &bundle)) {
+        overtaken(member, bundle.node);
+        return;
+    }
+    if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && own(member, &bundle) &&
+        session_judge(session, bundle.first_number) == SESSION_EXECUTE)
+        lane_forget_bytes(member, &bundle);
+    struct span rest = bundle.commands;
+    struct command command;
+    for (uint32_t place = 0; command_next(&rest, &command); place++) {
+        if (member->node->failed)
+            return;
+        if (member->ahead == NULL)
+            member_foresee(member, place, rest);
+        if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place);
+        else deliver_plain(member, deliver, &bundle, &command, place);
+    }
+    if (deliver->kind == DELIVER_READ || member->node->failed)
+        return;
+    uint64_t last = deliver->index + (bundle.count > 0 ? bundle.count - 1 : 0);
+    if (last > member->state_index) member->state_index = last;
+    if (deliver->time_ns > member->state_time_ns) member->state_time_ns = deliver->time_ns;
+    member_time_heard(member, deliver->time_ns);
+    if (member->trail.kept && !member->marking.releasing)
+        member_trail_add(member, deliver);
+    if (member->succession.stopping != 0)
+        member_plan_fulfil(member, deliver->time_ns);
+}
+
+/* `ahead`: the service has executed it already. */
+static bool serve_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
+                       struct buffer *reply, bool ahead)
+{
+    struct delivery delivery = delivery_of_read(member, member_executed_index(member), time_ns, origin,
+                                                &member->random);
+    if (!command_open(command_bytes, &delivery.command)) return false;
+    struct service_out out = {.reply = reply,
+                              .built_max = member->node->answer_bytes_max,
+                              .log = &member->node->options->service_log,
+                              .tally = &member->node->doors[0].tally,
+                              .tick_at_ns = member->tick_at_ns,
+                              .notices_wanted = member->node->notices_wanted};
+    size_t from = reply->size, refused = heap_refused(member->service_heap);
+    if (ahead)
+        member_ahead_take(member, true, member->asked_number, &out);
+    else
+        member->service->deliver(member->service_self, &delivery, &out);
+    member->refused_to_reads += heap_refused(member->service_heap) - refused;
+    if (out.notices.list.size > 0 || out.notices.missed)
+        member_notices_tell(member, &delivery, &out.notices);
+    tamper_answer(member, &delivery, reply, from);
+    member->upkeep.reports |= out.reports;
+    member->node->counters.reads++;
+    return true;
+}
+
+bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
+                 struct buffer *reply)
+{
+    return serve_read(member, command_bytes, time_ns, origin, reply, false);
+}
+
+/* Reads by number: the commands lie in the bundles of the own reads' lane. */
+static void deliver_reads(struct member *member, const struct effect_deliver *deliver)
+{
+    struct lane *lane = &member->lanes[1];
+    uint64_t number = deliver->first_number, end = number + deliver->count;
+    while (number < end) {
+        struct outgoing *outgoing = lane_find(lane, number);
+        if (outgoing == NULL) {
+            number++;
+            continue;
+        }
+        uint64_t last = outgoing->first + outgoing->count < end ? outgoing->first + outgoing->count : end;
+        struct span rest = {outgoing->bytes.data + BUNDLE_HEADER_SIZE, outgoing->bytes.size - BUNDLE_HEADER_SIZE};
+        struct command command;
+        for (uint64_t skip = outgoing->first; skip < number && command_next(&rest, &command); skip++) {
+        }
+        /* The answer that completes the bundle frees it: its last number may have been answered before. */
+        uint64_t complete = outgoing->first + outgoing->count;
+        for (; number < last && lane->first_incomplete < complete && command_next(&rest, &command); number++) {
+            if (member->ahead == NULL)
+                member_foresee(member, number - outgoing->first, rest);
+            if (!lane_waiting(lane, number)) continue;
+            buffer_clear(&member->reply);
+            member->asked_number = number;
+            serve_read(member, command.whole, deliver->time_ns, member->node->options->id, &member->reply,
+                       member->ahead != NULL);
+            member->asked_number = 0;
+            struct answer answer = {.kind = ANSWER_VALUE,
+                                    .bytes = {member->reply.data, member->reply.size},
+                                    .index = member->state_index};
+            lane_answer(member, lane, number, &answer);
+        }
+        number = last;
+    }
+}
+
+void member_deliver(struct member *member, const struct effect_deliver *deliver)
+{
+    invariant(member->adopting.phase == ADOPT_NONE, "nothing is delivered while a checkpoint is adopted");
+    if (deliver->kind == DELIVER_LOOK) {
+        member_deliver_looks(member, deliver);
+        return;
+    }
+    if (deliver->kind == DELIVER_READ && deliver->record == 0 && deliver->bundle.size == 0) {
+        deliver_reads(member, deliver);
+        return;
+    }
+    struct span bytes = deliver->bundle;
+    int error = deliver->record != 0 ? member_bundle_at(member, deliver->record, &bytes) : OK;
+    if (error < 0)
+        node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
+    if (member->node->failed) return;
+    if (bytes.size > LARGE_BYTES && deliver->record != 0)
+        wal_delivered(member->node->wal, member->spec->group, deliver->record);
+    if (member->marking.last.phase != MARKER_OPEN ||
+        !member_marker_holds(member, deliver->index, deliver->time_ns, bytes))
+        member_execute_bundle(member, deliver, bytes);
+    else if (member->trail.kept)
+        member_trail_add(member, deliver);
+}
+
+bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply)
+{
+    struct member *member = node_member_of(node, group);
+    if (member == NULL || member->adopting.phase != ADOPT_NONE || member->spec->served_by != NULL) return false;
+    if (member->protocol->traits.reads == READS_WITH_BYTES)
+        return false;
+    return member_read(member, command, member_time_ns(member), node->options->id, reply);
+}
+
+uint64_t node_digest(struct node *node, uint32_t group)
+{
+    struct member *member = node_member_of(node, group);
+    uint64_t tables = ledger_digest(&member->speech.ledger, session_table_digest(&member->sessions));
+    return hash_mix(tables + member->succession.plan.roster.version, member->service->digest(member->service_self));
+}

@@ -1,0 +1,231 @@
+/* Making a member, and ending one. All memory of a member is taken here, from the node's heap or in regions of its own.
+ * The sizes of the heaps of its protocol and its service are functions of the specification; they are touched lazily.
+ */
+#include "base/panic.h"
+#include "node/kernel/node_internal.h"
+#include "node/succession/succession_internal.h"
+
+enum { SCRATCH_ALIGNMENT = 16, CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
+static const uint64_t LATER_REGION_MAX = UINT64_C(64) << 30; /* a thousand of them fit into half of 128 TiB */
+
+static size_t core_size(const struct group_spec *spec)
+{
+    return spec->protocol->heap_size(spec) + spec->protocol->effects_max(spec) * sizeof(struct effect) +
+           spec->protocol->scratch_max(spec);
+}
+
+size_t member_heap_size(const struct node_options *options, const struct group_spec *spec, bool first)
+{
+    size_t size = sizeof(struct member);
+    if (options->region_make == NULL)
+        size += spec->tuning.service_heap_bytes;
+    if (!first && options->sparse_region_make != NULL)
+        return size; /* its lanes take of group_spare_bytes */
+    return size + core_size(spec) + (size_t)2 * options->window * (sizeof(struct pending) + sizeof(struct outgoing));
+}
+
+/* Bytes of a record's fixed fields and its bulk's length: where the bulk begins. */
+static void measure_records(struct member *member)
+{
+    const struct message_table *table = &member->protocol->records;
+    invariant(table->count <= RECORD_TYPES_MAX, "a protocol has at most 32 types of records");
+    for (uint32_t type = 0; type < table->count; type++) {
+        uint32_t size = 0;
+        for (uint32_t i = 0; i < table->types[type].field_count; i++) {
+            switch (table->types[type].fields[i].kind) {
+            case FIELD_U8: size += 1; break;
+            case FIELD_U32: case FIELD_NODE: case FIELD_BYTES: size += 4; break;
+            case FIELD_U64: case FIELD_I64: case FIELD_TIME: case FIELD_INCARNATION: size += 8; break;
+            case FIELD_RECORDS: break;
+            }
+        }
+        member->record_head_size[type] = size;
+    }
+}
+
+static void make_buffers(struct member *member)
+{
+    struct heap *heap = member->node->heap;
+    session_table_init(&member->sessions, heap);
+    member_speech_init(member);
+    buffer_init(&member->reply, heap);
+    buffer_init(&member->held, heap);
+    buffer_init(&member->marking.held, heap);
+    buffer_init(&member->marking.ready, heap);
+    buffer_init(&member->results, heap);
+    buffer_init(&member->calls, heap);
+    buffer_init(&member->to_self, heap);
+    buffer_init(&member->state_part, heap);
+    buffer_init(&member->checkpointing.piece, heap);
+}
+
+static struct heap *make_heap(struct heap *outer, size_t size)
+{
+    void *region = heap_alloc(outer, size);
+    return region == NULL ? NULL : heap_init(region, size);
+}
+
+/* Nobody knows how many groups will come, so the later ones get less; the shares 1 / n (n + 1) add up to the whole. A
+ * group's place only falls, so it never gets less after a restart. */
+static size_t data_region_size(const struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t size = member->spec->tuning.service_heap_bytes, n = node->member_count;
+    if (member == node->members[0])
+        return size;
+    if (n > DIRECTORY_GROUPS_FEW && size > LATER_REGION_MAX)
+        size = LATER_REGION_MAX;
+    uint64_t share = node->options->regions_bytes_max / (n * (n + 1));
+    share = share > DATA_REGION_MIN ? share : DATA_REGION_MIN;
+    return node->options->regions_bytes_max != 0 && share < size ? share : size;
+}
+
+static struct heap *make_data_region(const struct member *member)
+{
+    const struct node_options *options = member->node->options;
+    if (options->region_make == NULL)
+        return make_heap(member->node->heap, member->spec->tuning.service_heap_bytes);
+    size_t size = data_region_size(member);
+    struct heap *region = options->region_make(size);
+    if (region == NULL || heap_size(region) == size || heap_size(region) >= DATA_BYTES_MIN)
+        return region;
+    options->region_free(region);
+    return NULL;
+}
+
+static void free_region(struct node *node, struct heap *region)
+{
+    if (node->options->region_make != NULL)
+        node->options->region_free(region);
+    else
+        heap_free(node->heap, region);
+}
+
+/* Then its heap is a region of its own, which holds its effects too. */
+static bool is_sparse(const struct member *member)
+{
+    return member->node->options->sparse_region_make != NULL && member != member->node->members[0];
+}
+
+bool member_core_make(struct member *member)
+{
+    struct node *node = member->node;
+    const struct group_spec *spec = member->spec;
+    member->heap = is_sparse(member) ? node->options->sparse_region_make(core_size(spec) + CORE_SPARE_BYTES)
+                                     : make_heap(node->heap, spec->protocol->heap_size(spec));
+    if (member->heap == NULL)
+        return false;
+    void *self = spec->protocol->create(member->heap, spec, member->seed + spec->instance);
+    invariant(self != NULL, "heap_size covers a new member");
+    struct heap *heap = is_sparse(member) ? member->heap : node->heap;
+    member->effects.capacity = spec->protocol->effects_max(spec);
+    member->effects.list = heap_alloc(heap, member->effects.capacity * sizeof(struct effect));
+    member->effects.scratch_size = spec->protocol->scratch_max(spec);
+    member->effects.scratch = heap_alloc(heap, member->effects.scratch_size + SCRATCH_ALIGNMENT);
+    if (member->effects.list == NULL || member->effects.scratch == NULL)
+        return false;
+    member->self = self;
+    return true;
+}
+
+void member_core_free(struct member *member)
+{
+    struct heap *heap = member->node->heap;
+    if (is_sparse(member)) {
+        member->node->options->region_free(member->heap);
+    } else {
+        heap_free(heap, member->effects.scratch);
+        heap_free(heap, member->effects.list);
+        heap_free(heap, member->heap);
+    }
+    member->effects = (struct effects){0};
+    member->self = member->heap = NULL;
+}
+
+void member_status(const struct member *member, struct member_status *out)
+{
+    uint64_t before = member_learns(member) ? member->state_index : member->spec->before;
+    if (member_learns(member))
+        *out = (struct member_status){.role = "learner", .orderer = member->orderer, .time_ns = member->state_time_ns};
+    else
+        member->protocol->status(member->self, out);
+    out->commit_index += before;
+    out->applied_index += before;
+    out->last_index += before;
+}
+
+static bool make_memory(struct node *node, struct member *member)
+{
+    member->service_heap = make_data_region(member);
+    member->decoded = heap_alloc(node->heap, MESSAGE_STRUCT_SIZE_MAX);
+    make_buffers(member);
+    bool lanes = lane_init(member, false);
+    lanes = lane_init(member, true) && lanes;
+    return lanes && member->service_heap != NULL && member->decoded != NULL;
+}
+
+bool member_make(struct node *node, struct member *member, const struct group_spec *spec, uint64_t seed)
+{
+    *member = (struct member){.node = node, .spec = spec, .protocol = spec->protocol, .service = spec->service,
+                              .tick_at_ns = SERVICE_NO_TICK, .timer_next_ns = INT64_MAX};
+    member->admits = !spec_proven(spec);
+    random_seed(&member->random, seed ^ 0x72656164);
+    member_time_begin(member);
+    member_clients_init(member);
+    member_succession_init(member);
+    member->seed = seed;
+    bool learns = member->trail.kept && spec_member_place(spec, spec->self) < 0;
+    if (!make_memory(node, member) || (!learns && !member_core_make(member))) {
+        member_free(member);
+        return false;
+    }
+    measure_records(member);
+    member->service_self = spec->service->create(member->service_heap, &member->succession.spec);
+    invariant(member->service_self != NULL, "heap_size covers a new member");
+    member_grant_init(member);
+    return true;
+}
+
+void member_close_files(struct member *member)
+{
+    member->node->checkpoints_open -= member->checkpointing.writer != NULL;
+    if (member->checkpointing.writer != NULL) checkpoint_writer_free(member->checkpointing.writer);
+    if (member->adopting.writer != NULL) checkpoint_writer_free(member->adopting.writer);
+    if (member->adopting.reader != NULL) checkpoint_reader_free(member->adopting.reader);
+    if (member->serving != NULL) checkpoint_reader_free(member->serving);
+    member->checkpointing.writer = member->adopting.writer = NULL;
+    member->adopting.reader = member->serving = NULL;
+}
+
+static void free_buffers(struct member *member)
+{
+    member_clients_free(member);
+    session_table_clear(&member->sessions);
+    ledger_clear(&member->speech.ledger);
+    ledger_clear(&member->speech.ties);
+    buffer_free(&member->reply);
+    buffer_free(&member->held);
+    buffer_free(&member->marking.held);
+    buffer_free(&member->marking.ready);
+    buffer_free(&member->results);
+    buffer_free(&member->calls);
+    buffer_free(&member->to_self);
+    buffer_free(&member->state_part);
+    buffer_free(&member->checkpointing.piece);
+    if (member->adopting.front.heap != NULL) buffer_free(&member->adopting.front);
+    if (member->adopting.staged.heap != NULL) buffer_free(&member->adopting.staged);
+}
+
+void member_free(struct member *member)
+{
+    struct heap *heap = member->node->heap;
+    member_grant_free(member);
+    free_buffers(member);
+    lane_free(member, &member->lanes[0]);
+    lane_free(member, &member->lanes[1]);
+    heap_free(heap, member->counts);
+    heap_free(heap, member->decoded);
+    free_region(member->node, member->service_heap);
+    member_succession_free(member);
+    member_core_free(member);
+}

@@ -1,0 +1,50 @@
+/* Notices (contract/notice.h), on their way from a service to all fronts of its node. */
+#include "node/speech/speech_internal.h"
+
+static void tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
+{
+    for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
+        if (door->notices_wanted != 0)
+            door->noticed(door->context, notices, origin, door == node_door_of(node, cookie) ? cookie : 0);
+}
+
+/* Of the request that is being executed; 0: no front waits for it. */
+static uint64_t asked_cookie(const struct member *member, const struct lane *lane)
+{
+    const struct pending *pending = &lane->ring[member->asked_number & lane->mask];
+    if (!lane_waiting(lane, member->asked_number) || pending->cookie == NODE_COOKIE_OWN)
+        return 0;
+    return pending->tied ? ledger_find(&member->speech.ties, 0, 0, pending->cookie)->value : pending->cookie;
+}
+
+void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)
+{
+    if (member->state_index < member->noticed_index && (delivery == NULL || !delivery->read))
+        return;
+    if (delivery == NULL)
+        tell(member->node, notices, 0, 0);
+    else
+        tell(member->node, notices, delivery->origin, asked_cookie(member, &member->lanes[delivery->read]));
+}
+
+bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
+{
+    struct member *member = node_member_of(node, group);
+    if (member == NULL || !member->protocol->traits.one_log)
+        return member == NULL;
+    member->noticed_index = index;
+    return member_executed_index(member) <= index;
+}
+
+void member_notices_missed(struct member *member)
+{
+    if (!member_lacks(member, ABLATION_MISSED_PUSH_IGNORED))
+        tell(member->node, &(struct notices){.missed = true}, 0, 0);
+}
+
+void member_notices_dropped(struct member *member)
+{
+    uint8_t flushed[COMMAND_HEADER_SIZE] = {0};
+    store_u16(flushed + 4, NOTICE_FLUSHED);
+    tell(member->node, &(struct notices){.list = {flushed, sizeof flushed}}, 0, 0);
+}

@@ -1,0 +1,335 @@
+/* Idle groups rest: no messages, no timers, and no turn visits them. The first group never does.
+ *
+ * When nothing has happened for a heartbeat and all have everything, who orders says REST in the place of the next one,
+ * and the others stop waiting for it. Any event wakes a member. To its protocol a rest is a pause of the process, which
+ * is safe whatever gets lost; only so that it causes no election, the protocol hears that its orderer was there
+ * (PEER_RESTED). A member that missed REST asks for votes after a while, which wakes all, and they try again.
+ *
+ * The nodes hear each other anyway, so they keep watch for all their groups. A *patrol* looks at a few members at a
+ * time, and wakes those that could not begin a rest now: the orderer's node is silent, a node is back, a key is about
+ * to expire, the log wants a checkpoint. So only work that cannot wait for it calls member_wake, and when a node
+ * dies, the groups that have requests elect before the thousand that have none.
+ *
+ * Between its heartbeats a member that is awake is mostly *calm*, and passed over too: a turn costs what happens in it.
+ */
+#include "base/hash.h"
+#include "base/time.h"
+#include "node/speech/speech_internal.h"
+#include "node/succession/succession_internal.h"
+
+enum {
+    PATROL_MS = 250,     /* for all members */
+    PATROL_MEMBERS = 32, /* at a time */
+    REFUSED_MS = 1000,   /* until REST is said again */
+};
+
+enum rest_word { WORD_REST, WORD_CANNOT, WORD_AWAKE };
+
+#define REST_FIELDS(FIELD, S) FIELD(S, U8, word) FIELD(S, U32, instance) FIELD(S, U64, view) FIELD(S, U64, index)
+MESSAGE_STRUCT(rest_message, REST_FIELDS)
+static const struct field rest_fields[] = {MESSAGE_FIELDS(rest_message, REST_FIELDS)};
+static const struct message_type rest_type = MESSAGE_TYPE("REST", rest_message, rest_fields);
+
+static void say(struct member *member, uint32_t to, enum rest_word word)
+{
+    const struct rest_message message = {(uint8_t)word, member->spec->instance, member->view_number,
+                                         member->state_index};
+    node_send_own(member->node, member->spec->group, to, NODE_REST, &rest_type, &message);
+}
+
+static void say_to_all(struct member *member, enum rest_word word)
+{
+    for (uint32_t i = 0; i < member->spec->member_count; i++)
+        if (member->spec->members[i] != member->spec->self)
+            say(member, member->spec->members[i], word);
+}
+
+static bool orders(const struct member *member)
+{
+    return member->orderer == member->spec->self;
+}
+
+/* The core of a gateway has nobody to wait for. */
+static bool is_client(const struct member *member)
+{
+    return member->spec->served_by != NULL;
+}
+
+/* ---- those that are awake ---- */
+
+void node_awake_add(struct member *member)
+{
+    struct node *node = member->node;
+    struct member **end = node->awake != NULL ? node->awake_end : &node->awake;
+    *end = member;
+    member->rest.next = NULL;
+    node->awake_end = &member->rest.next;
+}
+
+static void unlink_at(struct node *node, struct member **link)
+{
+    *link = (*link)->rest.next;
+    if (*link == NULL)
+        node->awake_end = link;
+}
+
+static void stop_resting(struct member *member)
+{
+    member->node->resting_count--;
+    member->node->resting_bytes -= member->rest.bytes;
+}
+
+void node_awake_remove(struct member *member)
+{
+    struct member **link = &member->node->awake;
+    if (member->rest.state == REST_RESTS)
+        stop_resting(member);
+    while (*link != NULL && *link != member)
+        link = &(*link)->rest.next;
+    if (*link != NULL)
+        unlink_at(member->node, link);
+    member->rest.state = REST_AWAKE; /* nothing brings it back */
+}
+
+/* ---- whether it may ---- */
+
+bool member_hears_node(const struct member *member, uint32_t id)
+{
+    const struct node *node = member->node;
+    const struct peer *peer = node_peer_of(node, id);
+    if (peer == NULL)
+        return id == member->spec->self;
+    int64_t patience_ns = NODE_CLOCK_ASK_MS * NS_PER_MS + member->spec->tuning.election_timeout_ns + node_late_ns(node);
+    return peer->connected && node->now_ns - peer->last_heard_ns <= patience_ns &&
+           !(peer->watched && peer->suspicion > 0);
+}
+
+/* Who is away gets the rest when it is heard again. */
+static bool others_have(const struct member *member, uint64_t index)
+{
+    struct member_progress other;
+    uint32_t there = 1;
+    for (uint32_t place = 0; node_member_progress(member->node, member->spec->group, place, &other); place++) {
+        if (!member_hears_node(member, other.node))
+            continue;
+        if (other.stored_index != index || other.suspicion > 0)
+            return false;
+        there++;
+    }
+    return there >= member_quorum(member);
+}
+
+static bool core_is_settled(const struct member *member)
+{
+    struct member_status status;
+    if (is_client(member))
+        return member->timer_count == 0;
+    member_status(member, &status);
+    if (!status.voter || status.doubts || status.last_index != member->state_index)
+        return false;
+    return orders(member) ? others_have(member, status.last_index) : member_hears_node(member, member->orderer);
+}
+
+static bool ticks_soon(struct member *member)
+{
+    return member->tick_at_ns != SERVICE_NO_TICK &&
+           member->tick_at_ns < member_time_ns(member) + 4 * PATROL_MS * NS_PER_MS;
+}
+
+/* With what goes on without events and timers. */
+static bool is_busy(const struct member *member)
+{
+    bool files = member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE;
+    bool successor = member_learns(member) || member->succession.stopped || member->succession.awaited;
+    return files || successor || member->rest.untidy || member->resume_due || member_has_input(member);
+}
+
+void member_note_calm(struct member *member)
+{
+    const struct node *node = member->node;
+    bool stores = member->stored_told + 1 < wal_next_position(node->wal, member->spec->group);
+    member->rest.calm = member != node->awake && !stores && !is_busy(member) && !member_is_cramped(member);
+    if (!member->rest.calm)
+        return;
+    int64_t due_ns = member_next_ns(member), latest_ns = node->now_ns + member->spec->tuning.heartbeat_ns;
+    member->rest.due_ns = due_ns < latest_ns ? due_ns : latest_ns; /* for news of the log and of clocks */
+    member->rest.bytes = member->service->bytes_used(member->service_self);
+}
+
+/* This can come to a member that rests, and is seen without a look into its core or its service. */
+static bool has_work(struct member *member)
+{
+    bool requests = member->held.size > 0 || member->count_requests > 0;
+    for (const struct lane *lane = member->lanes; lane < member->lanes + 2; lane++)
+        requests |= lane->first_incomplete < lane->next_number;
+    return requests || is_busy(member) || !member_is_noted(member) || member_chores_next_ns(member) != INT64_MAX ||
+           member_marker_is_due(member) || ticks_soon(member);
+}
+
+static bool can_rest(struct member *member)
+{
+    bool suits = is_client(member) || (member->protocol->rests && member_level(member) >= LEVEL_RESTS);
+    return suits && !has_work(member) && !member_is_cramped(member) && member_speech_is_idle(member) &&
+           core_is_settled(member);
+}
+
+static uint64_t nodes_heard(const struct node *node)
+{
+    uint64_t digest = 0;
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (!peer->client && member_hears_node(node->awake, peer->id))
+            digest = hash_mix(digest, peer->id);
+    return digest;
+}
+
+/* ---- beginning ---- */
+
+static void begin(struct member *member)
+{
+    struct node *node = member->node;
+    member->rest.state = REST_RESTS;
+    member->rest.bytes = member->service->bytes_used(member->service_self);
+    member->rest.heard = nodes_heard(node);
+    node->resting_bytes += member->rest.bytes;
+    if (node->resting_count++ == 0)
+        node->patrol_ns = node->now_ns + PATROL_MS * NS_PER_MS;
+}
+
+static void note_activity(struct member *member)
+{
+    uint64_t seen = member->state_index + member->view_number + member->lanes[0].next_number +
+                    member->lanes[1].next_number;
+    int64_t calm_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
+    if (seen == member->rest.seen)
+        return;
+    member->rest.seen = seen;
+    member->rest.has_beaten = false;
+    if (member->rest.earliest_ns < calm_ns)
+        member->rest.earliest_ns = calm_ns;
+}
+
+/* One heartbeat must have told the others what is committed, and have had its answers. */
+static void lead(struct member *member)
+{
+    int64_t now_ns = member->node->now_ns;
+    note_activity(member);
+    if (member->timer_next_ns > now_ns)
+        return;
+    if (member->rest.has_beaten && member->rest.earliest_ns <= now_ns && can_rest(member)) {
+        say_to_all(member, WORD_REST);
+        begin(member);
+    }
+    member->rest.has_beaten = true;
+}
+
+static void follow(struct member *member)
+{
+    if (!member->rest.offered || member_has_input(member))
+        return;
+    member->rest.offered = false;
+    if (member->rest.offered_index == member->state_index && can_rest(member))
+        begin(member);
+    else
+        say(member, member->orderer, WORD_CANNOT);
+}
+
+static void consider(struct member *member)
+{
+    if (is_client(member) && can_rest(member))
+        begin(member);
+    else if (member->protocol->rests && orders(member))
+        lead(member);
+    else
+        follow(member);
+}
+
+/* ---- ending ---- */
+
+static void wake(struct member *member)
+{
+    const struct node *node = member->node;
+    stop_resting(member);
+    node_awake_add(member);
+    member->rest.state = REST_WAKES;
+    member->rest.has_beaten = false;
+    member->touched = true;
+    for (uint32_t i = 0; i < member->timer_count; i++)
+        if (member->timers[i].at_ns < node->now_ns)
+            member->timers[i].at_ns = node->now_ns; /* it is not late */
+    member_timer_refresh(member);
+    if (!is_client(member) && member_hears_node(member, member->orderer))
+        member_tell_peer(member, member->orderer, PEER_RESTED);
+}
+
+void member_wake_for(struct member *member, const struct peer *from)
+{
+    member->rest.calm = false;
+    if (member->rest.state != REST_RESTS)
+        return;
+    wake(member);
+    /* The orderer must beat again; and if it does not, all are to miss it from the same moment on. */
+    if ((from == NULL || from->client) && !orders(member) && !is_client(member))
+        say_to_all(member, WORD_AWAKE);
+}
+
+/* A far member's answers to the last heartbeats arrive when the rest has begun. If they ended it, the next heartbeat
+ * would be sent, and so on for ever. They tell nothing new, since all had everything before. */
+bool member_rest_ignores(const struct member *member, const struct peer *from, const struct header *header)
+{
+    return member->rest.state == REST_RESTS && from != NULL && from->distance.round_trip_ns > 0 &&
+           header->kind == HEADER_MESSAGE && header->slot == 0 && header->type < 32 &&
+           (member->protocol->heartbeat_answers >> header->type & 1) != 0;
+}
+
+void member_rest_message(struct member *member, struct peer *from, struct span body)
+{
+    struct rest_message message;
+    if (!message_decode(&rest_type, body, &message) || !member->protocol->rests) {
+        node_reject(member->node, REJECT_BODY);
+        return;
+    }
+    if (message.word == WORD_CANNOT)
+        member->rest.earliest_ns = member->node->now_ns + REFUSED_MS * NS_PER_MS;
+    if (message.word != WORD_REST) {
+        member_wake_for(member, from);
+    } else if (member->rest.state != REST_RESTS && member != member->node->members[0] && from->id == member->orderer &&
+               message.instance == member->spec->instance && message.view == member->view_number) {
+        member->rest.offered = true;
+        member->rest.calm = false;
+        member->rest.offered_index = message.index;
+    }
+}
+
+static void patrol(struct node *node)
+{
+    uint32_t count = node->member_count, piece = count < PATROL_MEMBERS ? count : PATROL_MEMBERS;
+    node->patrol_ns = node->now_ns + PATROL_MS * NS_PER_MS * piece / count;
+    uint64_t heard = nodes_heard(node);
+    for (uint32_t i = 0; i < piece; i++) {
+        struct member *member = node->members[node->patrolled++ % count];
+        if (member->rest.state == REST_RESTS)
+            member_step_stored(member);
+        if (member->rest.state == REST_RESTS && (member->rest.heard == heard ? has_work(member) : !can_rest(member)))
+            member_wake(member);
+        member->rest.heard = heard;
+    }
+}
+
+void node_rest_turn(struct node *node)
+{
+    for (struct member **link = &node->awake->rest.next; *link != NULL;) {
+        if (!member_stays_calm(*link))
+            consider(*link);
+        if ((*link)->rest.state == REST_RESTS)
+            unlink_at(node, link);
+        else
+            link = &(*link)->rest.next;
+    }
+    if (node_rest_next_ns(node) <= node->now_ns)
+        patrol(node);
+}
+
+int64_t node_rest_next_ns(const struct node *node)
+{
+    return node->resting_count > 0 ? node->patrol_ns : INT64_MAX;
+}

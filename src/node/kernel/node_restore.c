@@ -1,0 +1,500 @@
+/* Restoring the members of a node that starts, from their checkpoints and the log; and what is missing there.
+ *
+ * Each member is told its checkpoint, the records since, and gaps, in order. A gap says that promises may be lost: the
+ * protocol then neither votes nor counts before it is filled from the others. Missing is
+ *
+ *   - what the log knows to be damaged, and positions that do not follow one another;
+ *   - a checkpoint that is damaged, or gone although it was durable (inventory.h): an older one is no substitute, even if
+ *     the log goes on from there, since the lost one may have come from another member, and stand for records that this
+ *     one never had. Such a gap is told at each start until there is a younger checkpoint, always in the same place: the
+ *     member goes on from the record by which it noted this loss, and from no older one;
+ *   - everything, of a group that had something here and has nothing.
+ *
+ * When just the last write is damaged, and the machine has not stopped since, that is missing too. After a boot of the
+ * machine it may as well have been torn, so members start in doubt (protocol/consensus/refill.h). A log at
+ * rest is noted in the inventory, so that only what was written in the last moments can be in doubt.
+ *
+ * ALONE. A cluster of one has nobody to be filled from, and never adopted a checkpoint. So an older checkpoint is as
+ * good as the lost one if the log goes on from there without a gap. If there is a gap, members are told nothing that
+ * follows it: what they then have is the state of an earlier moment. The node refuses to go on from it until the
+ * operator accepts the loss, by a word that stands for this loss and no other, so that an option that is left in place
+ * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on. */
+#include <stdio.h>
+
+#include "base/array.h"
+#include "base/hash.h"
+#include "base/panic.h"
+#include "node/kernel/node_internal.h"
+#include "node/kernel/node_start.h"
+#include "node/succession/succession_internal.h"
+
+/* ---- what is accepted as lost ---- */
+
+static bool has_losses(const struct node *node, uint32_t group)
+{
+    for (uint32_t i = 0; i < node->inventory.loss_count; i++)
+        if (node->inventory.losses[i].group == group)
+            return true;
+    return false;
+}
+
+static uint64_t after_losses(const struct node *node, uint32_t group, uint64_t position)
+{
+    const struct inventory *inventory = &node->inventory;
+    for (uint32_t i = 0; i < inventory->loss_count; i++) { /* ascending */
+        const struct inventory_loss *loss = &inventory->losses[i];
+        if (loss->group == group && loss->first <= position && position < loss->end)
+            position = loss->end;
+    }
+    return position;
+}
+
+/* ---- one member ---- */
+
+static bool is_alone(const struct member *member)
+{
+    return node_is_alone(member->node);
+}
+
+static void restore_step(struct member *member, struct event *event)
+{
+    member_step(member, event);
+    member->touched = false;
+}
+
+static void restore_gap(struct restoring *restoring, uint64_t position)
+{
+    if (position == POSITION_ANY)
+        return;
+    restoring->next_position = POSITION_ANY;
+    if (!restoring->damaged)
+        restoring->lost_from = position;
+    restoring->damaged = true;
+    if (is_alone(restoring->member))
+        return;
+    struct event event = {.kind = EVENT_RESTORE};
+    event.restore = (struct event_restore){.kind = RESTORE_GAP, .position = position};
+    restore_step(restoring->member, &event);
+}
+
+static void tell_progress(const struct node *node, const char *what, uint64_t done_bytes, uint64_t bytes)
+{
+    const struct node_options *options = node->options;
+    if (options->progress != NULL)
+        options->progress(options->progress_context, what, done_bytes, bytes);
+}
+
+static void miss_checkpoint(struct restoring *restoring, uint64_t position)
+{
+    restoring->missed = true;
+    restore_gap(restoring, position);
+}
+
+static int load_checkpoint(struct restoring *restoring, struct checkpoint_head *head, char *why, size_t why_size)
+{
+    struct member *member = restoring->member;
+    struct node *node = member->node;
+    struct checkpoint_reader *reader = NULL;
+    int done = checkpoint_open(&reader, node->heap, node->disk, member->spec->group, head->index, head);
+    if (done == 0) {
+        while (done == 0) {
+            tell_progress(node, "checkpoint", member->adopting.loaded, head->size);
+            done = member_load_piece(member, reader, head);
+        }
+        checkpoint_reader_free(reader);
+    }
+    if (done > 0)
+        return 0;
+    snprintf(
+        why, why_size,
+        "the checkpoint of group %s at index %llu is whole, and this build cannot load it (%s); start the build that "
+        "wrote it",
+        member->spec->name, (unsigned long long)head->index, error_text(done));
+    return done;
+}
+
+static void restore_part(struct restoring *restoring, const struct checkpoint_head *head)
+{
+    struct member *member = restoring->member;
+    struct event event = {.kind = EVENT_RESTORE};
+    event.restore = (struct event_restore){.kind = RESTORE_PART,
+                                           .position = head->keep_from,
+                                           .index = head->index - member->spec->before,
+                                           .digest = head->digest,
+                                           .seal = head->seal,
+                                           .origin = head->origin,
+                                           .part = {member->adopting.front.data, (size_t)head->part_size}};
+    restoring->checkpoint = head->index;
+    restoring->keep_from = head->keep_from;
+    restoring->has_state = true;
+    restore_step(member, &event);
+    buffer_free(&member->adopting.front);
+    member->adopting.loaded = 0;
+    member->tick_at_ns = 0;
+}
+
+static int restore_checkpoint(struct restoring *restoring, char *why, size_t why_size)
+{
+    struct member *member = restoring->member;
+    struct node *node = member->node;
+    const struct inventory_group *kept = node_kept_group(node, member->spec->group);
+    struct checkpoint_head head = {0};
+    int error = checkpoint_latest(node->heap, node->disk, node->options->cluster, member->spec->group, &head, why,
+                                  why_size);
+    if (error < 0 && error != ERROR_NOT_FOUND && error != ERROR_CORRUPT)
+        return error;
+    bool found = error == 0, damaged = why[0] != '\0';
+    if (damaged)
+        node_find(node, "%s", why);
+    why[0] = '\0';
+    if (found)
+        error = load_checkpoint(restoring, &head, why, why_size);
+    if (found && error < 0)
+        return error;
+    member_restore_instance(member);
+    if (found)
+        restore_part(restoring, &head);
+    else if (node_known_roster(node, member->spec->group) != NULL) /* it may have been in the group before */
+        restoring->keep_from = node_known(node, member->spec->group)->next_position;
+    restoring->next_position = restoring->keep_from > 0 ? restoring->keep_from : 1;
+    bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0);
+    if (gone && !damaged)
+        node_find(node, "the checkpoint of group %s at index %llu is missing", member->spec->name,
+                  (unsigned long long)kept->checkpoint);
+    restoring->checkpoint_lost = gone || damaged;
+    return 0;
+}
+
+/* One of another instance follows a BEGIN that is lost. */
+static bool decode_record(struct member *member, const struct wal_found *record)
+{
+    const struct message_type *type = message_type_of(&member->protocol->records, record->type);
+    return type != NULL && !member_learns(member) &&
+           (record->slot == member_record_slot(member) || !member->trail.kept) &&
+           message_decode(type, record->body, member->decoded);
+}
+
+/* A record or a gap, as the log tells them. What is below the checkpoint's keep_from was released; from there on
+ * nothing may be missing. */
+static void restore_found(struct restoring *restoring, const struct wal_found *record)
+{
+    struct member *member = restoring->member;
+    restoring->has_state = true;
+    if (record->position < restoring->keep_from)
+        return;
+    if (is_alone(member)) {
+        if (restoring->damaged || after_losses(member->node, record->group, record->position) != record->position)
+            return;
+        restoring->next_position = after_losses(member->node, record->group, restoring->next_position);
+    }
+    if (!record->gap && record->position > restoring->next_position)
+        restore_gap(restoring, restoring->next_position);
+    if (restoring->damaged && is_alone(member))
+        return;
+    bool own = record->slot == RECORD_SLOT_OWN;
+    if (record->gap || !(own ? member_restore_own(member, record) : decode_record(member, record))) {
+        restore_gap(restoring, record->position);
+        return;
+    }
+    restoring->next_position = record->position + 1;
+    restoring->told = true;
+    if (own)
+        return;
+    member->succession.unpromised = false;
+    struct event event = {.kind = EVENT_RESTORE};
+    event.restore = (struct event_restore){.kind = RESTORE_RECORD,
+                                           .slot = record->slot ^ member_record_slot(member),
+                                           .type = record->type,
+                                           .position = record->position,
+                                           .body = member->decoded,
+                                           .record_size = record->body.size};
+    restore_step(member, &event);
+}
+
+/* Where a member that lacks its youngest checkpoint is told so: behind all that it had when that was found first. Then
+ * what it stored since follows, if it still has the checkpoint that it went on from. */
+static uint64_t missed_from(const struct restoring *restoring, const struct wal *wal)
+{
+    uint32_t group = restoring->member->spec->group;
+    const struct inventory_group *kept = node_kept_group(restoring->member->node, group);
+    uint64_t next = wal_next_position(wal, group);
+    uint64_t end = next > restoring->keep_from ? next : restoring->keep_from; /* where the member goes on */
+    bool again = kept != NULL && kept->found == restoring->checkpoint && kept->missed_from > 0 &&
+                 kept->missed_from <= next;
+    return again ? kept->missed_from : end;
+}
+
+/* The records that the log still has in a row up to its end. A member that lacks its youngest checkpoint is told only
+ * these: of older ones some may lie about, which the log passes over since that checkpoint stood for them. */
+static void replay(struct restoring *restoring, struct wal *wal)
+{
+    uint32_t group = restoring->member->spec->group;
+    uint64_t end = wal_next_position(wal, group);
+    if (restoring->checkpoint_lost && !is_alone(restoring->member))
+        restoring->missed_from = missed_from(restoring, wal);
+    for (uint64_t position = wal_first_position(wal, group); position <= end; position++) {
+        if (restoring->missed_from > 0 && !restoring->missed && (position >= restoring->missed_from || position == end))
+            miss_checkpoint(restoring, position);
+        if (position == end)
+            return;
+        struct wal_found record = {.group = group, .position = position};
+        record.gap = wal_read(wal, group, position, &record.slot, &record.type, &record.body) < 0;
+        restore_found(restoring, &record);
+    }
+}
+
+/* The log may be rid of all records of a group, but only of those that a checkpoint stands for. Without an inventory
+ * nobody knows whether it had others; one that is alone then trusts the log. */
+static bool is_short(const struct restoring *restoring, uint64_t next)
+{
+    const struct inventory_group *kept = node_kept_group(restoring->member->node, restoring->member->spec->group);
+    if (kept == NULL)
+        return restoring->keep_from > next && !is_alone(restoring->member);
+    return next <= kept->stored && kept->stored >= restoring->keep_from;
+}
+
+/* After the log was read: did it tell all that it must have? */
+static void look_for_end(const struct opening *opening, struct restoring *restoring, const struct wal *wal)
+{
+    const struct member *member = restoring->member;
+    uint32_t group = member->spec->group;
+    const struct inventory_group *kept = node_kept_group(member->node, group);
+    uint64_t next = wal_next_position(wal, group);
+    if (is_alone(member) && restoring->next_position != POSITION_ANY)
+        restoring->next_position = after_losses(member->node, group, restoring->next_position);
+    bool log_gone = opening->condition == WAL_NEW && (restoring->has_state || (is_alone(member) && !opening->fresh));
+    bool short_of_checkpoint = is_short(restoring, next);
+    bool end_missing = next > restoring->next_position;
+    bool all_missing = opening->condition == WAL_DAMAGED && !restoring->damaged && wal_may_lack(wal, group);
+    /* Nothing at all, or nothing since a lost checkpoint; unless just that was accepted. */
+    bool nothing = (kept != NULL && !restoring->has_state) || (restoring->checkpoint_lost && !restoring->told);
+    nothing = nothing && !has_losses(member->node, group);
+    if (log_gone || short_of_checkpoint || end_missing || all_missing || nothing)
+        restore_gap(restoring, restoring->next_position);
+}
+
+/* Losses that the youngest checkpoint stands for are not met again. */
+static void forget_losses(const struct restoring *restoring)
+{
+    struct inventory *inventory = &restoring->member->node->inventory;
+    uint32_t kept = 0;
+    if (restoring->checkpoint_lost)
+        return;
+    for (uint32_t i = 0; i < inventory->loss_count; i++)
+        if (inventory->losses[i].group != restoring->member->spec->group ||
+            inventory->losses[i].end > restoring->keep_from)
+            inventory->losses[kept++] = inventory->losses[i];
+    inventory->loss_count = kept;
+}
+
+/* Where the member goes on, now that the log is open. */
+static void go_on(struct restoring *restoring)
+{
+    struct member *member = restoring->member;
+    struct wal *wal = member->node->wal;
+    uint32_t group = member->spec->group;
+    if (restoring->keep_from > wal_next_position(wal, group))
+        wal_set_next_position(wal, group, restoring->keep_from);
+    if (restoring->keep_from > 0)
+        wal_release(wal, group, restoring->keep_from);
+    if (!member_replay(member))
+        restoring->damaged = true;
+    member->stored_told = wal_stored_position(wal, group);
+    member->room_told = wal_room(wal);
+    member->kept = restoring->has_state;
+    member->checkpoint_kept = member->checkpoint_index;
+    member->checkpoint_awaited = restoring->checkpoint_lost;
+    member->mended_from = restoring->damaged && !is_alone(member) ? wal_next_position(wal, group) : 0;
+    forget_losses(restoring);
+}
+
+/* ---- alone ---- */
+
+/* Stands for this loss in this start: after any start that went well it is another one. Never 0. */
+static uint32_t word_of_loss(const struct opening *opening)
+{
+    const struct node *node = opening->node;
+    uint64_t word = hash_mix(hash_mix(opening->identity.cluster, opening->identity.incarnation), opening->condition);
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct restoring *restoring = &opening->restoring[i];
+        if (restoring->damaged)
+            word = hash_mix(hash_mix(word, restoring->member->spec->group),
+                            hash_mix(restoring->checkpoint, restoring->lost_from));
+    }
+    return (uint32_t)word == 0 ? 1 : (uint32_t)word;
+}
+
+static bool accept_loss(const struct opening *opening, const struct wal *wal)
+{
+    struct inventory *inventory = &opening->node->inventory;
+    uint32_t most = opening->identity.level >= LEVEL_TRANSACTIONS ? INVENTORY_LOSSES_MAX : INVENTORY_LOSSES_FEW;
+    for (uint32_t i = 0; i < opening->node->member_count; i++) {
+        const struct restoring *restoring = &opening->restoring[i];
+        uint32_t group = restoring->member->spec->group;
+        uint64_t end = wal_next_position(wal, group);
+        if (!restoring->damaged)
+            continue;
+        if (end < restoring->lost_from)
+            end = restoring->lost_from;
+        if (inventory->loss_count >= most ||
+            !array_append(opening->node->heap, &inventory->losses, &inventory->loss_count, &inventory->loss_capacity,
+                          (struct inventory_loss){group, restoring->lost_from, end}))
+            return false;
+    }
+    return true;
+}
+
+/* What is there is a whole state, if an older one: may the node go on from it? */
+static int judge_alone(struct opening *opening, const struct wal *wal)
+{
+    struct node *node = opening->node;
+    bool damaged = false;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        damaged = damaged || opening->restoring[i].damaged;
+    if (!damaged)
+        return 0;
+    uint32_t word = word_of_loss(opening);
+    if (node->options->accept_loss == word && accept_loss(opening, wal)) {
+        node_find(node, "what was written after the damage is given up, as accepted by --accept-loss %08x", word);
+        return 0;
+    }
+    const char *what = node_finding(node, opening->first_finding);
+    snprintf(
+        opening->why, opening->why_size,
+        "%s, and a cluster of one has nobody to fetch it from. Put the file back from a copy of the directory; or "
+        "start once with --accept-loss %08x: the node then goes on as it was before the damage, and what was written "
+        "later is lost",
+        what != NULL ? what : "data is missing", word);
+    return ERROR_CORRUPT;
+}
+
+/* ---- all members ---- */
+
+/* Records of a group that was dropped, the log not yet having been rid of them; or of one whose note is lost. */
+static void note_stranger(struct opening *opening, uint32_t group)
+{
+    for (uint32_t i = 0; i < opening->stranger_count; i++)
+        if (opening->strangers[i] == group)
+            return;
+    invariant(array_append(opening->node->heap, &opening->strangers, &opening->stranger_count,
+                           &opening->stranger_capacity, group),
+              "the list of groups has room in the node's heap");
+}
+
+static void found(void *context, const struct wal_found *record)
+{
+    struct opening *opening = context;
+    const struct member *member = node_member_of(opening->node, record->group);
+    if (member == NULL)
+        note_stranger(opening, record->group);
+    else if (!member->restoring->checkpoint_lost)
+        restore_found(member->restoring, record);
+}
+
+static int judge_log(void *context, struct wal *wal, enum wal_condition condition)
+{
+    struct opening *opening = context;
+    struct node *node = opening->node;
+    opening->condition = condition;
+    if (condition == WAL_DAMAGED)
+        node_find(node, "%s", wal_damage(wal));
+    node->torn = wal_is_torn(wal) && !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
+    node->began_torn = node->torn;
+    if (wal_is_torn(wal))
+        node_find(node,
+                  "the log's last write is cut off: its end is damaged, or was not complete when the machine stopped");
+    if (condition == WAL_NEW && !opening->fresh)
+        node_find(node, "the log is gone: there are no files log-...");
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct restoring *restoring = &opening->restoring[i];
+        if (restoring->checkpoint_lost)
+            replay(restoring, wal);
+        look_for_end(opening, restoring, wal);
+        if (restoring->damaged && !restoring->checkpoint_lost)
+            node_find(node, "the log lacks records of group %s from number %llu on", restoring->member->spec->name,
+                      (unsigned long long)restoring->lost_from);
+    }
+    return opening->alone ? judge_alone(opening, wal) : 0;
+}
+
+static void tell_log(void *context, uint64_t done_bytes, uint64_t bytes)
+{
+    tell_progress(((struct opening *)context)->node, "log", done_bytes, bytes);
+}
+
+static int open_log(struct opening *opening)
+{
+    struct node *node = opening->node;
+    struct wal_options wal = node_wal_options(node->options);
+    enum wal_condition condition;
+    wal.incarnation = node->incarnation;
+    wal.durable_end = node->inventory.log_end;
+    wal.same_boot = !opening->alone && opening->identity.boot != 0 && opening->identity.boot == node->options->boot &&
+                    !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
+    wal.judge = judge_log;
+    wal.progress = tell_log;
+    return wal_open(&node->wal, node->heap, node->disk, &wal, &condition, found, opening, opening->why,
+                    opening->why_size);
+}
+
+/* Files that were found damaged get out of the way of later ones. */
+static int set_aside(struct restoring *restoring)
+{
+    struct member *member = restoring->member;
+    uint32_t group = member->spec->group;
+    const struct inventory_group *kept = node_kept_group(member->node, group);
+    uint64_t lost = kept != NULL ? kept->checkpoint : 0, youngest = 0;
+    if (!restoring->checkpoint_lost)
+        return 0;
+    int error = checkpoint_set_aside(member->node->disk, group, restoring->checkpoint, &youngest);
+    const struct inventory_group missed = {.group = group, /* until there is another one */
+                                           .checkpoint = youngest > lost ? youngest : lost,
+                                           .found = restoring->checkpoint,
+                                           .missed_from = restoring->missed_from};
+    node_keep_group(member->node, &missed);
+    return error;
+}
+
+int node_restore(struct opening *opening)
+{
+    struct node *node = opening->node;
+    opening->first_finding = node->finding_count;
+    opening->restoring = heap_alloc(node->heap, node->member_count * sizeof *opening->restoring);
+    invariant(opening->restoring != NULL, "the list of groups has room in the node's heap");
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        opening->restoring[i] = (struct restoring){.member = node->members[i]};
+        node->members[i]->restoring = &opening->restoring[i];
+        int error = restore_checkpoint(&opening->restoring[i], opening->why, opening->why_size);
+        if (error < 0)
+            return error;
+    }
+    int error = open_log(opening);
+    for (uint32_t i = 0; error == 0 && i < node->member_count; i++)
+        error = set_aside(&opening->restoring[i]);
+    if (error < 0)
+        return error;
+    node->incarnation = wal_incarnation(node->wal);
+    for (uint32_t i = 0; i < node->member_count; i++)
+        go_on(&opening->restoring[i]);
+    return 0;
+}
+
+/* ---- later ---- */
+
+enum start_kind node_restore_late(struct node *node, struct member *member)
+{
+    struct restoring restoring = {.member = member};
+    struct wal *wal = node->wal;
+    char why[REASON_SIZE] = "";
+    uint32_t group = member->spec->group;
+    if (restore_checkpoint(&restoring, why, sizeof why) < 0)
+        restore_gap(&restoring, 1);
+    replay(&restoring, wal);
+    if (is_short(&restoring, wal_next_position(wal, group)))
+        restore_gap(&restoring, restoring.next_position);
+    (void)set_aside(&restoring);
+    go_on(&restoring);
+    if (!restoring.has_state && !restoring.damaged)
+        return START_AMNESIAC;
+    return restoring.damaged && is_alone(member) ? START_AMNESIAC : START_RESTARTED;
+}

@@ -1,0 +1,53 @@
+/* Opening a node's directory; private to node/. */
+#ifndef LOCKSTEP_NODE_KERNEL_NODE_START_H
+#define LOCKSTEP_NODE_KERNEL_NODE_START_H
+
+#include "node/kernel/node_internal.h"
+
+#define POSITION_ANY UINT64_MAX
+
+/* What one member found of itself. */
+struct restoring {
+    struct member *member;
+    bool has_state;         /* a checkpoint or a record was there */
+    bool damaged;           /* a gap was told; or, at a node that is alone, met: what follows it is not told */
+    bool told;              /* a record behind the checkpoint was */
+    bool checkpoint_lost;   /* a younger one than that which it begins with was durable once */
+    uint64_t checkpoint;    /* index of that */
+    uint64_t missed_from;   /* that is told before the record of this position; */
+    bool missed;            /* and was */
+    uint64_t keep_from;     /* of the checkpoint; 0: there is none */
+    uint64_t next_position; /* that must be told next; POSITION_ANY after a gap */
+    uint64_t lost_from;     /* alone and damaged: the first position that is missing */
+};
+
+struct opening {
+    struct node *node;
+    struct identity identity; /* as it was found */
+    bool alone;               /* nobody else has what is here: what is lost cannot be fetched */
+    bool fresh;               /* there was no identity file, */
+    bool unborn;              /* or one that says that its node never had a part in a cluster (node_arrive.c) */
+    bool noted;        /* there was a note of groups */
+    bool note_damaged, note_lost;
+    enum wal_condition condition;
+    uint32_t first_finding;      /* of those about what members lack */
+    struct restoring *restoring; /* at the places of the node's members */
+    uint32_t *strangers;         /* groups of records for which there is no member */
+    uint32_t stranger_count, stranger_capacity;
+    char *why;
+    size_t why_size;
+};
+
+/* Restores the members; 0 or a negative error with a sentence in `why`. */
+int node_open_directory(struct opening *opening);
+
+/* The log's options that follow from the node's. */
+struct wal_options node_wal_options(const struct node_options *options);
+
+/* ---- node_restore.c ---- */
+
+/* Restores all members from checkpoints and log. 0; or a negative error with a sentence in `why`, and nothing on the
+ * disk that tells anything was changed. */
+int node_restore(struct opening *opening);
+
+#endif

@@ -1,0 +1,526 @@
+/* What a node is made of: its members with their lanes, checkpoints and clients, and its peers. Private to node/;
+ * node_internal.h has what its files do with it. */
+#ifndef LOCKSTEP_NODE_KERNEL_NODE_STATE_H
+#define LOCKSTEP_NODE_KERNEL_NODE_STATE_H
+
+#include "base/random.h"
+#include "contract/client.h"
+#include "contract/header.h"
+#include "node/backup/marker_internal.h"
+#include "node/speech/ledger.h"
+#include "node/node.h"
+#include "node/memory/memory_internal.h"
+#include "node/node_ports.h"
+#include "node/kernel/session.h"
+#include "node/succession/succession_state.h"
+#include "service/directory/kv_groups.h"
+#include "storage/checkpoint.h"
+#include "storage/identity.h"
+#include "storage/inventory.h"
+
+enum {
+    TIMERS_MAX = 64,                              /* armed at once by one member */
+    RECORD_TYPES_MAX = 32,                        /* of one protocol */
+    COUNTS_MAX = 1024,                            /* REQUEST_COUNTs under way */
+    CHUNK_BYTES = 56 * 1024,                      /* of a checkpoint in one message: a chunk is never fragmented */
+    CHUNKS_INFLIGHT = 8,                          /* asked for and not yet here */
+    DELIVER_CALLS_MAX = 16,                       /* that one delivery may make */
+    NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
+    LOOKS_MAX = 256,                              /* bundles of reads of clients that a member keeps */
+    LOOKS_OF_CLIENT_MAX = 64,                     /* of one client */
+    NODE_AHEAD_MAX = 32,                          /* members that execute at the same time */
+    STRANGERS_MAX = 4,
+    REASON_SIZE = 256,
+    NODE_FINDINGS_MAX = 24,
+    POOL_BUFFERS = 16,
+    POOL_BUFFER_BYTES_MAX = 1 << 20, /* larger buffers go back to the heap */
+};
+
+/* Of requests that the node makes for itself: no front's cookie is like it. */
+#define NODE_COOKIE_OWN UINT64_MAX
+
+/* While a node that lost its disk does not know up to where its former life may have promised something. */
+#define FIRST_FROM_UNKNOWN UINT64_MAX
+
+/* ---- requests of this node to one group: updates, or reads ---- */
+
+struct pending {
+    uint64_t cookie;
+    int64_t deadline_ns;
+    int64_t taken_ns; /* the turn that it came in with */
+    bool waiting;
+    bool tied; /* the cookie is the number of a connection (node_tie.c) */
+};
+
+/* A bundle that was laid out and has unanswered numbers. */
+struct outgoing {
+    struct buffer bytes;
+    uint64_t first;
+    uint32_t count;
+    uint32_t handed; /* how often it was handed to the member and not given back */
+    bool with_member;
+};
+
+struct lane {
+    int64_t in_transit_until_ns; /* a large bundle is not repeated before this: every copy takes memory at every node */
+    bool read;
+    struct buffer building;
+    uint64_t building_first;
+    uint32_t building_count;
+    size_t command_at; /* where the command under construction began */
+    uint64_t next_number;
+    uint64_t first_incomplete;
+    struct pending *ring; /* at number & mask; it grows up to the window */
+    uint64_t mask;
+    uint64_t reserved;        /* of the window, for markers: updates that are held must not keep out what ends that */
+    struct outgoing *bundles; /* at place & bundles_mask */
+    uint64_t bundles_mask;
+    uint64_t bundles_head, bundles_tail;
+    uint64_t bundles_looked; /* those before it are with the member */
+    bool hand_in;            /* some bundle is not with the member, and may be given to it */
+    int64_t again_at_ns;     /* hand in what the member gave back */
+    int64_t retry_at_ns;     /* updates: hand in again what got no answer by then */
+    int64_t retry_delay_ns;
+    int64_t retried_ns;  /* when all were last handed in again for want of an answer */
+    int64_t answered_ns; /* when the group answered one of them last */
+    uint64_t crowd;      /* requests that were open just before that */
+    int64_t took_ns;     /* by the first one that was answered then */
+};
+
+struct count_request {
+    uint64_t id, cookie, index;
+    int64_t deadline_ns;
+    bool sent;
+};
+
+struct armed {
+    int64_t at_ns;
+    uint64_t key;
+    uint16_t name;
+    uint8_t slot;
+};
+
+/* ---- checkpoints ---- */
+
+struct checkpointing {
+    struct checkpoint_writer *writer; /* NULL: none is being written */
+    struct checkpoint_head head;
+    struct buffer piece;
+    size_t piece_sent;
+    uint64_t began_position;          /* of the log */
+    uint64_t data_bytes, added_bytes; /* of the service then; of the file so far */
+    bool service_open, service_done, finishing;
+    int64_t next_piece_ns; /* pieces keep a distance, so that commands and the other processes get their time */
+};
+
+/* What the member was told last of the log's size. */
+struct cutting {
+    bool asked;    /* by node_checkpoint_ask, and the member has not heard it yet */
+    uint64_t told; /* position; 0: nothing */
+    int64_t told_ns;
+    uint32_t failures; /* checkpoints in a row that found no room, the last at told_ns */
+    uint64_t segments; /* of the log when its size was looked at last, */
+    int64_t look_ns;   /* and when that is due again though they are as many */
+};
+
+/* LEAVE: the holder is given up, and its file too once the disk has done with it. REST: it found no room, and the
+ * member hears of it a while later: it would begin anew at once. */
+enum adopt_phase { ADOPT_NONE, ADOPT_FETCH, ADOPT_LEAVE, ADOPT_REST, ADOPT_SEAL, ADOPT_LOAD };
+
+struct adopting {
+    enum adopt_phase phase;
+    uint32_t holders[16];
+    uint32_t holder_count, holder;
+    uint64_t index, digest, keep_from;
+    uint64_t sealed_after;       /* the file is sealed when all records up to this one are durable */
+    struct sha256_seal seal;     /* wanted; size 0: the holder is trusted */
+    struct checkpoint_head head; /* of the holder's; size 0 until the first chunk is here */
+    uint64_t have;               /* bytes of content received in order */
+    struct buffer staged;        /* the last of them, which the writer was not ready for */
+    bool fails;                  /* LEAVE: no other holder is asked */
+    bool full;                   /* the disk had no room for it */
+    uint64_t asked;              /* bytes asked for */
+    int64_t retry_at_ns;
+    uint32_t retries;
+    struct checkpoint_writer *writer;
+    bool finish_called;
+    int sealed; /* 1: durable and verified; negative: it failed */
+    struct checkpoint_reader *reader;
+    struct buffer front; /* part and table, collected while loading */
+    uint64_t loaded;
+};
+
+/* What time it is for a group, as this node knows it (node_clock.c). */
+struct agreed {
+    int64_t time_ns, at_ns; /* at that monotone time */
+    /* What a quorum's clocks have reached, and have not passed, less the monotone time; INT64_MIN and INT64_MAX: too
+     * few are known. */
+    int64_t reached_ns, behind_ns;
+    uint64_t clocks_seen; /* node.clocks_changed */
+};
+
+/* ---- queued inputs ---- */
+
+struct queued_result {
+    uint64_t tag;
+    uint32_t size; /* bytes follow in member.results */
+};
+
+struct queued_peer {
+    uint32_t node;
+    enum peer_state state;
+};
+
+/* ---- clients of the group (node_client.c) ---- */
+
+/* A client's bundle of reads, until the protocol says that the state here may answer them. */
+struct look {
+    uint64_t number; /* at number % LOOKS_MAX; 0: free */
+    uint32_t client;
+    uint64_t incarnation;
+    int64_t deadline_ns;
+    struct buffer bundle;
+};
+
+/* Answers of this turn to one client's session. */
+struct told {
+    uint32_t client;
+    uint64_t session;
+    bool looks;
+    struct buffer answers;
+};
+
+/* A client's bundle that the protocol gave back (node_client_again.c). */
+struct given_back {
+    struct buffer bundle;
+};
+
+struct clients {
+    struct look *looks; /* LOOKS_MAX, once there was one */
+    uint64_t next_look;
+    size_t look_bytes;
+    struct told *told;
+    uint32_t told_count, told_capacity;
+    struct given_back *kept; /* in their order */
+    uint32_t kept_count;
+    size_t kept_bytes;
+    int64_t again_at_ns; /* hand them in again; INT64_MAX: there are none */
+};
+
+/* Of a service that speaks, or is called (speech_internal.h). */
+struct speech {
+    struct ledger ledger;  /* replicated, like the sessions */
+    struct ledger ties;    /* this node's own */
+    bool ties_due;         /* something is to be said of them */
+    bool warning_due;      /* before the next update (node_doubt.c) */
+    struct buffer replies; /* to ties, within a delivery: u64 connection, u64 size, bytes */
+    struct voice voice;
+    const struct delivery *delivery; /* that is being executed, */
+    uint64_t connection;             /* and whose it is; 0: nobody's that could wait */
+    int64_t next_ns, enter_again_ns;
+    int64_t turned_ns, awake_ns; /* of its last turn; of the first one after the node had stood still */
+};
+
+/* Of an idle group (node_rest.c). WAKES: it has not heard yet what became of its peers meanwhile. */
+struct rest {
+    enum { REST_AWAKE, REST_RESTS, REST_WAKES } state;
+    struct member *next; /* that is awake */
+    bool calm;           /* it is, but nothing is to be done for it before an event, */
+    int64_t due_ns;      /* or this time */
+    bool untidy;         /* service.tidy has more to do */
+    uint64_t bytes;      /* of its data, while it is calm or rests */
+    uint64_t heard;      /* which nodes were, when it was last seen that it can rest */
+    /* Of who orders. */
+    uint64_t seen;   /* a sum that changes with any activity, */
+    bool has_beaten; /* and whether a timer has fired since */
+    int64_t earliest_ns;
+    /* Of the others. */
+    bool offered;
+    uint64_t offered_index;
+};
+
+struct member {
+    struct node *node;
+    void *home; /* of the directory (node_groups.c): its block, with its specification; NULL: given by the options */
+    const struct group_spec *spec;
+    const struct protocol *protocol;
+    const struct service *service;
+    struct heap *heap, *service_heap;
+    struct restoring *restoring; /* while the node's directory is opened */
+    size_t refused_to_reads;     /* of heap_refused(service_heap): they leave the state as it is */
+    bool admits; /* the node that takes a command sees to its limit; where lies are masked all members do */
+    void *self, *service_self; /* a learner has no self */
+    uint64_t seed;
+    struct effects effects;
+    uint8_t *decoded; /* MESSAGE_STRUCT_SIZE_MAX, aligned */
+    uint32_t record_head_size[RECORD_TYPES_MAX];
+
+    struct rest rest;
+    bool started, again, touched, stepping;
+    bool resume_due;        /* node_defer.c */
+    uint64_t resume_number; /* of its last OP_RESUME */
+    struct event_start start;
+    uint64_t stored_told;
+    uint64_t room_told;
+    bool kept;                /* it is noted that the group has something here, */
+    uint64_t checkpoint_kept; /* and its youngest checkpoint */
+    uint64_t mended_from;     /* the log has a gap before this position, which is to go; 0: none */
+    bool checkpoint_awaited;  /* its youngest checkpoint was lost, and there is none since */
+
+    struct armed timers[TIMERS_MAX];
+    uint32_t timer_count;
+    int64_t timer_next_ns;
+
+    struct session_table sessions;
+    uint64_t state_index;
+    int64_t state_time_ns;
+    struct agreed agreed;
+    int64_t tick_at_ns;
+    bool tick_pending;
+    uint8_t tick_doublings;   /* of the number that are proposed together */
+    int64_t tick_again_at_ns; /* monotone: no tick is proposed before */
+    struct upkeep {
+        bool evicting, reports; /* what there is to propose (node_memory.c) */
+        uint64_t bytes_max;
+        uint64_t next_number; /* behind that of the last proposal */
+        int64_t proposed_ns;
+    } upkeep;
+    struct member_grant grant;
+    uint64_t steps_noted; /* of its service, by member_note_work */
+    struct buffer reply;
+    struct ahead *ahead; /* NULL unless its service has executed what is delivered next (node_ahead.h) */
+    struct random random;
+
+    uint64_t view_number;
+    uint32_t orderer;
+    int64_t level_again_ns; /* no level is proposed before */
+    bool level_asked;       /* node_level_ask */
+    uint64_t noticed_index; /* node_notices_behind */
+
+    struct lane lanes[2]; /* updates, reads */
+    struct count_request *counts;
+    uint32_t count_requests, count_capacity;
+    uint64_t next_count_id;
+    bool counts_due; /* some are not handed in */
+
+    struct clients clients;
+    bool asked_by_client; /* the step under way is about a client's numbers, not about those of the lanes, */
+    bool gave_back;       /* and it was not taken */
+
+    struct buffer held;    /* messages and replies that wait for a position */
+    size_t held_at;        /* where the first of them begins */
+    struct buffer results; /* queued RESULTs */
+    struct buffer calls;   /* queued REQUEST_CALLs: u32 node, u32 group, u32 size, bundle */
+    struct buffer to_self; /* queued own messages: whole, with header */
+    struct queued_peer peers_changed[64];
+    uint32_t peers_changed_count;
+
+    struct event_state state_event;
+    bool state_queued;
+    struct buffer state_part;
+    uint64_t checkpoint_index, checkpoint_digest;
+    struct checkpoint_head checkpoint_head;
+    struct node_saving saving;
+    struct checkpointing checkpointing;
+    struct cutting cutting;
+    struct adopting adopting;
+    struct checkpoint_reader *serving; /* cached for peers that fetch */
+    uint64_t serving_index;
+    struct checkpoint_head serving_head;
+
+    struct speech speech;
+    struct marking marking;
+    uint64_t asked_number; /* of the own request that is being executed; else 0 */
+    struct trail trail;
+    struct succession succession;
+};
+
+/* A message too large for one frame: one copy for all its receivers. */
+struct blob {
+    uint32_t users;
+    size_t size;
+    uint8_t bytes[];
+};
+
+/* One of them on its way to one peer. */
+struct large {
+    struct large *next;
+    struct blob *blob;
+    size_t sent;
+    uint64_t stream;
+};
+
+/* How far away a peer is (node_distance.c). */
+enum { DISTANCE_SAMPLES = 4 };
+struct distance {
+    int64_t samples_ns[DISTANCE_SAMPLES]; /* the latest round trips */
+    uint64_t count;                       /* of all that were measured */
+    int64_t round_trip_ns;                /* 0: it is near, or has not answered yet */
+};
+
+struct peer {
+    uint32_t id;   /* 0: the slot is free */
+    bool client;   /* no member of any group: it asks */
+    bool enrolled; /* by the directory, not by the options */
+    bool stranger; /* a node of the cluster that is not in its roster: a client that only tells and is told rosters */
+    bool keyed;    /* the door of proofs knows its key */
+    bool connected;
+    bool heard;                             /* since it was connected */
+    struct large *large_first, *large_last; /* these and `out` lie beside the id, as each turn looks at them */
+    struct buffer out;
+    size_t out_sent, large_bytes;
+    uint8_t key[DIRECTORY_KEY_SIZE]; /* of who is enrolled */
+    uint64_t incarnation;
+    struct node_card card;  /* as it greeted */
+    bool anew;              /* its new life is to be told to the members */
+    uint64_t since;         /* messages of earlier starts are void: it has lost its disk (of a member) */
+    uint64_t known;         /* its latest start that this node knows of */
+    uint64_t missed;        /* one that its directory has forgotten, so that nothing it says counts; 0: none */
+    bool told_known;        /* NEW: it has told what it knows of this node's starts, */
+    uint64_t known_of_self; /* which is this one */
+    int64_t differed_ns;    /* when it was last told the lives that are known here */
+    int64_t clock_ahead_ns; /* its wall clock, less the monotone one here */
+    bool clock_new;         /* it has greeted since the last turn */
+    int64_t clock_ask_ns;   /* when it is asked again */
+    char client_address[64];
+    char tls_address[68];
+    bool plain_closed;
+    int64_t last_heard_ns; /* or connected */
+    int64_t lost_ns;       /* when its connection was lost, or this node began without one */
+    uint64_t next_stream;
+    uint8_t *assembling; /* a fragmented message coming in */
+    uint64_t assembling_stream, assembling_have, assembling_size;
+    uint64_t dropped;
+    int64_t repeats_paid_ns; /* when the repeated messages that it was sent will have had their time (node_crowd.c) */
+    uint64_t unproven;       /* messages whose proof is not its */
+    struct node_contact contact;
+    struct distance distance;
+    uint32_t suspicion;
+    uint64_t detector;     /* digest of the one that it lives by (companion/node_detector.c); 0: none */
+    bool watched, cut_off; /* by this node's; as in node_peer_status */
+    int64_t stranger_ns;   /* since when it is one */
+};
+
+/* What a client's node hears of the directory (node_learn.c). */
+struct learning {
+    bool asked, news;
+    int64_t next_ns; /* when to ask again */
+    struct directory heard;
+};
+
+struct input {
+    struct peer *peer;
+    const uint8_t *bytes; /* header and body */
+    bool owned;           /* assembled from fragments: freed after the turn */
+};
+
+/* Something was late, by so much, when it came at that time. */
+struct node_delay {
+    int64_t late_ns, at_ns;
+};
+enum { NODE_DELAYS = 4 };
+
+struct node {
+    size_t answer_bytes_max; /* node_reserve_single_max */
+    const struct node_options *options;
+    struct identity identity; /* as it is on the disk, or will be once the node has arrived */
+    bool arriving;            /* no member has started: node_arrive.c */
+    int64_t arrive_again_ns;
+    struct node_ports ports;
+    bool ports_due;         /* to be told */
+    int64_t level_again_ns; /* to note a level that could not be written */
+    int64_t lives_again_ns; /* to note a life */
+    bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
+    bool lives_anew;        /* some peer is `anew` */
+    uint64_t lives_digest;  /* of the lives that this node knows */
+    bool begins_anew, removed, began_torn;
+    bool torn;                    /* the log's last write could not be read, and no member has started since */
+    bool leaves_room;             /* a checkpoint found none, and the log leaves some for the next */
+    uint64_t carried_records_max; /* a PBFT group with more behind its checkpoint takes the next (node_crowd.c) */
+    int64_t carried_look_ns;      /* when that is computed again */
+    uint32_t checkpoints_open, checkpoints_urged; /* that are being written; that members were asked for in this turn,
+                                                   */
+    uint64_t urged_turn;                          /* which is this one */
+    struct heap *heap;
+    struct disk *disk;
+    struct wal *wal;
+    struct node_door doors[NODE_DOORS_MAX];
+    uint8_t notices_wanted; /* by any of them */
+    struct answering {
+        struct lane *lane; /* NULL: the door is told nothing now */
+        uint64_t number;
+        const struct command *executed; /* NULL, or its command, as it was delivered a moment ago */
+        /* The bundle in which a command was looked for last, by its first number; that command's number, and its
+         * place. */
+        const struct lane *looked_lane;
+        uint64_t looked_first, looked_number;
+        size_t looked_at;
+    } answering;
+    struct node_observer observer;
+    struct node_tamper tamper;
+    uint64_t incarnation;
+    int64_t now_ns, wall_ns;
+    int64_t clock_ahead_ns;                   /* wall time less monotone time */
+    int64_t clock_ask_ns;                     /* when another's clock is to be asked for */
+    struct node_delay delays[NODE_DELAYS];    /* the worst of those seen lately (node_late.c) */
+    int64_t farthest_ns;                      /* the longest round trip to a peer (node_distance.c) */
+    struct node_delay long_work;              /* the same of expensive commands */
+    uint64_t clocks_changed;                  /* how often one of them was seen to be elsewhere */
+    struct member *members[NODE_MEMBERS_MAX]; /* ascending by group, but the first of the options comes first */
+    uint32_t member_count;
+    struct member *awake, **awake_end; /* those that do not rest, the first one first */
+    uint32_t resting_count, patrolled;
+    uint64_t resting_bytes;
+    struct node_grants grants;
+    int64_t patrol_ns;
+    struct member *given;       /* the block of the options' members */
+    struct directory directory; /* as noted */
+    uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */
+    uint64_t hosting_changes;   /* members that were made or dropped */
+    uint32_t *undecided;        /* groups that have something on the disk, the note that listed them being lost */
+    uint32_t undecided_count, undecided_capacity;
+    struct inventory inventory; /* as it is to be written next (node_kept.c) */
+    struct inventory_file inventory_file;
+    int64_t inventory_again_ns; /* when it is opened again if that failed */
+    uint64_t rest_end;          /* where the log ended last, */
+    int64_t rest_at_ns;         /* and from when on it is at rest there */
+    bool has_damaged;           /* files were set aside, and are still there */
+    char findings[NODE_FINDINGS_MAX][REASON_SIZE];
+    uint32_t finding_count;
+    struct known **known; /* rosters, ascending by group */
+    uint32_t known_count, known_capacity;
+    uint64_t known_changes;
+    int64_t known_next_ns, known_note_ns; /* when they are told; when they are noted, INT64_MAX if they are */
+    struct learning learning;
+    struct detecting *detecting; /* companion/; NULL until they are needed */
+    struct casting *casting;
+    bool groups_undone; /* the note could not be written, or not all of it be done */
+    int64_t groups_again_ns;
+    struct member **leaving; /* dropped, but the disk still reads their memory */
+    uint32_t leaving_count, leaving_capacity;
+    struct peer *peers; /* the other nodes and clients: those of the options first */
+    uint32_t peer_count, peer_capacity;
+    struct input *inputs;
+    uint32_t input_count, input_capacity;
+    struct ahead *aheads[NODE_AHEAD_MAX]; /* NULL until it is needed */
+    struct buffer pool[POOL_BUFFERS];
+    uint32_t pool_count;
+    struct buffer message; /* scratch for one outgoing message */
+    bool stored_changed;   /* a log write completed since the last turn */
+    int64_t write_began_ns;
+    uint64_t unhurried_records; /* while the log has taken just so many, the unwritten ones are unhurried */
+    int64_t unhurried_until_ns; /* they wait for another until then */
+    bool writing;
+    int64_t markers_next_ns;
+    enum marker_ablation marker_ablation;
+    struct lending {
+        struct checkpoint_reader *reader; /* of the checkpoint that a backup reads; NULL: none */
+        struct checkpoint_head head;
+        int64_t until_ns;
+    } lending;
+    struct node_counters counters;
+    bool failed;
+    char failure[REASON_SIZE];
+};
+
+#endif

@@ -1,0 +1,696 @@
+/* One turn: the order of events, and stepping.
+ *
+ * Within a turn each member sees STORED, RESULT, STATE, PEER, MESSAGE, REQUEST, TIMEOUT, then TURN. Timers come last,
+ * so that after a pause everything that arrived meanwhile is heard before anybody's silence is acted on. */
+#include <string.h>
+
+#include "base/panic.h"
+#include "node/companion/companion_internal.h"
+#include "node/kernel/node_ahead.h"
+#include "node/succession/succession_internal.h"
+
+enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
+
+struct member *node_member_of(const struct node *node, uint32_t group)
+{
+    uint32_t low = 1, high = node->member_count;
+    if (high > 0 && node->members[0]->spec->group == group)
+        return node->members[0];
+    /* Unless groups were dropped, or have other nodes, the place is the number. */
+    for (uint32_t at = group < high ? group : high - 1; low < high && at > 0; at = low + (high - low) / 2) {
+        uint32_t found = node->members[at]->spec->group;
+        if (found == group)
+            return node->members[at];
+        if (found < group)
+            low = at + 1;
+        else
+            high = at;
+    }
+    return NULL;
+}
+
+static void step_peers(struct member *member);
+
+static inline void step_begin(struct member *member, struct event *event)
+{
+    struct node *node = member->node;
+    invariant(!member->stepping, "interpreting effects never steps a member");
+    member->stepping = true;
+    event->now_ns = node->now_ns;
+    event->wall_ns = member_time_ns(member);
+    event->wall_error_ns = INT64_MAX;
+    event->late_ns = member_late_ns(member);
+    event->level = member_level(member);
+    member->effects.level = member_level_written(member);
+    member->effects.count = 0;
+    member->effects.scratch_used = 0;
+    /* While the directory is opened there is no log yet, and nothing may be stored. */
+    member->effects.next_position = node->wal != NULL ? wal_next_position(node->wal, member->spec->group) : 0;
+    node->counters.steps++;
+}
+
+static inline void step_observe(const struct member *member, const struct event *event)
+{
+    const struct node *node = member->node;
+    if (node->observer.event != NULL) node->observer.event(node->observer.context, member->spec->group, event);
+}
+
+static inline void step_end(struct member *member, const struct event *event)
+{
+    struct node *node = member->node;
+    member_interpret(member);
+    member->stepping = false;
+    if (event->kind != EVENT_TURN) member->touched = true;
+    if (node->observer.stepped != NULL) node->observer.stepped(node->observer.context, member->spec->group);
+}
+
+static void step_once(struct member *member, struct event *event)
+{
+    step_begin(member, event);
+    step_observe(member, event);
+    member->protocol->step(member->self, event, &member->effects);
+    step_end(member, event);
+}
+
+/* Without these a member could not even be wrong: it would not exist, or never store again. */
+static bool comes_once(enum event_kind kind)
+{
+    return kind == EVENT_RESTORE || kind == EVENT_START || kind == EVENT_STATE || kind == EVENT_TURN;
+}
+
+void member_step(struct member *member, struct event *event)
+{
+    const struct node_tamper *tamper = &member->node->tamper;
+    uint32_t times = 1;
+    member->rest.calm = false;
+    if (member->rest.state != REST_AWAKE) {
+        member_wake(member);
+        step_peers(member);
+    }
+    if (member_learns(member)) {
+        member_learner_event(member, event);
+        return;
+    }
+    if (tamper->event != NULL && !comes_once(event->kind))
+        times = tamper->event(tamper->context, member->spec->group, event);
+    for (; times > 0 && !member->node->failed; times--) step_once(member, event);
+}
+
+void member_queue_state(struct member *member, const struct event_state *event, struct span part)
+{
+    invariant(!member->state_queued, "one CHECKPOINT or ADOPT at a time");
+    buffer_clear(&member->state_part);
+    if (part.size > 0)
+        invariant(buffer_append(&member->state_part, part.data, part.size), "a checkpoint's part has room");
+    member->state_event = *event;
+    member->state_queued = true;
+    member->touched = true;
+}
+
+void member_timer_refresh(struct member *member)
+{
+    member->timer_next_ns = INT64_MAX;
+    for (uint32_t i = 0; i < member->timer_count; i++)
+        if (member->timers[i].at_ns < member->timer_next_ns) member->timer_next_ns = member->timers[i].at_ns;
+}
+
+void member_step_stored(struct member *member)
+{
+    struct node *node = member->node;
+    uint64_t stored = wal_stored_position(node->wal, member->spec->group);
+    uint64_t room = wal_room(node->wal);
+    /* Where there is little, a record may wait until there is room for all of it. */
+    bool room_turned = (room == 0) != (member->room_told == 0) ||
+                       (room > member->room_told && member->room_told < ROOM_SCARCE);
+    uint64_t cut = member_log_cut(member);
+    if (stored <= member->stored_told && !room_turned && cut == 0)
+        return;
+    if (stored < member->stored_told) stored = member->stored_told;
+    member_release_held(member, stored);
+    member->stored_told = stored;
+    member->room_told = room;
+    if (stored == member->succession.stop_position && stored > member->start.position)
+        stored--; /* that record is not the core's */
+    struct event event = {.kind = EVENT_STORED};
+    event.stored = (struct event_stored){.position = stored,
+                                         .room_bytes = room,
+                                         .cut = cut,
+                                         .latency_ns = node->counters.last_sync_ns,
+                                         .spacing = member_checkpoint_spacing(member)};
+    member_step(member, &event);
+}
+
+static void step_results(struct member *member)
+{
+    size_t at = 0;
+    while (at < member->results.size) {
+        const uint8_t *entry = member->results.data + at;
+        size_t size = load_u32(entry + 8);
+        struct event event = {.kind = EVENT_RESULT};
+        event.result = (struct event_result){.tag = load_u64(entry), .bytes = {entry + 12, size}};
+        at += 12 + size;
+        member_step(member, &event);
+    }
+    buffer_clear(&member->results);
+}
+
+static void step_state(struct member *member)
+{
+    if (!member->state_queued) return;
+    member->state_queued = false;
+    struct event event = {.kind = EVENT_STATE, .state = member->state_event};
+    event.state.index -= member->spec->before;
+    event.state.part = (struct span){member->state_part.data, member->state_part.size};
+    member_step(member, &event);
+    if (event.state.kind == STATE_ADOPTED)
+        member_time_restored(member);
+}
+
+/* Before anything else that comes from whoever told it. */
+static void step_lives(struct node *node)
+{
+    if (!node->lives_anew)
+        return;
+    node->lives_anew = false;
+    for (uint32_t p = 0; p < node->peer_count; p++) {
+        struct peer *peer = &node->peers[p];
+        if (!peer->anew)
+            continue;
+        peer->anew = false;
+        for (uint32_t i = 0; i < node->member_count; i++) {
+            struct member *member = node->members[i];
+            struct event event = {.kind = EVENT_PEER, .peer = {.node = peer->id, .state = PEER_ANEW}};
+            if (member->started && spec_member_place(member->spec, peer->id) >= 0)
+                member_step(member, &event);
+        }
+    }
+}
+
+static void step_peers(struct member *member)
+{
+    member->rest.state = REST_AWAKE;
+    for (uint32_t i = 0; i < member->peers_changed_count; i++) {
+        struct event event = {.kind = EVENT_PEER};
+        event.peer = (struct event_peer){member->peers_changed[i].node, member->peers_changed[i].state};
+        member_step(member, &event);
+    }
+    member->peers_changed_count = 0;
+}
+
+bool member_take_proof(const struct member *member, const struct message_type *type, const struct header *header,
+                       struct span *body, struct span *proof)
+{
+    enum message_proof kind = proof_kind(member->spec, type);
+    *proof = (struct span){0};
+    if (kind == PROOF_NONE) return true;
+    size_t size = proof_size(member->spec, kind);
+    if (body->size < size) return false;
+    body->size -= size;
+    *proof = (struct span){body->data + body->size, size};
+    return proof_check(&member->node->options->proofs, member->spec, kind, header, *body, proof->data);
+}
+
+/* Members speak with members, clients with members; a client's core hears of client's messages only. Proofs say who sent
+ * a message, and not whether it may. */
+static bool may_send(const struct member *member, const struct peer *from, enum header_kind kind)
+{
+    bool client = member->spec->served_by != NULL;
+    if (from == NULL) return !client;
+    if (from->client)
+        return !client && !from->stranger && kind == HEADER_CLIENT;
+    if (spec_member_place(member->spec, from->id) >= 0)
+        return (kind == HEADER_CLIENT) == client;
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    return !client && kind != HEADER_MESSAGE && known != NULL && roster_place(known, from->id) >= 0; /* a learner */
+}
+
+/* NULL: the member takes no such message. */
+static const struct message_type *type_of(const struct member *member, const struct header *header)
+{
+    if (member->spec->served_by != NULL && header->type != CLIENT_ANSWERS)
+        return NULL;
+    return protocol_message(member->protocol, header->slot, header->type);
+}
+
+/* Checking a signature takes as long as hundreds of steps. */
+static bool is_needless(struct member *member, const struct message_type *type, const struct header *header,
+                        struct span body)
+{
+    if (member->protocol->needless == NULL || proof_kind(member->spec, type) != PROOF_SIGNATURE ||
+        member_learns(member) || body.size < PROOF_SIGNATURE_SIZE)
+        return false;
+    const struct event_message message = {
+        .from = {header->sender, header->group}, .slot = header->slot, .type = header->type, .body = member->decoded};
+    return message_decode(type, span_of(body.data, body.size - PROOF_SIGNATURE_SIZE), member->decoded) &&
+           member->protocol->needless(member->self, &message);
+}
+
+/* These bear no proof, so they do not show that a gateway and a member accept each other's keys. */
+static bool measures_for_gateway(const struct node *node, const struct peer *from, const struct header *header)
+{
+    return header->kind == HEADER_NODE && (header->type == NODE_CLOCK_ASK || header->type == NODE_CLOCK) &&
+           (from->client || node->options->groups[0].served_by != NULL);
+}
+
+void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes)
+{
+    struct header header;
+    header_decode(bytes, &header);
+    struct span body = {bytes + HEADER_SIZE, header.length};
+    if (from != NULL && from->id != header.sender) { /* a client that was expelled since it came */
+        node_reject(node, REJECT_SENDER);
+        return;
+    }
+    if (from != NULL && !measures_for_gateway(node, from, &header)) {
+        from->heard = true;
+        from->last_heard_ns = node->now_ns;
+    }
+    if (header.kind == HEADER_NODE && header.type >= NODE_TALK_FIRST && from != NULL &&
+        (!from->client || header.type == NODE_PORTS || header.type == NODE_CLOCK_ASK)) {
+        node_talk(node, from, &header, body);
+        if (!node->arriving)
+            step_lives(node);
+        return;
+    }
+    if (header.kind == HEADER_NODE && header.type >= FILL_ASK && header.type < SUCCESSION_MESSAGES_END &&
+        from != NULL) {
+        succession_receive(node, from, &header, body);
+        return;
+    }
+    struct member *member = node_member_of(node, header.group);
+    if (member == NULL) {
+        node_reject(node, REJECT_GROUP);
+        return;
+    }
+    /* What an earlier start of it sent may arrive behind the greeting of this one. */
+    bool former = from != NULL && (header.incarnation < from->since || header.incarnation < from->incarnation);
+    if (from != NULL && (node->arriving || former || (node->lives_due && from->since > 0))) {
+        node_reject(node, REJECT_INCARNATION);
+        return;
+    }
+    if (header.kind != HEADER_NODE && !member_takes_instance(member, &header, bytes))
+        return;
+    if (from != NULL && header.kind == HEADER_MESSAGE && !member_lives_agree(member, from, &header)) {
+        node_reject(node, REJECT_LIVES);
+        return;
+    }
+    if (!may_send(member, from, header.kind)) {
+        node_reject(node, REJECT_ROLE);
+        return;
+    }
+    if (header.kind == HEADER_NODE) {
+        if (from != NULL && header.type == NODE_REST)
+            member_rest_message(member, from, body);
+        else if (from != NULL)
+            member_adopt_message(member, from, header.type, body);
+        return;
+    }
+    if (member_rest_ignores(member, from, &header))
+        return;
+    member->rest.offered = false;
+    member_wake_for(member, from);
+    if (header.position != 0 && header.position != node->incarnation) {
+        node_reject(node, REJECT_INCARNATION);
+        return;
+    }
+    if (from != NULL && header.kind == HEADER_CLIENT && member->spec->served_by == NULL) {
+        member_client_message(member, from, &header, body);
+        return;
+    }
+    const struct message_type *type = type_of(member, &header);
+    if (type == NULL) {
+        node_reject(node, REJECT_TYPE);
+        return;
+    }
+    if (is_needless(member, type, &header, body))
+        return;
+    struct span proof;
+    if (!member_take_proof(member, type, &header, &body, &proof)) {
+        if (from != NULL) from->unproven++;
+        node_reject(node, REJECT_PROOF);
+        return;
+    }
+    if (!message_decode(type, body, member->decoded)) {
+        node_reject(node, REJECT_BODY);
+        return;
+    }
+    struct event event = {.kind = EVENT_MESSAGE};
+    event.message = (struct event_message){.from = {header.sender, header.group},
+                                           .incarnation = header.incarnation,
+                                           .slot = header.slot,
+                                           .type = header.type,
+                                           .body = member->decoded,
+                                           .proof = proof};
+    member_step(member, &event);
+}
+
+/* Messages of members, or requests of clients: a turn's requests come behind its messages. */
+static void step_inputs(struct node *node, bool clients)
+{
+    for (uint32_t i = 0; i < node->input_count; i++)
+        if (node->inputs[i].peer->client == clients)
+            node_step_message(node, node->inputs[i].peer, node->inputs[i].bytes);
+}
+
+static void step_messages_to_self(struct member *member)
+{
+    if (member->to_self.size == 0)
+        return;
+    /* What these steps send to the own member again comes in the next turn. */
+    struct buffer batch = member->to_self;
+    member->to_self = node_buffer_take(member->node);
+    for (size_t at = 0; at < batch.size; at += HEADER_SIZE + load_u32(batch.data + at + 4))
+        node_step_message(member->node, NULL, batch.data + at);
+    node_buffer_give(member->node, &batch);
+}
+
+static void step_timeouts(struct member *member)
+{
+    const struct node_tamper *tamper = &member->node->tamper;
+    bool hastened = tamper->hastens != NULL && member->timer_count > 0 &&
+                    tamper->hastens(tamper->context, member->spec->group);
+    for (int fired = 0; fired < TIMEOUTS_A_TURN_MAX && (hastened || member->timer_next_ns <= member->node->now_ns);
+         fired++, hastened = false) {
+        uint32_t first = 0;
+        for (uint32_t i = 1; i < member->timer_count; i++)
+            if (member->timers[i].at_ns < member->timers[first].at_ns) first = i;
+        struct armed armed = member->timers[first];
+        member->timers[first] = member->timers[--member->timer_count];
+        node_late(member->node, false, member->node->now_ns - armed.at_ns);
+        member_timer_refresh(member);
+        struct event event = {.kind = EVENT_TIMEOUT};
+        event.timeout = (struct event_timeout){.slot = armed.slot, .name = armed.name, .key = armed.key};
+        member_step(member, &event);
+    }
+}
+
+static bool orders(const struct member *member) { return member->orderer == member->node->options->id; }
+
+static void tick_if_due(struct member *member)
+{
+    const struct node *node = member->node;
+    if (member->tick_at_ns == SERVICE_NO_TICK || member->tick_at_ns > member_time_ns(member) || member->tick_pending ||
+        !orders(member))
+        return;
+    if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns) member_submit_tick(member);
+}
+
+static void step_turn(struct member *member)
+{
+    if (!member->touched && !member->again) return;
+    member->touched = member->again = false;
+    struct event event = {.kind = EVENT_TURN};
+    member_step(member, &event);
+}
+
+static void after_turn(struct member *member)
+{
+    member_succession_turn(member);
+    member_grant_turn(member);
+    member_note_work(member);
+    member_checkpoint_drive(member);
+    member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
+    member_adopt_drive(member);
+    member_answer_clients(member);
+    member_note_calm(member);
+}
+
+/* Else member_step has more to do than one step. */
+static bool steps_plainly(const struct member *member)
+{
+    return member->rest.state == REST_AWAKE && !member_learns(member);
+}
+
+/* step_turn and after_turn of several, whose services may execute at the same time (node_ahead.h). An observer still
+ * sees one whole step after the other. */
+static void turn_together(struct node *node, struct member *const *members, uint32_t count)
+{
+    struct member *stepped[NODE_AHEAD_MAX] = {0};
+    struct event events[NODE_AHEAD_MAX];
+    uint32_t steps = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!steps_plainly(members[i]))
+            step_turn(members[i]);
+    for (uint32_t i = 0; i < count && !node->failed; i++) {
+        struct member *member = members[i];
+        if (!steps_plainly(member) || (!member->touched && !member->again))
+            continue;
+        member->touched = member->again = member->rest.calm = false;
+        events[steps] = (struct event){.kind = EVENT_TURN};
+        step_begin(member, &events[steps]);
+        member->protocol->step(member->self, &events[steps], &member->effects);
+        stepped[steps++] = member;
+    }
+    node_execute_ahead(node, stepped, steps);
+    for (uint32_t i = 0; i < steps; i++) {
+        step_observe(stepped[i], &events[i]);
+        step_end(stepped[i], &events[i]);
+    }
+    node_ahead_end(node);
+    for (uint32_t i = 0; i < count; i++)
+        after_turn(members[i]);
+}
+
+/* What follows the messages. */
+static void turn_of_members(struct node *node)
+{
+    struct member *gathered[NODE_AHEAD_MAX];
+    uint32_t count = 0;
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
+        if (member_stays_calm(member))
+            continue;
+        tick_if_due(member);
+        member_level_turn(member);
+        member_upkeep_turn(member);
+        member_speech_turn(member);
+        member_requests_expire(member);
+        member_requests_turn(member);
+        member_clients_turn(member);
+        step_timeouts(member);
+        if (node->options->crew.run == NULL || (node->awake->rest.next == NULL && !node->options->crew.always)) {
+            step_turn(member);
+            after_turn(member);
+            continue;
+        }
+        gathered[count++] = member;
+        if (count == NODE_AHEAD_MAX) {
+            turn_together(node, gathered, count);
+            count = 0;
+        }
+    }
+    if (count > 0)
+        turn_together(node, gathered, count);
+}
+
+/* Nothing but what nodes say of themselves is heard, and requests wait. */
+static void turn_of_stranger(struct node *node)
+{
+    step_inputs(node, false);
+    node_inputs_drop(node);
+    for (uint32_t i = 0; i < node->member_count; i++)
+        member_requests_expire(node->members[i]);
+    if (node->known_next_ns <= node->now_ns)
+        node_known_turn(node);
+    node_arrive_turn(node);
+}
+
+void member_start(struct member *member)
+{
+    struct node *node = member->node;
+    member->start.kind = member_start_kind(member);
+    member->started = true;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].lost_ns == 0)
+            node->peers[i].lost_ns = node->now_ns; /* it may come yet */
+    struct event event = {.kind = EVENT_START, .start = member->start};
+    member_step(member, &event);
+    member_time_restored(member);
+    member->room_told = UINT64_MAX; /* it has heard nothing of a full disk yet */
+    member_start_service(member);
+}
+
+/* Not the core of an instance that has ended. */
+static void start_member(struct member *member)
+{
+    if (member->started)
+        return;
+    member->start.doubt_ns = member->node->torn ? member->node->options->doubt_ns : 0;
+    member_succession_turn(member);
+    if (!member->started)
+        member_start(member);
+}
+
+static void note_write_latency(struct node *node)
+{
+    if (!node->stored_changed) return;
+    node->stored_changed = false;
+    /* What completed may also have been the allocation of a segment. */
+    if (!node->writing) return;
+    node->writing = false;
+    int64_t latency = node->now_ns - node->write_began_ns;
+    node->counters.last_sync_ns = latency;
+    node_late(node, true, latency);
+    if (latency > node->counters.max_sync_ns) node->counters.max_sync_ns = latency;
+}
+
+void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
+{
+    if (node->failed) return;
+    if (now_ns > node->now_ns) node->now_ns = now_ns;
+    node->wall_ns = wall_ns;
+    node->counters.turns++;
+    node_clock_turn(node);
+    note_write_latency(node);
+    node_leave_room(node);
+    wal_tick(node->wal, node->now_ns);
+    if (node->arriving)
+        turn_of_stranger(node);
+    if (node->arriving || node->failed)
+        return;
+    node_groups_turn(node);
+    node_kept_turn(node);
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
+        if (member_stays_calm(member))
+            continue;
+        start_member(member);
+        if (member == node->awake)
+            step_lives(node);
+        member_step_stored(member);
+        step_results(member);
+        step_state(member);
+        step_peers(member);
+        step_messages_to_self(member);
+    }
+    node->torn = false;
+    step_inputs(node, false);
+    step_inputs(node, true);
+    node_inputs_drop(node);
+    node_detector_turn(node);
+    node_rest_turn(node);
+    turn_of_members(node);
+    node_topics_turn(node);
+    node->markers_next_ns = node_markers_turn(node);
+    if (node->lending.reader != NULL && node->lending.until_ns <= node->now_ns)
+        node_lending_end(node);
+    node_lives_turn(node);
+    if (node->known_next_ns <= node->now_ns)
+        node_known_turn(node);
+    if (node->ports_due)
+        node_ports_tell(node);
+    wal_shed(node->wal);
+}
+
+bool member_has_input(const struct member *member)
+{
+    if (!member->started || member->again || member->state_queued || member->touched) return true;
+    if (member->results.size > 0 || member->calls.size > 0 || member->to_self.size > 0) return true;
+    if (member->peers_changed_count > 0 || member->rest.untidy)
+        return true;
+    if (wal_stored_position(member->node->wal, member->spec->group) > member->stored_told) return true;
+    if (member_hand_in_due(member) || member->counts_due || member->succession.next_ns == 0)
+        return true;
+    return member_checkpoint_busy(member) || member_adopt_busy(member);
+}
+
+bool node_wants_turn(const struct node *node)
+{
+    if (node->failed) return false;
+    if (node->arriving)
+        return node->input_count > 0;
+    if (node->input_count > 0 || node->known_next_ns == 0 || node_groups_wants_turn(node) ||
+        node_topics_next_ns(node) <= node->now_ns)
+        return true;
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
+        if (!member->rest.calm && member_has_input(member))
+            return true;
+    return false;
+}
+
+/* A tick is due by the group's time; the host sleeps by the monotone one. */
+static int64_t tick_in_monotone(const struct member *member)
+{
+    bool waits = member->tick_at_ns != SERVICE_NO_TICK && !member->tick_pending && orders(member);
+    if (!waits || member->adopting.phase != ADOPT_NONE) return INT64_MAX;
+    const struct agreed *agreed = &member->agreed;
+    int64_t wait = member->tick_at_ns - (agreed->time_ns + member->node->now_ns - agreed->at_ns);
+    int64_t at_ns = wait <= 0 ? member->node->now_ns : member->node->now_ns + wait;
+    return at_ns > member->tick_again_at_ns ? at_ns : member->tick_again_at_ns;
+}
+
+static int64_t earlier(int64_t a, int64_t b) { return a < b ? a : b; }
+
+static int64_t not_past(const struct node *node, int64_t at_ns)
+{
+    return at_ns > node->now_ns ? at_ns : node->now_ns;
+}
+
+int64_t member_chores_next_ns(const struct member *member)
+{
+    int64_t next = member->started ? not_past(member->node, member->succession.next_ns) : INT64_MAX;
+    next = earlier(next, member->trail.release_ns != 0 ? member->trail.release_ns : INT64_MAX);
+    next = earlier(next, member_requests_next_ns(member));
+    next = earlier(next, member->clients.again_at_ns);
+    next = earlier(next, member_level_next_ns(member));
+    next = earlier(next, member_upkeep_next_ns(member));
+    next = earlier(next, member->grant.next_ns);
+    next = earlier(next, member_adopt_next_ns(member));
+    return earlier(next, member_checkpoint_next_ns(member));
+}
+
+int64_t member_next_ns(const struct member *member)
+{
+    return earlier(earlier(member->timer_next_ns, tick_in_monotone(member)),
+                   earlier(member_speech_next_ns(member), member_chores_next_ns(member)));
+}
+
+int64_t node_next_timer_ns(const struct node *node)
+{
+    int64_t next = earlier(earlier(node_kept_next_ns(node), wal_next_ns(node->wal)),
+                           earlier(node_groups_next_ns(node), node_arrive_next_ns(node)));
+    next = earlier(next, node->clock_ask_ns);
+    next = earlier(next, node_write_waits(node) ? node->unhurried_until_ns : INT64_MAX);
+    next = earlier(next, node->markers_next_ns);
+    next = earlier(next, node_detector_next_ns(node));
+    next = earlier(next, node_topics_next_ns(node));
+    next = earlier(next, not_past(node, node->known_next_ns));
+    next = earlier(next, node_rest_next_ns(node));
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
+        next = earlier(next, member->rest.calm ? member->rest.due_ns : member_next_ns(member));
+    return next;
+}
+
+int node_write(struct node *node)
+{
+    if (node->failed || !wal_wants_write(node->wal) || node_write_waits(node))
+        return 0;
+    if (!node->writing) node->write_began_ns = node->now_ns;
+    node->writing = true;
+    int done = wal_write(node->wal);
+    if (done < 0) {
+        node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again", "disk", done);
+        return done;
+    }
+    if (done == 1) node->stored_changed = true;
+    return done;
+}
+
+size_t node_write_size(const struct node *node) { return wal_write_size(node->wal); }
+
+void node_disk_complete(struct node *node, uint64_t token, int status)
+{
+    if (node->failed) return;
+    if (disk_token_owner(token) == DISK_TOKEN_LOG) {
+        int done = wal_complete(node->wal, disk_token_value(token), status);
+        if (done < 0) node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again",
+                                "disk", done);
+        node->stored_changed = true;
+        return;
+    }
+    if (disk_token_owner(token) == DISK_TOKEN_INVENTORY) {
+        node_kept_complete(node, status);
+        return;
+    }
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next)
+        member_checkpoint_complete(member, disk_token_value(token), status);
+    node_leaving_complete(node, disk_token_value(token), status);
+}

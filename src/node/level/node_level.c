@@ -1,0 +1,169 @@
+/* The level of a group (contract/level.h): part of its replicated state, beside the sessions.
+ *
+ * The member that orders proposes the next one when every member of the group is connected and speaks it, so that none
+ * is older that could come back unseen; if one does all the same, its greeting is refused with the level that it lacks.
+ * The command is executed here, in its place in the order, by all alike. Before this node writes anything of a new
+ * level its identity says so on the disk: an older build then refuses the directory, rather than misread it.
+ *
+ * One member that holds the level back is enough to keep it, so that the cluster can go back, until an operator asks.
+ *
+ * Where lies are masked, a liar can propose too early, or a level that nobody speaks. So a member ignores one that it
+ * does not speak; if others do speak it, it counts among those that fail until it is upgraded. */
+#include "base/panic.h"
+#include "base/time.h"
+#include "node/kernel/node_internal.h"
+
+enum { PROPOSE_AGAIN_S = 1, NOTE_AGAIN_S = 1 };
+
+uint32_t member_level(const struct member *member)
+{
+    return member->protocol->traits.one_log ? member->sessions.level : member->node->identity.birth_level;
+}
+
+uint32_t member_level_written(const struct member *member)
+{
+    uint32_t level = member_level(member), noted = member->node->identity.level;
+    return level < noted ? level : noted;
+}
+
+uint32_t node_level(const struct node *node)
+{
+    if (node->arriving)
+        return LEVEL_OLDEST; /* the others will tell */
+    uint32_t level = node->identity.birth_level;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (member_level(node->members[i]) > level)
+            level = member_level(node->members[i]);
+    return level;
+}
+
+uint32_t node_birth_level(const struct node *node)
+{
+    const struct group_spec *spec = node->members[0]->spec;
+    if (spec->served_by == NULL)
+        return node->identity.birth_level;
+    uint32_t named[LEVEL_NEWEST + 1] = {0}, most = LEVEL_OLDEST;
+    for (uint32_t i = 0; i < spec->member_count; i++) {
+        const struct peer *peer = node_peer_of(node, spec->members[i]);
+        if (peer != NULL && peer->connected)
+            named[peer->card.birth_level < LEVEL_NEWEST ? peer->card.birth_level : LEVEL_NEWEST]++;
+    }
+    for (uint32_t level = LEVEL_OLDEST; level <= LEVEL_NEWEST; level++)
+        if (named[level] > named[most])
+            most = level;
+    return most;
+}
+
+/* As the members said when they were connected. A node asks its highest level of every peer, so no group goes ahead of
+ * the first, to which all belong. */
+static struct node_levels levels_of(const struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    const struct member *first = member->node->members[0];
+    struct node_levels levels = {.agreed = member_level(member),
+                                 .spoken = member == first ? LEVEL_NEWEST : member_level(first),
+                                 .holder = member->node->options->holds_level ? spec->self : 0};
+    for (uint32_t i = 0; i < spec->member_count; i++) {
+        if (spec->members[i] == spec->self)
+            continue;
+        const struct peer *peer = node_peer_of(member->node, spec->members[i]);
+        uint32_t level = peer != NULL && peer->connected ? peer->card.level : 0;
+        if (level < levels.spoken) {
+            levels.spoken = level;
+            levels.last = spec->members[i];
+        }
+        if (levels.holder == 0 && level != 0 && peer->card.holds_level)
+            levels.holder = peer->id;
+    }
+    return levels;
+}
+
+struct node_levels node_levels(const struct node *node)
+{
+    if (node->arriving || node->members[0]->spec->served_by != NULL)
+        return (struct node_levels){0};
+    struct node_levels levels = levels_of(node->members[0]);
+    if (levels.agreed < node->identity.level) /* it is executing its log again */
+        levels.agreed = node->identity.level;
+    return levels;
+}
+
+void node_level_ask(struct node *node)
+{
+    node->members[0]->level_asked = true;
+    node->members[0]->level_again_ns = node->now_ns;
+}
+
+static void propose(struct member *member, uint32_t level)
+{
+    struct node *node = member->node;
+    uint32_t group = member->spec->group;
+    uint8_t argument[4];
+    store_u32(argument, level);
+    struct buffer *out = node_request_begin(node, group, false);
+    size_t at = command_begin(out, OP_LEVEL, 0, 1);
+    if (at == SIZE_MAX || !command_argument(out, span_of(argument, sizeof argument))) {
+        node_request_abandon(node, group, false);
+        return;
+    }
+    command_end(out, at);
+    node_request_commit(node, group, false, NODE_COOKIE_OWN);
+}
+
+static bool may_propose(const struct member *member)
+{
+    const struct node *node = member->node;
+    return member->sessions.level < LEVEL_NEWEST && (member->orderer == node->options->id || member->level_asked) &&
+           member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE;
+}
+
+/* Before anything newer is written: what this directory may hold from now on. */
+static void note_level(struct node *node, uint32_t level)
+{
+    if (node->identity.level >= level || node->level_again_ns > node->now_ns)
+        return;
+    struct identity identity = node->identity;
+    identity.level = level;
+    if (node_identity_write(node, &identity) != OK)
+        node->level_again_ns = node->now_ns + NOTE_AGAIN_S * NS_PER_S;
+}
+
+void member_level_turn(struct member *member)
+{
+    struct node *node = member->node;
+    note_level(node, member_level(member));
+    if (!may_propose(member) || member->level_again_ns > node->now_ns)
+        return;
+    member->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
+    struct node_levels levels = levels_of(member);
+    bool held = levels.holder != 0 && member == node->members[0] && !member->level_asked;
+    member->level_asked = false;
+    if (!held && levels.spoken > member->sessions.level && node_request_room(node, member->spec->group, false))
+        propose(member, levels.spoken);
+}
+
+int64_t member_level_next_ns(const struct member *member)
+{
+    return may_propose(member) ? member->level_again_ns : INT64_MAX;
+}
+
+void member_level_raise(struct member *member, const struct command *command)
+{
+    struct span rest = command->arguments, argument;
+    if (!argument_next(&rest, &argument) || argument.size != 4)
+        return;
+    uint32_t level = load_u32(argument.data);
+    if (level <= member->sessions.level)
+        return;
+    if (level > LEVEL_NEWEST && spec_proven(member->spec))
+        return;
+    if (level > LEVEL_NEWEST) {
+        node_fail(member->node,
+                  "the group has agreed on a level that this build does not speak; start the build that the "
+                  "other nodes run: %s (%s)",
+                  "level", ERROR_VERSION);
+        return;
+    }
+    member->sessions.level = level;
+    note_level(member->node, level);
+}

@@ -1,0 +1,43 @@
+/* What a node grants of its memory to each of its groups (contract/memory.h). Private to node/. */
+#ifndef LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
+#define LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "contract/memory.h"
+
+struct node;
+struct member;
+
+struct member_grant {
+    struct service_memory *memory; /* of its service; NULL: that takes no grants */
+    struct memory_grant proposed;  /* the last proposal, */
+    uint64_t next_number;          /* the request number behind it, */
+    int64_t again_ns;              /* and when it may be repeated; 0: there was none in this start */
+    uint64_t lower_to;             /* another group needs room, so this one is to get only so much; 0: no */
+    uint64_t grows_at;             /* data of this size is worth looking for a larger grant */
+    uint64_t wanted_index;         /* of the want that is being answered, */
+    int64_t wanted_ns;             /* since then */
+    int64_t next_ns;               /* when there is something to do; INT64_MAX: nothing */
+    /* The most data since the checkpoint that a restart would begin with, and since the one that is being written. */
+    uint64_t peak_bytes, next_peak_bytes;
+    uint64_t heap_bytes; /* that it counts for in the node's sum */
+};
+
+struct node_grants {
+    uint64_t maxmemory;  /* as the front said last */
+    uint64_t heap_bytes; /* in the heaps of all services */
+};
+
+void member_grant_init(struct member *member);
+void member_grant_free(struct member *member);
+/* After the member's turn. */
+void member_grant_turn(struct member *member);
+void member_grant_checkpoint_begun(struct member *member);
+void member_grant_checkpoint_durable(struct member *member);
+
+/* What all groups of the node may hold together; UINT64_MAX: there is no limit. */
+uint64_t node_data_share(const struct node *node);
+
+#endif

@@ -1,0 +1,317 @@
+/* How a node divides the memory for data among its groups (memory_internal.h).
+ *
+ * Invariant: what the groups *hold* adds up to no more than the node's share. A group holds the greatest of its bound,
+ * this node's grant, and the most data that it has had since its last checkpoint, since a restart passes through that
+ * again. Only the small first grant of each group is given without asking whether there is room.
+ *
+ * A node with one group grants everything, once. With several, a grant grows ahead of the data, out of what is free.
+ * When a group wants more than is free, the node first lowers the grants that other groups do not use.
+ *
+ * The bound is what a quorum has granted. So if groups compete for the last room at the same moment, a node that is
+ * outvoted can end up above its share; the memory that it keeps beside the data takes that. */
+#include "node/memory/memory_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/time.h"
+#include "contract/safeguard.h"
+#include "node/succession/succession_internal.h"
+
+enum {
+    FIRST_GRANT_PARTS = 8192, /* of the share: a thousand idle groups hold an eighth of it */
+    AGAIN_MS = 100,           /* after a proposal that has not taken effect */
+    LOOK_MS = 2,              /* while other groups are being lowered, */
+    LOWERING_MS = 1000,       /* which is waited for this long */
+};
+static const uint64_t MIB = UINT64_C(1) << 20, GIB = UINT64_C(1) << 30;
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t beyond(uint64_t amount, uint64_t limit)
+{
+    return amount > limit ? amount - limit : 0;
+}
+
+/* ---- what there is ---- */
+
+/* On a large machine an operator's maxmemory may take more than half, as long as 4 GiB remain. */
+uint64_t node_data_share(const struct node *node)
+{
+    uint64_t memory = node->options->memory_bytes, maxmemory = node->grants.maxmemory;
+    if (memory == 0)
+        return UINT64_MAX;
+    return larger(memory / 2, smaller(maxmemory + maxmemory / 7, beyond(memory, 4 * GIB)));
+}
+
+/* A region of limited address space also holds scratch memory and the heap's own waste. */
+static uint64_t share_of(const struct member *member)
+{
+    return smaller(node_data_share(member->node), heap_size(member->service_heap) / 8 * 5);
+}
+
+/* Each thread may run a script at the same time. */
+static uint64_t scratch_of(const struct node *node)
+{
+    uint64_t bytes = node->options->memory_bytes / 8 / larger(node->options->thread_count, 1);
+    return larger(smaller(bytes / MIB * MIB, GIB), MIB);
+}
+
+static uint64_t first_grant(const struct node *node)
+{
+    return larger(node_data_share(node) / FIRST_GRANT_PARTS, 4096);
+}
+
+static uint64_t data_of(const struct member *member)
+{
+    return member->service->bytes_used(member->service_self);
+}
+
+static bool is_proposing(const struct member *member)
+{
+    return member->lanes[0].first_incomplete < member->grant.next_number;
+}
+
+static uint64_t granted(const struct member *member)
+{
+    const struct service_memory *memory = member->grant.memory;
+    if (memory == NULL)
+        return 0;
+    return larger(larger(memory->bound, memory->own.bytes), is_proposing(member) ? member->grant.proposed.bytes : 0);
+}
+
+static uint64_t held(const struct member *member)
+{
+    return larger(granted(member), larger(member->grant.peak_bytes, data_of(member)));
+}
+
+/* The most that this group could be granted now. */
+static uint64_t available(const struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t others = 0;
+    for (uint32_t i = 0; i < node->member_count && !safeguard_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++)
+        others += node->members[i] != member ? held(node->members[i]) : 0;
+    return smaller(beyond(node_data_share(node), others), share_of(member));
+}
+
+/* ---- taking back ---- */
+
+static bool grants(const struct member *member)
+{
+    return member->grant.memory != NULL && member->spec->served_by == NULL && !member_learns(member) &&
+           member->protocol->traits.one_log && member_level(member) >= LEVEL_BOUNDS;
+}
+
+/* Has the other groups give up what they do not use: all of it if `urgent`, else only where that is a lot. True while
+ * some are still to do so. */
+static bool lower_others(const struct member *member, bool urgent)
+{
+    struct node *node = member->node;
+    uint64_t first = first_grant(node);
+    bool lowering = false;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *other = node->members[i];
+        if (other == member || !grants(other))
+            continue;
+        uint64_t data = data_of(other), enough = urgent ? data + data / 32 + first : 2 * data + first;
+        bool has_spare = granted(other) > (urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16);
+        bool was_larger = urgent && other->grant.peak_bytes > enough + data / 32;
+        if (has_spare && other->grant.lower_to == 0 && !is_proposing(other)) {
+            other->grant.lower_to = enough;
+            other->grant.next_ns = node->now_ns;
+            member_wake(other);
+            other->touched = true;
+        }
+        if (was_larger && other->checkpointing.writer == NULL && !other->saving.asked)
+            node_checkpoint_ask(node, other->spec->group);
+        lowering |= has_spare || was_larger;
+    }
+    return lowering;
+}
+
+/* ---- proposing ---- */
+
+static void propose(struct member *member, uint64_t bytes)
+{
+    struct node *node = member->node;
+    struct member_grant *state = &member->grant;
+    uint32_t group = member->spec->group;
+    const struct memory_grant grant = {.bytes = smaller(bytes, share_of(member)),
+                                       .share = share_of(member),
+                                       .scratch = scratch_of(node),
+                                       .answers = state->memory->wanted_index,
+                                       .data_max = member->spec->tuning.service_bytes_max,
+                                       .command_max = member->spec->tuning.command_bytes_max};
+    state->proposed = grant;
+    state->next_ns = state->again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
+    if (!node_request_room(node, group, false))
+        return;
+    if (!member->service->grant(&grant, node_request_begin(node, group, false))) {
+        node_request_abandon(node, group, false);
+        return;
+    }
+    node_request_commit(node, group, false, NODE_COOKIE_OWN);
+    state->next_number = member->lanes[0].next_number;
+    state->lower_to = 0;
+    state->grows_at = 0;
+}
+
+/* Twice the data, or a good part of what is free if that is more; but never more than half of what is free. */
+static uint64_t ample(const struct member *member, uint64_t most)
+{
+    uint64_t data = data_of(member), free = beyond(most, data);
+    if (member->node->member_count == 1)
+        return most;
+    return data + larger(smaller(larger(data, free / 64), free / 2), first_grant(member->node));
+}
+
+static void answer_want(struct member *member)
+{
+    struct member_grant *state = &member->grant;
+    int64_t now_ns = member->node->now_ns;
+    uint64_t wanted = state->memory->wanted_bytes, most = available(member);
+    if (state->wanted_index != state->memory->wanted_index) {
+        state->wanted_index = state->memory->wanted_index;
+        state->wanted_ns = now_ns;
+    }
+    int64_t patience_ns = LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
+    if (most < wanted && lower_others(member, true) && now_ns - state->wanted_ns < patience_ns) {
+        state->next_ns = now_ns + LOOK_MS * NS_PER_MS;
+        return;
+    }
+    /* A transaction that was stopped half-way needs more than it has asked for. */
+    uint64_t generous = wanted + smaller(wanted, beyond(most, wanted) / 2);
+    propose(member, larger(state->memory->own.bytes, smaller(larger(generous, ample(member, most)), most)));
+}
+
+static void grow_ahead(struct member *member)
+{
+    struct member_grant *state = &member->grant;
+    uint64_t data = data_of(member), own = state->memory->own.bytes, bytes = ample(member, available(member));
+    state->grows_at = data + larger(data / 16, first_grant(member->node) / 4);
+    if (bytes > own + own / 4 && bytes <= available(member))
+        propose(member, bytes);
+    else
+        (void)lower_others(member, false);
+}
+
+static bool is_outdated(const struct member *member)
+{
+    const struct service_memory *memory = member->grant.memory;
+    /* The size of a region can differ a little from start to start. */
+    uint64_t share = share_of(member), slack = share / 64;
+    return memory->own.share > share + slack || memory->own.share + slack < share ||
+           memory->own.scratch != scratch_of(member->node) || memory->instance != member->spec->instance ||
+           memory->own.data_max != member->spec->tuning.service_bytes_max ||
+           memory->own.command_max != member->spec->tuning.command_bytes_max;
+}
+
+static void decide(struct member *member)
+{
+    struct member_grant *state = &member->grant;
+    const struct service_memory *memory = state->memory;
+    bool outdated = is_outdated(member), wanted = memory->own.answers < memory->wanted_index;
+    uint64_t data = data_of(member), own = memory->own.bytes;
+    bool grows = data >= state->grows_at && data > own / 4 * 3 && own + share_of(member) / 64 < share_of(member);
+    if (!outdated && !wanted && !grows && state->lower_to == 0) {
+        state->next_ns = INT64_MAX;
+        return;
+    }
+    /* The first grant of a new group does not wait for an election, so that it comes before this node's clients. */
+    bool first = state->again_ns == 0 && member->start.kind == START_FIRST;
+    if (is_proposing(member) || member->adopting.phase != ADOPT_NONE || (member->orderer == 0 && !first)) {
+        state->next_ns = INT64_MAX; /* an event ends each of these */
+        return;
+    }
+    if (memcmp(&state->proposed, &memory->own, sizeof memory->own) != 0 && state->again_ns > member->node->now_ns)
+        state->next_ns = state->again_ns;
+    if (state->next_ns != INT64_MAX && state->next_ns > member->node->now_ns)
+        return;
+    state->next_ns = INT64_MAX;
+    if (state->lower_to != 0)
+        propose(member, smaller(state->lower_to, own));
+    else if (wanted)
+        answer_want(member);
+    else if (outdated)
+        propose(member, larger(ample(member, available(member)), smaller(own, available(member))));
+    else
+        grow_ahead(member);
+}
+
+/* ---- what this node really uses ---- */
+
+/* Others have the room for it, or this node had it at an earlier start. */
+static void stop_too_small(struct member *member)
+{
+    struct node *node = member->node;
+    char what[REASON_SIZE];
+    (void)snprintf(what, sizeof what,
+                   "the groups' data takes over %" PRIu64 " MiB, and this node may use only %" PRIu64
+                   " MiB in all; give it twice as much memory as there is data",
+                   node->grants.heap_bytes / MIB, node->options->memory_bytes / MIB);
+    node_fail(node, "%s (%s)", what, ERROR_NO_MEMORY);
+}
+
+/* Old versions for checkpoints may use what is free of the share, and some of the node's own memory. */
+static void watch_heap(struct member *member)
+{
+    struct node *node = member->node;
+    struct member_grant *state = &member->grant;
+    uint64_t used = heap_used(member->service_heap), memory = node->options->memory_bytes;
+    node->grants.heap_bytes += used - state->heap_bytes;
+    state->heap_bytes = used;
+    heap_trim_above(member->service_heap, smaller(node_idle_bytes_max(node->options), 8 * MIB + used / 8));
+    uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
+    uint64_t room = beyond(allowed, node->grants.heap_bytes) / larger(node->checkpoints_open, 1);
+    state->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
+    if (node->grants.heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
+        !safeguard_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
+        stop_too_small(member);
+}
+
+void member_grant_turn(struct member *member)
+{
+    struct member_grant *state = &member->grant;
+    if (state->memory == NULL || member->node->options->memory_bytes == 0 ||
+        safeguard_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
+        return;
+    state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
+    state->peak_bytes = larger(state->peak_bytes, state->next_peak_bytes);
+    watch_heap(member);
+    if (grants(member))
+        decide(member);
+    else
+        state->next_ns = INT64_MAX;
+}
+
+void member_grant_init(struct member *member)
+{
+    const struct service *service = member->service;
+    member->grant = (struct member_grant){
+        .memory = service->memory != NULL ? service->memory(member->service_self) : NULL, .next_ns = INT64_MAX};
+}
+
+void member_grant_free(struct member *member)
+{
+    member->node->grants.heap_bytes -= member->grant.heap_bytes;
+    member->grant.heap_bytes = 0;
+}
+
+void member_grant_checkpoint_begun(struct member *member)
+{
+    member->grant.next_peak_bytes = data_of(member);
+}
+
+void member_grant_checkpoint_durable(struct member *member)
+{
+    member->grant.peak_bytes = member->grant.next_peak_bytes;
+}

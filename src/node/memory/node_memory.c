@@ -1,0 +1,114 @@
+/* The limit of this node's data, and what it proposes to keep it (service.upkeep).
+ *
+ * The limit is each node's own, so any node that is over it proposes: a size to evict down to, which is harmless when
+ * several say it. One proposal of a member is on its way at a time. */
+#include "base/time.h"
+#include "node/kernel/node_internal.h"
+#include "node/node_members.h"
+
+enum { EVICT_EVERY_MS = 1, REPORT_EVERY_MS = 100 };
+
+static uint64_t bytes_of(const struct member *member)
+{
+    return member->service->bytes_used(member->service_self);
+}
+
+static bool evicts(const struct member *member)
+{
+    return member->service->evicts != NULL && member->service->evicts(member->service_self);
+}
+
+/* A quarter is left for what a checkpoint keeps, and for what other nodes admit. */
+bool member_is_cramped(const struct member *member)
+{
+    return member->node->options->region_make != NULL &&
+           heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3;
+}
+
+static struct member *largest_that_evicts(const struct node *node)
+{
+    struct member *largest = NULL;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (evicts(node->members[i]) && (largest == NULL || bytes_of(node->members[i]) > bytes_of(largest)))
+            largest = node->members[i];
+    return largest;
+}
+
+enum node_memory node_memory(struct node *node, uint64_t bytes_max)
+{
+    bool cramped = false;
+    node->grants.maxmemory = bytes_max;
+    /* A cache is to evict before its writes meet the bound. */
+    if (bytes_max > node_data_share(node) / 8 * 7 + 8)
+        bytes_max = node_data_share(node) / 8 * 7;
+    uint64_t bytes = node->resting_bytes;
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
+        member->upkeep.evicting = false;
+        cramped |= !member->rest.calm && member_is_cramped(member);
+        bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : bytes_of(member);
+    }
+    if (bytes_max == 0 || bytes <= bytes_max)
+        return cramped ? MEMORY_FULL : MEMORY_ROOM;
+    struct member *largest = largest_that_evicts(node);
+    if (largest == NULL)
+        return MEMORY_FULL;
+    uint64_t others = bytes - bytes_of(largest);
+    member_wake(largest);
+    largest->upkeep.evicting = true;
+    largest->upkeep.bytes_max = bytes_max > others ? bytes_max - others : 0;
+    return cramped ? MEMORY_FULL : MEMORY_EVICTS;
+}
+
+int64_t member_upkeep_next_ns(const struct member *member)
+{
+    const struct upkeep *upkeep = &member->upkeep;
+    if (!(upkeep->evicting || upkeep->reports) || member->lanes[0].first_incomplete < upkeep->next_number ||
+        member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
+        return INT64_MAX;
+    return upkeep->proposed_ns + (upkeep->evicting ? EVICT_EVERY_MS : REPORT_EVERY_MS) * NS_PER_MS;
+}
+
+void member_upkeep_turn(struct member *member)
+{
+    struct node *node = member->node;
+    struct upkeep *upkeep = &member->upkeep;
+    uint32_t group = member->spec->group;
+    if (member_upkeep_next_ns(member) > node->now_ns)
+        return;
+    upkeep->proposed_ns = node->now_ns;
+    if (!node_request_room(node, group, false))
+        return;
+    struct buffer *out = node_request_begin(node, group, false);
+    if (member->service->upkeep(member->service_self, upkeep->evicting ? upkeep->bytes_max : UINT64_MAX, out))
+        node_request_commit(node, group, false, NODE_COOKIE_OWN);
+    else
+        node_request_abandon(node, group, false);
+    upkeep->next_number = member->lanes[0].next_number;
+    upkeep->evicting = upkeep->reports = false;
+}
+
+uint64_t node_data_bytes(const struct node *node)
+{
+    uint64_t bytes = node->resting_bytes;
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
+        bytes += member->rest.state == REST_RESTS ? 0 : bytes_of(member);
+    return bytes;
+}
+
+struct node_load node_load(const struct node *node)
+{
+    struct node_load load = {0};
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
+        load.heap_bytes += heap_used(member->service_heap);
+        load.steps += member->grant.memory != NULL ? member->grant.memory->steps : 0;
+    }
+    return load;
+}
+
+void node_trim(struct node *node)
+{
+    enum { KEPT_BYTES = 256 << 10 };
+    for (uint32_t i = 0; i < node->member_count; i++)
+        heap_trim_unused(node->members[i]->service_heap, KEPT_BYTES);
+}

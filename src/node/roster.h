@@ -1,0 +1,65 @@
+/* The roster of a group: who its members are, who is to be, and who is filled or served beside them.
+ *
+ * It is replicated state of the group, beside its sessions, and nodes tell each other the newest that they know. The
+ * roster of the first group lists all nodes of the cluster. Until its first change a group has none in its state: that
+ * of version 0 is made from the options, or from the directory. */
+#ifndef LOCKSTEP_NODE_ROSTER_H
+#define LOCKSTEP_NODE_ROSTER_H
+
+#include "node/proof.h"
+
+enum {
+    ROSTER_MEMBERS_MAX = 16,
+    ROSTER_SEATS_MAX = 24,
+    ROSTER_ADDRESS_SIZE = 128, /* with its zero */
+    ROSTER_BYTES_MAX = 68 + 4 * ROSTER_MEMBERS_MAX + ROSTER_SEATS_MAX * (16 + PROOF_KEY_SIZE + ROSTER_ADDRESS_SIZE),
+};
+
+/* Who has a seat and is no member is a *learner*: it executes what the members deliver, and has no vote. */
+enum seat_flag {
+    SEAT_MEMBER = 1,
+    SEAT_PLANNED = 2, /* as a member of the successor */
+    SEAT_LEAVES = 4,  /* it goes when its clients have */
+    SEAT_FORMER = 8,  /* it was a member of the instance before */
+};
+
+struct seat {
+    uint32_t node, flags;
+    uint64_t start;                    /* of a member: a start of its node before this instance, or 0 */
+    uint8_t key[PROOF_KEY_SIZE];       /* public; all zeros: none */
+    char address[ROSTER_ADDRESS_SIZE]; /* of its port for nodes, in the first group */
+};
+
+struct roster {
+    uint64_t version;  /* index of the command that changed it last */
+    uint32_t instance; /* successions so far */
+    uint64_t index;    /* of the last STOP, */
+    int64_t time_ns;   /* and its agreed time */
+    uint32_t k, first; /* who is to order first; 0: whoever is elected */
+    uint32_t planned_k, planned_first;
+    uint32_t highest;  /* of all nodes that ever had a seat: in the first group no number is used again */
+    uint32_t departed; /* how many seats were given up */
+    uint32_t former_count;
+    uint32_t founder_k, founder_count, founders[ROSTER_MEMBERS_MAX]; /* of instance 0 */
+    uint32_t seat_count;
+    struct seat seats[ROSTER_SEATS_MAX]; /* ascending */
+};
+
+/* Version 0. False: they are too many. */
+bool roster_found(struct roster *out, const uint32_t *members, uint32_t count, uint32_t k);
+
+/* Of a node's seat, or -1. */
+int roster_place(const struct roster *roster, uint32_t node);
+bool roster_has(const struct roster *roster, uint32_t node, enum seat_flag flag);
+/* How many have that flag; `out`, unless NULL, gets them. */
+uint32_t roster_list(const struct roster *roster, enum seat_flag flag, uint32_t out[ROSTER_MEMBERS_MAX]);
+/* The node's seat, a new one if it has none; NULL: all are taken. */
+struct seat *roster_seat(struct roster *roster, uint32_t node);
+void roster_unseat(struct roster *roster, uint32_t node);
+bool seat_has_key(const struct seat *seat);
+
+struct span roster_encode(const struct roster *roster, uint8_t out[ROSTER_BYTES_MAX]);
+/* Takes one from the front of any bytes. False: malformed. */
+bool roster_decode(struct span *rest, struct roster *out);
+
+#endif

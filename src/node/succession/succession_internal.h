@@ -1,0 +1,219 @@
+/* Succession: a group changes its members by ending, and a new group goes on from its state (cf. Lamport, Malkhi and
+ * Zhou, "Stoppable Paxos", 2008). No protocol knows of it. Private to node/.
+ *
+ *   1. PLAN, in the group's log, gives the next members seats in the roster. New ones are *learners*, members without a
+ *      core: they fetch the last checkpoint and what was delivered since. Each planned member says READY.
+ *   2. STOP is said when a quorum of them has. It takes effect at the end of its bundle: the roster in the state is that
+ *      of the next *instance*, and what the core delivers behind it executes nowhere.
+ *   3. Who has executed STOP stores which records were delivered since its checkpoint, so that its disk gives that
+ *      state without the protocol, and then says STOPPED. The instance has *ended* when a quorum of its members have.
+ *      Until then all go on voting, since others may need them to get there; afterwards nobody does, and whatever the
+ *      group masks, enough are left that can fill the rest.
+ *   4. Who knows a later instance than its core's drops the core and is a learner. A learner *begins* when it is a member
+ *      of the newest instance, and has the state at STOP or a checkpoint of that instance: it gets a new core, which
+ *      counts from 0. Requests stay in their lanes, and sessions in the state, so each executes once.
+ *   5. A learner that was left out says LEAVE when its clients are gone. Once that is ordered, a quorum of the successor
+ *      has begun durably, and its files may go.
+ *
+ * A member that has not begun has promised nothing, unless it has forgotten. So STOP names a start of each; who has
+ * begun a new life since then starts as one that forgot.
+ *
+ *     plan_make.c         what operators ask for, checked
+ *     plan_words.c        PLAN, READY, STOP, LEAVE: executed
+ *     plan_turn.c         the same: said
+ *     instance.c          stopping, ending, beginning
+ *     instance_restore.c  the same after a restart
+ *     trail.c             the stream of what was delivered
+ *     learner.c           being filled, and serving clients meanwhile
+ *     learner_serve.c     filling others
+ *     known.c             the rosters that a node knows, and its peers
+ *     known_tell.c        telling them, and believing them
+ *     succession.c        messages, and the order within a turn */
+#ifndef LOCKSTEP_NODE_SUCCESSION_SUCCESSION_INTERNAL_H
+#define LOCKSTEP_NODE_SUCCESSION_SUCCESSION_INTERNAL_H
+
+#include "node/node_members.h"
+#include "node/speech/speech_internal.h"
+#include "node/node_stream.h"
+
+/* A core's records bear its instance, modulo this, as their slot; those of node/ itself this one. */
+enum { RECORD_SLOT_OWN = 255 };
+enum own_record {
+    RECORD_LEARNT,  /* a delivery of the stream */
+    RECORD_TRAIL,   /* what a core has delivered (trail.c), */
+    RECORD_STOPPED, /* the same up to STOP */
+    RECORD_LEARN,   /* there is no core from here on: u64 index of the state, what is known (known.c) */
+    RECORD_BEGIN,   /* there is a new one: the same */
+};
+
+/* Of HEADER_NODE. */
+enum succession_message { FILL_ASK = 5, FILL_BATCH, FILL_OFFER, SAY_STOPPED, SAY_ROSTER, SUCCESSION_MESSAGES_END };
+
+enum fill_want {
+    WANT_NEXT,       /* when there is something */
+    WANT_ANSWER,     /* and an empty batch until then */
+    WANT_CHECKPOINT, /* and a new checkpoint, since those offered differ */
+    WANT_HOLD,       /* nothing yet */
+};
+#define FILL_ASK_FIELDS(FIELD, S) FIELD(S, U64, after) FIELD(S, U8, want)
+#define FILL_BATCH_FIELDS(FIELD, S) FIELD(S, U64, end) FIELD(S, U32, instance) FIELD(S, NODE, orderer) FIELD(S, BYTES, bytes)
+#define FILL_OFFER_FIELDS(FIELD, S)                                                                                    \
+    FIELD(S, U64, index) FIELD(S, U64, digest) FIELD(S, U64, size) FIELD(S, U64, seal0) FIELD(S, U64, seal1)           \
+    FIELD(S, U64, seal2) FIELD(S, U64, seal3)
+#define SAY_STOPPED_FIELDS(FIELD, S) FIELD(S, U32, instance) FIELD(S, BYTES, signature)
+/* The sender knows that version. Bytes: its signature and what it knows; none in an answer. */
+#define SAY_ROSTER_FIELDS(FIELD, S) FIELD(S, U64, version) FIELD(S, BYTES, bytes)
+MESSAGE_STRUCT(fill_ask, FILL_ASK_FIELDS)
+MESSAGE_STRUCT(fill_batch, FILL_BATCH_FIELDS)
+MESSAGE_STRUCT(fill_offer, FILL_OFFER_FIELDS)
+MESSAGE_STRUCT(say_stopped, SAY_STOPPED_FIELDS)
+MESSAGE_STRUCT(say_roster, SAY_ROSTER_FIELDS)
+
+static inline bool node_lacks(const struct node *node, enum succession_ablation rule)
+{
+    return (node->options->succession_ablations & rule) != 0;
+}
+static inline bool member_learns(const struct member *member)
+{
+    return member->self == NULL;
+}
+static inline uint8_t member_record_slot(const struct member *member)
+{
+    return (uint8_t)(member->spec->instance % RECORD_SLOT_OWN);
+}
+/* By the state: a member, or a learner. */
+static inline bool member_seats(const struct member *member, uint32_t node)
+{
+    return spec_member_place(member->spec, node) >= 0 || roster_place(&member->succession.plan.roster, node) >= 0;
+}
+static inline uint32_t liars_among(uint32_t count, bool proven)
+{
+    return proven && count > 0 ? (count - 1) / 3 : 0;
+}
+/* The quorum of `count` members that mask as many faults as they can. A node may know the members of a group whose
+ * protocol it lacks (NULL), and goes by a majority then. */
+static inline uint32_t quorum_among(const struct protocol *protocol, uint32_t count)
+{
+    if (protocol == NULL || !protocol_is_consensus(protocol))
+        return quorum_majority(count, 0);
+    return protocol->traits.quorum(count, protocol_faults_masked(protocol, count));
+}
+static inline uint32_t masked_among(uint32_t count, bool proven)
+{
+    return (count - 1) / (proven ? 3 : 2);
+}
+
+/* succession.c */
+void member_succession_init(struct member *member);
+void member_succession_free(struct member *member);
+void member_succession_turn(struct member *member);
+void succession_send(struct node *node, uint32_t group, uint32_t to, enum succession_message type, const void *body);
+void succession_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
+/* Appends a record, and returns its position. */
+uint64_t member_store_own(struct member *member, enum own_record type, struct span bytes);
+/* NULL: it has no seat in the roster that is known. */
+struct fellow *member_fellow(struct member *member, uint32_t node);
+
+/* plan_words.c */
+/* Returns its answer. */
+const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation);
+/* At the end of STOP's bundle. */
+void member_plan_fulfil(struct member *member, int64_t time_ns);
+/* In a checkpoint it stands before the ledger; without a roster it takes no bytes. */
+bool plan_write(const struct plan *plan, struct buffer *out);
+bool plan_read(struct plan *plan, struct span *rest);
+/* The start in which that node said READY, or 0. */
+uint64_t plan_ready(const struct plan *plan, uint32_t node);
+
+/* plan_turn.c */
+void member_plan_turn(struct member *member);
+/* It has begun a new one since its last command. */
+bool member_life_is_untold(const struct member *member);
+/* Is it connected, and heard of lately? */
+bool node_reaches(const struct node *node, uint32_t id);
+
+/* instance.c */
+/* The specification becomes that of a roster; of the one in the state. */
+void member_seat(struct member *member, const struct roster *roster);
+void member_seat_by_state(struct member *member);
+/* A new core for the specification, or none. */
+void member_renew_core(struct member *member, bool with_core);
+/* Tells a new core of the checkpoint that it begins with, if that is not the state at STOP. */
+void member_give_part(struct member *member);
+void member_store_role(struct member *member, enum own_record type);
+void member_instance_turn(struct member *member, const struct roster *known);
+void member_hears_stopped(struct member *member, uint32_t from, const struct say_stopped *stopped);
+/* Is the message for the core that there is? One that comes too early is kept. */
+bool member_takes_instance(struct member *member, const struct header *header, const uint8_t *bytes);
+/* Of a core's CHECKPOINT or ADOPT: true when it cannot be done now, and the core will hear that it failed. */
+bool member_refuses_state(struct member *member);
+enum start_kind member_start_kind(const struct member *member);
+
+/* node_adopt.c */
+/* It fails, now or when the disk lets go of it; unless all of the checkpoint has come. */
+void member_adopt_abandon(struct member *member);
+
+/* instance_restore.c */
+/* After the checkpoint was loaded, or none. */
+void member_restore_instance(struct member *member);
+/* False: malformed. */
+bool member_restore_own(struct member *member, const struct wal_found *record);
+/* When the log is open: executes what the records say was delivered. False: the state that its core began with is lost,
+ * so it is a learner. */
+bool member_replay(struct member *member);
+
+/* trail.c */
+void member_trail_add(struct member *member, const struct effect_deliver *deliver);
+/* After a checkpoint: records before it go, unless somebody reads the stream there. */
+void member_trail_release(struct member *member);
+/* node_stream_read for a fellow, who has one hold and displaces no other; NULL: for anybody. */
+int member_trail_read(struct member *member, const struct fellow *reader, uint64_t after, size_t bytes,
+                      struct buffer *out);
+uint64_t member_trail_store(struct member *member, enum own_record type);
+/* All of such a record that follows the state, or nothing. */
+void member_trail_replay(struct member *member, struct span record);
+
+/* learner.c */
+/* Executes the delivery that follows its state, which lies at that position of the log; 0: nowhere. */
+void member_learn(struct member *member, const struct stream_delivery *delivery, uint64_t position);
+void member_learner_event(struct member *member, const struct event *event);
+void member_learner_turn(struct member *member, const struct roster *known);
+void member_hears_batch(struct member *member, struct fellow *from, const struct fill_batch *batch);
+void member_hears_offer(struct fellow *from, const struct fill_offer *offer);
+
+/* learner_serve.c */
+void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask);
+void member_serve_learners(struct member *member);
+
+/* known.c */
+/* NULL: none but that of version 0. */
+const struct roster *node_known_roster(const struct node *node, uint32_t group);
+/* Its place in node.known, or -1; the same, but one is made. */
+int node_known_place(const struct node *node, uint32_t group);
+struct known *node_known(struct node *node, uint32_t group);
+/* Unless a later one is known. */
+void node_know(struct node *node, uint32_t group, const struct roster *roster);
+/* The roster, and the chain behind it. */
+bool known_write(const struct known *known, struct buffer *out);
+bool node_known_read(struct node *node, uint32_t group, struct span bytes, struct roster *out);
+/* Of all groups, for the note; without a roster no bytes. */
+bool node_known_note(const struct node *node, struct buffer *out, size_t room);
+bool node_known_recall(struct node *node, struct span *rest);
+/* Would a restart know what is known now, or that it has forgotten? */
+bool node_known_is_noted(const struct node *node);
+bool node_has_seat(const struct node *node, const struct directory_group *group);
+/* Peers and keys become those of the first roster. */
+void node_seat_peers(struct node *node);
+void node_known_turn(struct node *node);
+
+/* known_tell.c */
+enum { CERTIFICATE_VOTE_SIZE = 4 + PROOF_SIGNATURE_SIZE };
+void node_sign_stop(const struct node *node, uint32_t group, struct span roster, uint8_t *signature);
+/* A certificate is the roster after a STOP, u32 count, and u32 node and signature of so many members before it. If they
+ * are a quorum, the roster is known from now on. Takes it from the front of any bytes; false: malformed. */
+bool node_take_certificate(struct node *node, uint32_t group, struct span *rest);
+/* True: some have yet to answer. */
+bool node_tell_rosters(struct node *node);
+void node_hears_roster(struct node *node, struct peer *from, uint32_t group, const struct say_roster *said);
+
+#endif
