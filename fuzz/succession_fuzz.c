@@ -74,7 +74,7 @@ static struct span changed_roster(struct span changes)
 {
     static uint8_t out[PROOF_SIGNATURE_SIZE + 2 * ROSTER_BYTES_MAX + 4 + CERTIFICATE_VOTE_SIZE];
     uint8_t *roster = out + PROOF_SIGNATURE_SIZE;
-    size_t size = roster_encode(&member_at(1)->succession.plan.roster, roster).size;
+    size_t size = roster_encode(&succession_of(member_at(1))->plan.roster, roster).size;
     for (size_t i = 0; i + 1 < changes.size; i += 2)
         roster[changes.data[i] % size] ^= changes.data[i + 1];
     memcpy(roster + size, roster, size);
@@ -142,7 +142,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const uint8_t *head;
     read_roster(rest);
     found();
-    uint64_t version = member_at(1)->succession.plan.roster.version;
+    uint64_t version = succession_of(member_at(1))->plan.roster.version;
     for (int i = 0; i < OPERATIONS_MAX && (head = span_take(&rest, 3)) != NULL; i++) {
         size_t length = head[2] < rest.size ? head[2] : rest.size;
         (void)span_take(&rest, length);

@@ -6,6 +6,7 @@
 usage: layout_test.py [--self-test]
 """
 
+import graphlib
 import os
 import re
 import sys
@@ -40,8 +41,17 @@ STRANGERS = [
 # Floors that include less than what lies below them: checkers know no protocol, so that any program can link them.
 ALONE = {"check": ["check", "base"], "group": ["group", "protocol", "contract", "base"]}
 
-INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
+# The parts of a node that use other parts, and which. The kernel uses none, and no part uses one that uses it.
+PART_USES = {
+    "succession": ["speech"],
+    "directory": ["succession", "gateway"],
+    "backup": ["directory", "succession", "speech"],
+    "identity": ["directory", "succession", "gateway"],
+    "level": ["identity"],
+}
+PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")
 
+INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 
 def stranger_of(path, group):
     """The member of a group of strangers that a path below src/ belongs to."""
@@ -49,7 +59,6 @@ def stranger_of(path, group):
         if path.startswith(member + "/"):
             return member
     return None
-
 
 def resolve(root, path, quote, name):
     """The path below src/ that an include names, or None when it is no header of ours."""
@@ -62,6 +71,42 @@ def resolve(root, path, quote, name):
         return below
     return None
 
+def folder_in_node(path: str) -> str | None:
+    """Returns "kernel" or the name of a part for a file in one of those folders."""
+    pieces = path.split("/")
+    return pieces[1] if pieces[0] == "node" and len(pieces) > 2 else None
+
+def is_private(root: str, path: str) -> bool:
+    """A part's header is private if it includes node/part.h, by which the part finds its state; also indirectly."""
+    if path == "node/part.h":
+        return True
+    if folder_in_node(path) in (None, "kernel") or not os.path.exists(os.path.join(root, path)):
+        return False
+    with open(os.path.join(root, path), encoding="utf-8") as file:
+        targets = [resolve(root, path, *match) for match in INCLUDE.findall(file.read())]
+    return any(target is not None and is_private(root, target) for target in targets)
+
+def node_complaint(root: str, path: str, target: str) -> str | None:
+    """Why that include breaks the rules between a node's kernel, its parts and the rest; None if it does not."""
+    mine, its = folder_in_node(path), folder_in_node(target)
+    if its is None or its == mine or re.search(r"_test(ing)?\.[ch]$", path):
+        return None
+    if its == "kernel":
+        return None if path.startswith("node/") else "only node/ may include the kernel's headers"
+    if mine == "kernel":
+        return f"the kernel must not know the part {its}; add a function to struct node_part"
+    if is_private(root, target):
+        return f"{target} is private to the part {its}"
+    if mine is not None and its not in PART_USES.get(mine, []):
+        return f"the part {mine} must not use {its}; see PART_USES"
+    return None
+
+def foreign_state(path: str, text: str) -> list[str]:
+    """The parts, other than its own, whose state or table a file of the kernel or of a part names."""
+    mine = folder_in_node(path)
+    if mine is None:
+        return []
+    return sorted({place or table for place, table in PART_STATE.findall(text)} - {mine, "name"})
 
 def complaints_about(root, path):
     """One line for each include of the file that breaks the layout."""
@@ -71,6 +116,8 @@ def complaints_about(root, path):
         return
     with open(os.path.join(root, path), encoding="utf-8") as file:
         text = file.read()
+    for part in foreign_state(path, text):
+        yield f"src/{path}: only the part {part} may name its own state"
     for match in INCLUDE.finditer(text):
         place = f"src/{path}:{text.count(chr(10), 0, match.start()) + 1}"
         target = resolve(root, path, match[1], match[2])
@@ -83,11 +130,12 @@ def complaints_about(root, path):
             yield f"{place}: {floor} must not include {match[2]}, because {target_floor} stands above it"
         elif target_floor not in ALONE.get(floor, HEIGHT):
             yield f"{place}: {floor} must not include {match[2]}, but only {' and '.join(ALONE[floor])}"
+        if why := node_complaint(root, path, target):
+            yield f"{place}: {why}"
         for group in STRANGERS:
             mine, its = stranger_of(path, group), stranger_of(target, group)
             if mine and its and mine != its:
                 yield f"{place}: {mine} and {its} must not include each other, but {match[2]} is included"
-
 
 def complaints(root):
     """All complaints about the tree, in order of path."""
@@ -97,11 +145,11 @@ def complaints(root):
             if file.endswith((".c", ".h")):
                 yield from complaints_about(root, os.path.relpath(os.path.join(folder, file), root))
 
-
 def self_test():
     """Every rule must be broken by some tree, and a good tree must pass."""
     header = {"base/a.h": "", "node/n.h": "", "service/kv/kv.h": "", "host/real/r.h": "", "lab/l.h": "", "check/c.h": ""}
     good = {"node/n.c": '#include "base/a.h"\n#include <stdio.h>\n#include "n.h"\n',
+            "node/backup/a.c": '#include "node/speech/speech.h"\n#include "node/kernel/k.h"\nint a = PART_backup;\n',
             "lab/m.c": '#include "check/c.h"\n',
             "check/d.c": '#include "check/c.h"\n#include "base/a.h"\n'}
     bad = [
@@ -113,9 +161,16 @@ def self_test():
         {"host/world/w.h": '#include "lab/l.h"\n'},
         {"check/c.c": '#include "node/n.h"\n'},
         {"check/c.c": '#include "contract/c.h"\n', "contract/c.h": ""},
+        {"node/kernel/k.c": '#include "node/speech/speech.h"\n'},
+        {"node/kernel/k.c": "void *state = node->parts[PART_speech];\n"},
+        {"node/backup/b.c": "void *state = member->parts[PART_speech];\n"},
+        {"node/backup/b.c": '#include "node/speech/s.h"\n', "node/speech/s.h": '#include "node/part.h"\n'},
+        {"node/speech/s.c": '#include "node/backup/backup.h"\n'},
+        {"front/f.c": '#include "node/kernel/k.h"\n'},
         {"misc/m.c": ""},
         {"main.c": ""},
     ]
+    graphlib.TopologicalSorter(PART_USES).prepare()  # raises an error if parts use each other in a circle
     for index, tree in enumerate([good] + bad):
         with tempfile.TemporaryDirectory() as root:
             for path, text in {**header, **tree}.items():
@@ -127,7 +182,6 @@ def self_test():
                 sys.exit(f"layout_test: self-test: {tree} gave {found}")
     print(f"layout_test: self-test: {len(bad)} bad trees were noticed")
 
-
 def main():
     if "--self-test" in sys.argv[1:]:
         self_test()
@@ -137,7 +191,6 @@ def main():
         print(line)
     if found:
         sys.exit(f"layout_test: {len(found)} broken rules")
-
 
 if __name__ == "__main__":
     main()

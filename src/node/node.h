@@ -569,6 +569,9 @@ uint64_t node_group_seed(uint64_t seed, uint32_t group);
 uint64_t node_next_position(const struct node *node, uint32_t group);
 /* Has the service executed commands that the session table does not know yet? Only within a turn. */
 bool node_is_ahead(const struct node *node, uint32_t group);
+/* The invariants of the node's parts, between two turns: NULL if they hold, else a literal that names one that does
+ * not. */
+const char *node_check(struct node *node);
 /* Digest of session table and service; cost grows with the state. */
 uint64_t node_digest(struct node *node, uint32_t group);
 

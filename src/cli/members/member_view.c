@@ -1,6 +1,5 @@
 /* Reading MEMBER.LIST (member_view.h). */
 #include "cli/members/member_view.h"
-#include "node/speech/speech_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +8,7 @@
 #include <jansson.h>
 #include <sodium.h>
 
+#include "contract/protocol.h"
 #include "protocol/registry.h"
 
 bool node_set_has(const struct node_set *set, uint32_t node)

@@ -1,8 +1,8 @@
 /* Requests that a group has deferred, since a transaction has their keys or since their answers need more room.
  *
  * A deferred request stays in its slot with its command, and so do all that were behind it: updates because the group
- * defers them too (node/kernel/node_defer.c), reads because their answers are thrown away. When all are back, the first goes
- * alone, to wait at the group; then the rest go together. The connection takes nothing new meanwhile.
+ * defers them too (node/kernel/node_defer.c), reads because their answers are thrown away. When all are back, the first
+ * goes alone, to wait at the group; then the rest go together. The connection takes nothing new meanwhile.
  *
  * A request that needs more room for its answer goes again when the reserve has that much (front_reserve.h) and its
  * client has read most of the earlier answers. */

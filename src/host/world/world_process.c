@@ -547,6 +547,9 @@ static bool turn(struct process *process)
         die_in_turn(process);
         return false;
     }
+    const char *broken = process->turned || node_failure(process->node) != NULL ? NULL : node_check(process->node);
+    if (broken != NULL)
+        world_fail_tagged(process->world, process, broken);
     if (process->options.memory_bytes != 0) {
         greed_turned(process);
         at_ns = turn_time(process);

@@ -1,7 +1,7 @@
 /* Markers (marker_internal.h), as all members of a group execute them alike. */
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/succession/succession_internal.h"
+#include "node/backup/marker_internal.h"
 
 enum {
     WORD_SIZE = 12,
@@ -56,18 +56,18 @@ bool member_marker_say(struct member *member, const struct marker_word *word)
 {
     uint32_t group = member->spec->group;
     uint64_t reserved = member->lanes[0].reserved;
-    bool warning_due = member->speech.warning_due;
+    uint32_t preface = member->lanes[0].preface;
     member->lanes[0].reserved = 0;
-    member->speech.warning_due = false;
+    member->lanes[0].preface = 0;
     bool said = node_request_room(member->node, group, false) && hand_in(member->node, group, word);
     member->lanes[0].reserved = reserved;
-    member->speech.warning_due = warning_due;
+    member->lanes[0].preface = preface;
     return said;
 }
 
 static bool believes(struct member *member, uint32_t origin, const struct marker_word *word)
 {
-    struct marking *marking = &member->marking;
+    struct marking *marking = marking_of(member);
     if (!spec_proven(member->spec))
         return true;
     if (marking->instance != member->spec->instance)
@@ -84,8 +84,8 @@ static bool believes(struct member *member, uint32_t origin, const struct marker
 
 static bool may_begin(struct member *member, const struct delivery *delivery, const struct marker_word *word)
 {
-    const struct marker *last = &member->marking.last;
-    if (last->phase == MARKER_OPEN || member->marking.releasing || word->round <= last->round)
+    const struct marker *last = &marking_of(member)->last;
+    if (last->phase == MARKER_OPEN || member->releasing || word->round <= last->round)
         return false;
     if (member->spec->group != 0)
         return believes(member, delivery->origin, word);
@@ -94,7 +94,7 @@ static bool may_begin(struct member *member, const struct delivery *delivery, co
 
 void member_marker_execute(struct member *member, const struct delivery *delivery)
 {
-    struct marking *marking = &member->marking;
+    struct marking *marking = marking_of(member);
     struct marker_word word;
     marking->words++;
     buffer_clear(&member->reply);
@@ -115,25 +115,26 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
 
 static void close_round(struct member *member, enum marker_phase phase)
 {
-    struct marking *marking = &member->marking;
+    struct marking *marking = marking_of(member);
     struct buffer held = marking->held;
     struct stream_delivery delivery;
     marking->last.end = member->state_index + 1;
     member->state_index = member_executed_index(member);
     marking->last.phase = phase;
     buffer_init(&marking->held, held.heap);
+    member->held_after = 0;
     marking->news = true;
-    marking->releasing = true;
+    member->releasing = true;
     for (struct span rest = buffer_span(&held); stream_next(&rest, &delivery);)
         member_execute_bundle(member, &(struct effect_deliver){.index = delivery.index, .time_ns = delivery.time_ns},
                               delivery.bundle);
-    marking->releasing = false;
+    member->releasing = false;
     buffer_free(&held);
 }
 
 void member_marker_give_up(struct member *member)
 {
-    if (member->marking.last.phase == MARKER_OPEN)
+    if (marking_of(member)->last.phase == MARKER_OPEN)
         close_round(member, MARKER_GIVEN_UP);
 }
 
@@ -141,7 +142,7 @@ static void note_ready(struct member *member, uint32_t origin, uint32_t number)
 {
     const struct directory *directory = kv_groups_directory(member->service, member->service_self);
     const struct directory_group *group = directory != NULL ? directory_find_number(directory, number) : NULL;
-    struct buffer *ready = &member->marking.ready;
+    struct buffer *ready = &marking_of(member)->ready;
     if (group == NULL)
         return;
     size_t at = 8 * (size_t)(group - directory->groups);
@@ -166,7 +167,7 @@ static enum marker_phase look_into(struct member *member, const struct bundle *b
         if (cannot_wait(command.op) && member_seats(member, bundle->node))
             return MARKER_GIVEN_UP;
         if (!read_word(member, bundle->node, bundle->level, &command, &word) ||
-            word.round != member->marking.last.round)
+            word.round != marking_of(member)->last.round)
             continue;
         if (word.kind == MARKER_READY)
             note_ready(member, bundle->node, word.group);
@@ -189,7 +190,7 @@ static void hold(struct buffer *held, uint64_t index, int64_t time_ns, struct sp
 /* This only decides when this node begins its next round, so members may differ in it. */
 static void rest_after_round(struct member *member, int64_t took_ns)
 {
-    struct marking *marking = &member->marking;
+    struct marking *marking = marking_of(member);
     int64_t begin_ns = member->node->now_ns + REST_TIMES * took_ns;
     if (member->node->farthest_ns > 0 && marking->last.hold_ms > 0 && begin_ns > marking->begin_ns)
         marking->begin_ns = begin_ns;
@@ -197,7 +198,7 @@ static void rest_after_round(struct member *member, int64_t took_ns)
 
 bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns, struct span bytes)
 {
-    struct marking *marking = &member->marking;
+    struct marking *marking = marking_of(member);
     struct marker *marker = &marking->last;
     struct bundle bundle;
     if (marker->index == 0)
@@ -210,17 +211,20 @@ bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns,
         rest_after_round(member, time_ns - marker->time_ns);
     if (phase != MARKER_OPEN)
         close_round(member, phase);
-    if (phase != MARKER_OPEN || marker->hold_ms == 0 || member->node->marker_ablation == MARKER_NOTHING_HELD)
+    if (phase != MARKER_OPEN || marker->hold_ms == 0 ||
+        backups_of(member->node)->marker_ablation == MARKER_NOTHING_HELD)
         return false;
     hold(&marking->held, index, time_ns, bytes);
+    member->held_after = marker->index;
     member->state_index = index + (bundle.count > 0 ? bundle.count - 1 : 0);
     return true;
 }
 
 /* ---- checkpoints ---- */
 
-bool marking_write(const struct marking *marking, struct buffer *out)
+bool marking_write(const struct member *member, struct buffer *out)
 {
+    const struct marking *marking = marking_of(member);
     static const uint64_t silence[MARKER_MEMBERS_MAX];
     if (marking->last.round == 0 && memcmp(marking->said, silence, sizeof silence) == 0)
         return true;
@@ -239,8 +243,10 @@ bool marking_write(const struct marking *marking, struct buffer *out)
     return buffer_append(out, head, sizeof head) && buffer_append(out, marking->held.data, marking->held.size);
 }
 
-bool marking_read(struct marking *marking, struct span *rest)
+bool marking_read(struct member *member, struct span *rest)
 {
+    struct marking *marking = marking_of(member);
+    member->held_after = 0;
     const uint8_t *head = rest->data;
     buffer_free(&marking->held);
     *marking = (struct marking){.held = marking->held, .ready = marking->ready};
@@ -260,6 +266,7 @@ bool marking_read(struct marking *marking, struct span *rest)
     marking->instance = load_u32(head + 36);
     for (size_t place = 0; place < MARKER_MEMBERS_MAX; place++)
         marking->said[place] = load_u64(head + 52 + 8 * place);
+    member->held_after = size > 0 ? marking->last.index : 0;
     *rest = span_of(head + STORED_SIZE + size, rest->size - STORED_SIZE - size);
     return marking->last.time_ns >= 0 && buffer_append(&marking->held, head + STORED_SIZE, size);
 }

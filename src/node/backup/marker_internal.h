@@ -1,4 +1,4 @@
-/* Markers: one point over all groups, for backups. Private to node/.
+/* Markers: one point over all groups, for backups. Private to backup/.
  *
  * Clients carry knowledge from group to group outside of any channel, so a cut (cf. Chandy and Lamport, "Distributed
  * Snapshots", TOCS 1985) must be the state of one instant. It is made in *rounds*:
@@ -26,8 +26,9 @@
 
 #include "base/time.h"
 #include "node/backup/node_backup.h"
-
-struct member;
+#include "node/speech/speech.h"
+#include "node/part.h"
+#include "node/succession/succession.h"
 
 enum { MARKER_MEMBERS_MAX = 64 };
 
@@ -50,7 +51,6 @@ struct marking {
     uint32_t instance;                 /* among the members of this one */
 
     /* This node's own. */
-    bool releasing;
     bool news;                     /* followers may be waiting for what was just committed */
     uint64_t words;                /* executed; all other indices count as writes, */
     uint64_t writes_marked;        /* of which so many lie before the last marker */
@@ -58,6 +58,26 @@ struct marking {
     uint64_t spoken[MARKER_NUDGE]; /* by kind: the last round for which this node has */
     int64_t begin_ns, nudge_ns;    /* monotone: it says these no earlier */
 };
+
+struct backups {
+    int64_t markers_next_ns;
+    enum marker_ablation marker_ablation;
+    struct lending {
+        struct checkpoint_reader *reader; /* of the checkpoint that a backup reads; NULL: none */
+        struct checkpoint_head head;
+        int64_t until_ns;
+    } lending;
+};
+
+static inline struct marking *marking_of(const struct member *member)
+{
+    return member->parts[PART_backup];
+}
+
+static inline struct backups *backups_of(const struct node *node)
+{
+    return node->parts[PART_backup];
+}
 
 static inline int64_t marker_patience_ns(const struct marker *marker)
 {
@@ -75,12 +95,15 @@ void member_marker_give_up(struct member *member);
 /* False: there is no room for it now. */
 bool member_marker_say(struct member *member, const struct marker_word *word);
 /* In a checkpoint; before the first round it takes no bytes. False: no memory, or malformed. */
-bool marking_write(const struct marking *marking, struct buffer *out);
-bool marking_read(struct marking *marking, struct span *rest);
+bool marking_write(const struct member *member, struct buffer *out);
+bool marking_read(struct member *member, struct span *rest);
 
 /* marker_turn.c: says what is due, and returns when more may be. */
 int64_t node_markers_turn(struct node *node);
 /* Has the member a part in a round, or wants one now? */
 bool member_marker_is_due(const struct member *member);
+
+/* node_backup.c: closes the checkpoint that a backup was reading. */
+void node_lending_end(struct node *node);
 
 #endif

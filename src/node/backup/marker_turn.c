@@ -1,6 +1,6 @@
 /* Markers (marker_internal.h): what a node says, from what its own copies show. A word that is lost costs one round. */
 #include "node/node_members.h"
-#include "node/speech/speech_internal.h"
+#include "node/backup/marker_internal.h"
 #include "protocol/registry.h"
 
 enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30 };
@@ -22,7 +22,7 @@ bool directory_needs_markers(const struct directory *directory)
 void node_marker_ablate(struct node *node, enum marker_ablation rule)
 {
     if (node->options->allow_ablations)
-        node->marker_ablation = rule;
+        backups_of(node)->marker_ablation = rule;
 }
 
 static bool takes_part(const struct member *member)
@@ -58,7 +58,7 @@ static struct marker_word begin_word(const struct member *member, uint64_t round
 static void propose_round(struct member *first, uint32_t hold_ms)
 {
     uint32_t travel_ms = (uint32_t)(2 * node_travel_ns(first->node) / NS_PER_MS);
-    const struct marker_word word = begin_word(first, first->marking.last.round + 1,
+    const struct marker_word word = begin_word(first, marking_of(first)->last.round + 1,
                                                hold_ms > 0 ? hold_for_all_ms(first->node, hold_ms) + travel_ms : 0,
                                                hold_ms == 0 && travel_ms > 0 ? MARKER_HOLD_MS + travel_ms : 0);
     (void)member_marker_say(first, &word);
@@ -67,7 +67,7 @@ static void propose_round(struct member *first, uint32_t hold_ms)
 bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 {
     struct member *first = node->members[0];
-    if (takes_part(first) && round == first->marking.last.round + 1 && first->marking.last.phase != MARKER_OPEN)
+    if (takes_part(first) && round == marking_of(first)->last.round + 1 && marking_of(first)->last.phase != MARKER_OPEN)
         propose_round(first, hold_ms);
     return member_level(first) >= LEVEL_OPERATED;
 }
@@ -78,7 +78,7 @@ static bool has_marked(const struct member *first, const struct directory_group 
 {
     const struct member *here = node_member_of(first->node, group->number);
     struct roster roster;
-    if ((here != NULL && here->marking.last.round == first->marking.last.round) || !group_has_stream(group))
+    if ((here != NULL && marking_of(here)->last.round == marking_of(first)->last.round) || !group_has_stream(group))
         return true;
     if (said_by == 0 || !node_roster(first->node, group->number, &roster))
         return false;
@@ -92,11 +92,11 @@ static bool has_marked(const struct member *first, const struct directory_group 
 static bool all_have_marked(const struct member *first)
 {
     const struct directory *directory = kv_groups_directory(first->service, first->service_self);
-    if (first->node->marker_ablation == MARKER_NOBODY_AWAITED)
+    if (backups_of(first->node)->marker_ablation == MARKER_NOBODY_AWAITED)
         return true;
-    if (first->marking.last.phase != MARKER_OPEN || directory == NULL)
-        return first->marking.last.phase == MARKER_ENDED;
-    const struct buffer *ready = &first->marking.ready;
+    if (marking_of(first)->last.phase != MARKER_OPEN || directory == NULL)
+        return marking_of(first)->last.phase == MARKER_ENDED;
+    const struct buffer *ready = &marking_of(first)->ready;
     for (size_t i = 0; i < directory->count; i++)
         if (!has_marked(first, &directory->groups[i], 8 * i < ready->size ? load_u64(ready->data + 8 * i) : 0))
             return false;
@@ -107,13 +107,13 @@ static bool all_have_marked(const struct member *first)
 
 static void say_once(struct member *member, struct member *in, struct marker_word word)
 {
-    if (member->marking.spoken[word.kind] != word.round && member_marker_say(in, &word))
-        member->marking.spoken[word.kind] = word.round;
+    if (marking_of(member)->spoken[word.kind] != word.round && member_marker_say(in, &word))
+        marking_of(member)->spoken[word.kind] = word.round;
 }
 
 static void speak(struct member *member, struct member *first, bool all_marked)
 {
-    const struct marker *own = &member->marking.last, *lead = &first->marking.last;
+    const struct marker *own = &marking_of(member)->last, *lead = &marking_of(first)->last;
     if (lead->phase == MARKER_OPEN && own->phase != MARKER_OPEN && own->round < lead->round)
         say_once(member, member, begin_word(member, lead->round, lead->hold_ms, lead->trial_ms));
     if (own->phase != MARKER_OPEN || own->round != lead->round)
@@ -127,7 +127,7 @@ static void speak(struct member *member, struct member *first, bool all_marked)
 /* The first may come a moment early by the agreed time; a group that orders nothing is asked less and less often. */
 static int64_t nudge(struct member *member)
 {
-    struct marking *marking = &member->marking;
+    struct marking *marking = marking_of(member);
     int64_t now_ns = member->node->now_ns;
     if (marking->nudge_ns > now_ns)
         return marking->nudge_ns;
@@ -139,20 +139,20 @@ static int64_t nudge(struct member *member)
 
 static void spread_news(struct member *member)
 {
-    if (member->marking.news && !spec_proven(member->spec) && member->spec->member_count > 1)
+    if (marking_of(member)->news && !spec_proven(member->spec) && member->spec->member_count > 1)
         (void)member_marker_say(member, &(struct marker_word){.kind = MARKER_NUDGE});
-    member->marking.news = false;
+    marking_of(member)->news = false;
 }
 
 static bool lacks_point(const struct member *member)
 {
-    const struct marking *marking = &member->marking;
+    const struct marking *marking = marking_of(member);
     return !marker_is_whole(&marking->last) || member->state_index - marking->words != marking->writes_marked;
 }
 
 static int64_t begin_round(struct member *first)
 {
-    struct marking *marking = &first->marking;
+    struct marking *marking = marking_of(first);
     const struct node *node = first->node;
     if (marking->begin_ns > node->now_ns)
         return marking->begin_ns;
@@ -163,22 +163,22 @@ static int64_t begin_round(struct member *first)
 
 static bool wants_round(const struct member *member, const struct member *first)
 {
-    return lacks_point(member) && takes_part(first) && first->marking.last.phase != MARKER_OPEN;
+    return lacks_point(member) && takes_part(first) && marking_of(first)->last.phase != MARKER_OPEN;
 }
 
 bool member_marker_is_due(const struct member *member)
 {
     const struct member *first = member->node->members[0];
-    if (member->marking.last.phase == MARKER_OPEN)
+    if (marking_of(member)->last.phase == MARKER_OPEN)
         return true;
     return takes_part(member) && member_is_speaker(member) && wants_round(member, first) &&
-           first->marking.begin_ns <= member->node->now_ns;
+           marking_of(first)->begin_ns <= member->node->now_ns;
 }
 
 static void wake_for_round(struct node *node, uint64_t round)
 {
     for (uint32_t i = 1; i < node->member_count && node->resting_count > 0; i++)
-        if (node->members[i]->marking.last.round < round && member_is_speaker(node->members[i]))
+        if (marking_of(node->members[i])->last.round < round && member_is_speaker(node->members[i]))
             member_wake(node->members[i]);
 }
 
@@ -186,10 +186,10 @@ int64_t node_markers_turn(struct node *node)
 {
     struct member *first = node->members[0];
     int64_t next_ns = INT64_MAX;
-    if (node->directory.count == 0 && first->marking.last.phase != MARKER_OPEN)
+    if (node->directory.count == 0 && marking_of(first)->last.phase != MARKER_OPEN)
         return next_ns;
-    if (first->marking.last.phase == MARKER_OPEN)
-        wake_for_round(node, first->marking.last.round);
+    if (marking_of(first)->last.phase == MARKER_OPEN)
+        wake_for_round(node, marking_of(first)->last.round);
     bool all_marked = takes_part(first) && all_have_marked(first);
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (!takes_part(member) || !member_is_speaker(member))
@@ -199,7 +199,7 @@ int64_t node_markers_turn(struct node *node)
         if (takes_part(first))
             speak(member, first, all_marked);
         spread_news(member);
-        if (member->marking.last.phase == MARKER_OPEN)
+        if (marking_of(member)->last.phase == MARKER_OPEN)
             at_ns = nudge(member);
         else if (wants_round(member, first))
             at_ns = begin_round(first);

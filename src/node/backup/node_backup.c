@@ -1,8 +1,8 @@
 /* Serving a backup (node_backup.h), a bounded piece at a time. */
 #include <stdio.h>
 
+#include "node/backup/marker_internal.h"
 #include "node/node_members.h"
-#include "node/speech/speech_internal.h"
 
 static struct member *whole_copy(const struct node *node, uint32_t group)
 {
@@ -33,7 +33,7 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                  .checkpoint_index = member->checkpoint_index,
                                  .index = member->state_index,
                                  .now_ns = member_time_ns(member),
-                                 .marker = member->marking.last};
+                                 .marker = marking_of(member)->last};
     memcpy(out->origin.founders, roster.founders, sizeof roster.founders);
     snprintf(out->origin.name, sizeof out->origin.name, "%s", spec->name);
     return OK;
@@ -41,14 +41,14 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
 
 void node_lending_end(struct node *node)
 {
-    if (node->lending.reader != NULL)
-        checkpoint_reader_free(node->lending.reader);
-    node->lending.reader = NULL;
+    if (backups_of(node)->lending.reader != NULL)
+        checkpoint_reader_free(backups_of(node)->lending.reader);
+    backups_of(node)->lending.reader = NULL;
 }
 
 static int lend(struct node *node, uint32_t group, uint64_t index)
 {
-    struct lending next = node->lending;
+    struct lending next = backups_of(node)->lending;
     if (next.reader == NULL || next.head.group != group || next.head.index != index) {
         int error = checkpoint_open(&next.reader, node->heap, node->disk, group, index, &next.head);
         if (error != OK)
@@ -56,20 +56,20 @@ static int lend(struct node *node, uint32_t group, uint64_t index)
         node_lending_end(node);
     }
     next.until_ns = node->now_ns + STREAM_HOLD_S * NS_PER_S;
-    node->lending = next;
+    backups_of(node)->lending = next;
     return OK;
 }
 
 int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out)
 {
-    const struct checkpoint_head *head = &node->lending.head;
+    const struct checkpoint_head *head = &backups_of(node)->lending.head;
     int error = whole_copy(node, group) != NULL ? lend(node, group, index) : ERROR_NOT_FOUND;
     if (error != OK)
         return error;
     if (offset >= head->size - head->part_size)
         return ERROR_INVALID;
     struct span bytes;
-    error = checkpoint_read(node->lending.reader, head->part_size + offset, BACKUP_PIECE_BYTES, &bytes);
+    error = checkpoint_read(backups_of(node)->lending.reader, head->part_size + offset, BACKUP_PIECE_BYTES, &bytes);
     if (error != OK)
         return error;
     uint8_t sizes[STATE_PIECE_HEAD_SIZE];

@@ -4,8 +4,9 @@
 #include <stdio.h>
 
 #include "node/backup/former.h"
+#include "node/backup/marker_internal.h"
+#include "node/directory/directory.h"
 #include "node/kernel/node_start.h"
-#include "node/succession/succession_internal.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
 static const size_t WORKING_BYTES = (size_t)8 << 30;
@@ -52,10 +53,10 @@ static bool make_learner(struct revival *revival)
     node->identity.birth_level = revival->base.origin.birth_level;
     node->members[node->member_count++] = revival->member;
     directory_init(&node->directory, node->heap);
-    if (!member_make(node, revival->member, &revival->spec, 0))
+    if (!node_parts_make(node) || !member_make(node, revival->member, &revival->spec, 0))
         return false;
     revival->member->sessions.level = node->identity.birth_level;
-    revival->member->trail.kept = false;
+    revival->member->has_stream = false;
     return true;
 }
 
@@ -131,7 +132,7 @@ static void execute_log(struct member *member)
     uint64_t cursor = 0;
     if (member_learns(member) || member->protocol->undelivered == NULL)
         return;
-    while (!member->succession.stopped && !member->node->failed &&
+    while (!member->instance.stopped && !member->node->failed &&
            member->protocol->undelivered(member->self, &cursor, &next)) {
         next.index = member->state_index + 1;
         member_deliver(member, &next);
@@ -157,7 +158,7 @@ struct revival_status revival_status(const struct revival *revival)
 {
     const struct member *member = revival->member;
     return (struct revival_status){&revival->base.origin, kv_groups_directory(member->service, member->service_self),
-                                   member->marking.last, member->state_index, member->state_time_ns};
+                                   marking_of(member)->last, member->state_index, member->state_time_ns};
 }
 
 uint64_t revival_items(const struct revival *revival)
@@ -198,15 +199,11 @@ bool revival_refound(struct revival *revival, const struct roster *roster, const
                      struct tx_settled *settled)
 {
     struct member *member = revival->member;
-    struct plan *plan = &member->succession.plan;
     member->state_index++;
     *settled = member_forget_former_cluster(member, refounding);
-    (void)marking_read(&member->marking, &(struct span){0});
+    (void)marking_read(member, &(struct span){0});
     member->sessions.level = LEVEL_NEWEST;
-    *plan = (struct plan){.roster = *roster};
-    plan->roster.instance = 1;
-    plan->roster.version = plan->roster.index = member->state_index;
-    plan->roster.time_ns = member->state_time_ns;
+    member_found_instance(member, roster);
     return member->spec->group != 0 ||
            kv_groups_put_directory(member->service, member->service_self, &refounding->directory);
 }
@@ -273,7 +270,6 @@ int refounding_write(const struct refounding *refounding, struct heap *heap, str
                                          .groups_max = DIRECTORY_GROUPS_MAX,
                                          .wal_segment_bytes = SEGMENT_BYTES,
                                          .wal_writes_inflight_max = 1};
-    struct node node = {.options = &options, .heap = heap, .disk = disk, .directory = refounding->directory};
     struct identity identity = {.cluster = refounding->cluster,
                                 .tag = refounding->tag,
                                 .node = id,
@@ -284,6 +280,6 @@ int refounding_write(const struct refounding *refounding, struct heap *heap, str
     snprintf(identity.protocol, sizeof identity.protocol, "%s", refounding->protocol->name);
     int error = write_log(&options, heap);
     if (error == OK)
-        error = node_groups_note(&node, 0);
+        error = node_groups_found(disk, heap, refounding->tag, id, &refounding->directory);
     return error == OK ? identity_write(disk, heap, &identity) : error;
 }

@@ -3,6 +3,7 @@
  *
  *     companion.c       making and stepping one; its messages and timers
  *     node_detector.c   the failure detector that the node lives by
+ *     companion_part.c  where the kernel calls them
  *     node_topics.c     the one member of virtual synchrony that carries all topics: casting.h
  *
  * A companion is made anew when the cluster's members change, and hears only those that were made for the same members:
@@ -12,15 +13,37 @@
 #ifndef LOCKSTEP_NODE_COMPANION_COMPANION_INTERNAL_H
 #define LOCKSTEP_NODE_COMPANION_COMPANION_INTERNAL_H
 
-#include "node/identity/identity_internal.h"
-#include "node/kernel/node_internal.h"
+#include "node/node_members.h"
+#include "node/part.h"
 #include "protocol/detect/detector.h"
+
+/* Of HEADER_NODE. The last two carry the messages of the cores. */
+enum companion_message { NODE_DETECTOR = 24, NODE_DETECT, NODE_CAST };
+
+struct companions {
+    struct detecting *detecting; /* NULL until they are needed */
+    struct casting *casting;
+};
+
+struct peer_detector {
+    uint64_t detector; /* digest of the one that it lives by; 0: none */
+};
+
+static inline struct companions *companions_of(const struct node *node)
+{
+    return node->parts[PART_companion];
+}
+
+static inline struct peer_detector *peer_detector_of(const struct node *node, const struct peer *peer)
+{
+    return peer_part_state(node, peer, PART_companion, sizeof(struct peer_detector));
+}
 
 struct companion {
     /* Its owner sets these. */
     struct node *node;
     struct protocol protocol;
-    enum node_talk_type channel;
+    enum companion_message channel;
     bool (*may_send)(const struct companion *self, const struct peer *to, uint8_t slot);
     void (*interpret)(struct companion *self); /* a step's effects but SEND, ARM and AGAIN; may be NULL */
 
@@ -55,12 +78,8 @@ int64_t companion_next_ns(const struct companion *self);
 
 /* ---- node_detector.c ---- */
 
-/* What is said when a connection begins, and when the circle changes: a digest of it and of the detector's name. */
-#define NODE_DETECTOR_FIELDS(FIELD, S) FIELD(S, U64, digest)
-MESSAGE_STRUCT(node_detector, NODE_DETECTOR_FIELDS)
-
 void node_detector_greeted(struct node *node, struct peer *peer);
-void node_detector_told(struct peer *from, const struct node_detector *told);
+void node_detector_told(struct node *node, struct peer *from, const struct header *header, struct span body);
 void node_detector_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
 /* Behind the turn's messages, before its timers. */
 void node_detector_turn(struct node *node);
@@ -68,7 +87,7 @@ int64_t node_detector_next_ns(const struct node *node);
 /* What another companion embeds: the node's word on the peers that it watches, heartbeats for the others. */
 extern const struct detector node_lent_detector;
 /* For event.late_ns: a member waits longer for an orderer that the detector trusts. */
-int64_t member_late_ns(const struct member *member);
+int64_t member_vouched_ns(const struct member *member);
 
 /* ---- node_topics.c ---- */
 

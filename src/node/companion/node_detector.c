@@ -9,10 +9,16 @@
 #include "node/companion/companion_internal.h"
 #include "protocol/detect/heartbeat.h"
 
+/* What is said when a connection begins, and when the circle changes: a digest of it and of the detector's name. */
+#define NODE_DETECTOR_FIELDS(FIELD, S) FIELD(S, U64, digest)
+MESSAGE_STRUCT(node_detector, NODE_DETECTOR_FIELDS)
+static const struct field detector_fields[] = {MESSAGE_FIELDS(node_detector, NODE_DETECTOR_FIELDS)};
+static const struct message_type detector_type = MESSAGE_TYPE("DETECTOR", node_detector, detector_fields);
+
 struct detecting {
     struct companion companion;
     uint64_t digest;       /* 0: there is no core */
-    uint64_t changes_seen; /* node.known_changes */
+    uint64_t changes_seen; /* node_roster_changes */
 };
 
 const char *node_detector_unfit(const struct detector *detector, const struct protocol *protocol, uint32_t node_count)
@@ -27,7 +33,8 @@ const char *node_detector_unfit(const struct detector *detector, const struct pr
 /* Does that peer run the same detector, among the same members? */
 static bool is_shared(const struct node *node, const struct peer *peer)
 {
-    return node->detecting != NULL && peer->detector != 0 && peer->detector == node->detecting->digest;
+    return companions_of(node)->detecting != NULL && peer_detector_of(node, peer)->detector != 0 &&
+           peer_detector_of(node, peer)->detector == companions_of(node)->detecting->digest;
 }
 
 /* ---- the detector alone as a core ---- */
@@ -94,28 +101,36 @@ static void unwatch(struct peer *peer)
 
 static void tell(struct node *node, struct peer *peer)
 {
-    if (node->detecting != NULL && !peer->client && peer->card.level >= LEVEL_TOPICS)
-        node_talk_send(node, peer, NODE_DETECTOR, &(struct node_detector){node->detecting->digest});
+    if (companions_of(node)->detecting != NULL && peer_is_node(peer) && peer->card.level >= LEVEL_TOPICS)
+        node_talk_send(node, peer, NODE_DETECTOR, &detector_type,
+                       &(struct node_detector){companions_of(node)->detecting->digest});
+}
+
+static void note_detector(struct node *node, struct peer *from, const struct node_detector *told)
+{
+    if (peer_detector_of(node, from)->detector != told->digest)
+        unwatch(from);
+    peer_detector_of(node, from)->detector = told->digest;
+}
+
+void node_detector_told(struct node *node, struct peer *from, const struct header *header, struct span body)
+{
+    struct node_detector told;
+    if (node_talk_decode(node, &detector_type, body, &told) && header->incarnation >= from->incarnation)
+        note_detector(node, from, &told);
 }
 
 void node_detector_greeted(struct node *node, struct peer *peer)
 {
-    node_detector_told(peer, &(struct node_detector){0});
+    note_detector(node, peer, &(struct node_detector){0});
     tell(node, peer);
-}
-
-void node_detector_told(struct peer *from, const struct node_detector *told)
-{
-    if (from->detector != told->digest)
-        unwatch(from);
-    from->detector = told->digest;
 }
 
 static void follow_members(struct detecting *self)
 {
     struct companion *companion = &self->companion;
     struct node *node = companion->node;
-    self->changes_seen = node->known_changes;
+    self->changes_seen = node_roster_changes(node);
     if (companion_circle(node) == companion->circle)
         return;
     companion_end(companion);
@@ -146,12 +161,12 @@ static void judge(struct node *node, struct peer *peer, struct suspicion suspici
 
 void node_detector_receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
-    struct detecting *self = node->detecting;
+    struct detecting *self = companions_of(node)->detecting;
     if (self == NULL || header->incarnation < from->incarnation)
         return;
     /* It would not send this if it did not share the detector, whatever became of its word. */
     if (header->sequence == self->companion.circle)
-        from->detector = self->digest;
+        peer_detector_of(node, from)->detector = self->digest;
     companion_receive(&self->companion, header, body);
 }
 
@@ -159,11 +174,11 @@ void node_detector_turn(struct node *node)
 {
     const struct detector *detector = node->options->detector;
     if (detector == NULL || detector->step == NULL ||
-        (node->detecting == NULL && (node->detecting = make(node)) == NULL))
+        (companions_of(node)->detecting == NULL && (companions_of(node)->detecting = make(node)) == NULL))
         return;
-    struct companion *companion = &node->detecting->companion;
-    if (node->detecting->changes_seen != node->known_changes)
-        follow_members(node->detecting);
+    struct companion *companion = &companions_of(node)->detecting->companion;
+    if (companions_of(node)->detecting->changes_seen != node_roster_changes(node))
+        follow_members(companions_of(node)->detecting);
     if (companion_next_ns(companion) > node->now_ns)
         return;
     companion_turn(companion);
@@ -176,17 +191,17 @@ void node_detector_turn(struct node *node)
 
 int64_t node_detector_next_ns(const struct node *node)
 {
-    return node->detecting != NULL ? companion_next_ns(&node->detecting->companion) : INT64_MAX;
+    return companions_of(node)->detecting != NULL ? companion_next_ns(&companions_of(node)->detecting->companion)
+                                                  : INT64_MAX;
 }
 
 /* The election timer stays, at its longest (election_timer.h): a node may live and lead no more. */
-int64_t member_late_ns(const struct member *member)
+int64_t member_vouched_ns(const struct member *member)
 {
     const struct node *node = member->node;
-    const struct peer *orderer = node->detecting != NULL ? node_peer_of(node, member->orderer) : NULL;
+    const struct peer *orderer = companions_of(node)->detecting != NULL ? node_peer_of(node, member->orderer) : NULL;
     bool vouched = orderer != NULL && orderer->watched && orderer->suspicion == 0;
-    return node_late_ns(node) + member_awaited_round_trip_ns(member) +
-           (vouched ? member->spec->tuning.election_timeout_ns : 0);
+    return vouched ? member->spec->tuning.election_timeout_ns : 0;
 }
 
 /* ---- lent to another companion ---- */

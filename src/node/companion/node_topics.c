@@ -27,8 +27,9 @@ void node_view_tell(struct node *node, uint32_t group)
 
 bool node_view_now(const struct node *node, uint32_t group, struct view_now *out)
 {
-    if (group == NODE_TOPICS && node->casting != NULL && node->casting->companion.core != NULL) {
-        *out = node->casting->view;
+    if (group == NODE_TOPICS && companions_of(node)->casting != NULL &&
+        companions_of(node)->casting->companion.core != NULL) {
+        *out = companions_of(node)->casting->view;
         return true;
     }
     const struct member *member = node_member_of(node, group);
@@ -214,14 +215,14 @@ static bool may_send(const struct companion *companion, const struct peer *to, u
 
 void node_topics_receive(struct node *node, const struct header *header, struct span body)
 {
-    if (node->casting != NULL)
-        companion_receive(&node->casting->companion, header, body);
+    if (companions_of(node)->casting != NULL)
+        companion_receive(&companions_of(node)->casting->companion, header, body);
 }
 
 void node_topics_peer(struct node *node, uint32_t peer, enum peer_state state)
 {
-    if (node->casting != NULL)
-        companion_hint(&node->casting->companion, peer, state);
+    if (companions_of(node)->casting != NULL)
+        companion_hint(&companions_of(node)->casting->companion, peer, state);
 }
 
 static struct casting *make(struct node *node)
@@ -261,7 +262,7 @@ static void follow(struct casting *self, uint64_t topic_count)
 {
     struct node *node = self->companion.node;
     bool more = topic_count > self->topic_count;
-    bool changed = topic_count != self->topic_count || self->changes_seen != node->known_changes;
+    bool changed = topic_count != self->topic_count || self->changes_seen != node_roster_changes(node);
     if (topic_count > 0 || self->companion.core == NULL)
         self->end_ns = INT64_MAX;
     else if (self->end_ns == INT64_MAX)
@@ -269,7 +270,7 @@ static void follow(struct casting *self, uint64_t topic_count)
     if (!changed && self->end_ns > node->now_ns)
         return;
     self->topic_count = topic_count;
-    self->changes_seen = node->known_changes;
+    self->changes_seen = node_roster_changes(node);
     bool wanted = topic_count > 0 || (self->companion.core != NULL && self->end_ns > node->now_ns);
     uint64_t circle = wanted ? companion_circle(node) : 0;
     if (circle != self->companion.circle)
@@ -284,9 +285,10 @@ void node_topics_turn(struct node *node)
 {
     struct kv *kv = node_topics(node);
     uint64_t topic_count = kv_topic_count(kv);
-    if (node->casting == NULL && (topic_count == 0 || (node->casting = make(node)) == NULL))
+    if (companions_of(node)->casting == NULL &&
+        (topic_count == 0 || (companions_of(node)->casting = make(node)) == NULL))
         return;
-    struct casting *self = node->casting;
+    struct casting *self = companions_of(node)->casting;
     follow(self, kv != NULL ? topic_count : self->topic_count);
     if (self->tally_due)
         say_tally(self);
@@ -298,7 +300,7 @@ void node_topics_turn(struct node *node)
 
 int64_t node_topics_next_ns(const struct node *node)
 {
-    const struct casting *self = node->casting;
+    const struct casting *self = companions_of(node)->casting;
     if (self == NULL)
         return INT64_MAX;
     int64_t next_ns = self->may_post ? node->now_ns : companion_next_ns(&self->companion),

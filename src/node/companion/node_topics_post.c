@@ -26,7 +26,7 @@ static uint32_t count_of(const struct post *post)
 
 bool node_topics_room(const struct node *node)
 {
-    const struct casting *self = node->casting;
+    const struct casting *self = companions_of(node)->casting;
     return self == NULL || (self->message_count < node->options->window && self->post_bytes < POST_BYTES_MAX);
 }
 
@@ -66,7 +66,7 @@ static struct post *post_for(struct casting *self, size_t size, size_t size_max)
 const char *node_publish(struct node *node, const struct topic *topic, struct span channel, struct span message,
                          uint64_t cookie)
 {
-    struct casting *self = node->casting;
+    struct casting *self = companions_of(node)->casting;
     struct post_asker asker = {.cookie = cookie};
     if (self == NULL || self->companion.core == NULL)
         return "CLUSTERDOWN this node is no member of the cluster now, so it takes no part in topics; nothing was "

@@ -24,9 +24,11 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/kernel/node_internal.h"
+#include "node/directory/directory.h"
+#include "node/gateway/gateway.h"
 #include "node/kernel/node_start.h"
-#include "node/succession/succession_internal.h"
+#include "node/part.h"
+#include "node/succession/succession.h"
 #include "protocol/registry.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/registry.h"
@@ -40,6 +42,19 @@ static const char dropped_unknown[] = "INDETERMINATE the group was dropped; the 
 
 _Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + NODE_MEMBERS_MAX * (ROSTER_BYTES_MAX + 32) <= NOTE_BYTES_MAX,
                "all but the chains of rosters fits");
+
+struct hosting {
+    uint64_t hosting_changes; /* members that were made or dropped */
+    bool groups_undone;       /* the note could not be written, or not all of it be done */
+    int64_t groups_again_ns;
+    struct member **leaving; /* dropped, but the disk still reads their memory */
+    uint32_t leaving_count, leaving_capacity;
+};
+
+static inline struct hosting *hosting_of(const struct node *node)
+{
+    return node->parts[PART_directory];
+}
 
 /* ---- the note ---- */
 
@@ -67,14 +82,7 @@ static int write_note(struct node *node, const struct directory *directory, uint
     if (!directory_copy(&node->directory, directory))
         return ERROR_NO_MEMORY;
     node->first_from = first_from;
-    node->known_note_ns = INT64_MAX;
-    for (uint32_t i = 0; node->known_count > 0 && i < node->member_count; i++) {
-        if (node->members[i]->rest.state != REST_RESTS) { /* it may have waited for it */
-            node->members[i]->succession.next_ns = 0;
-            member_wake(node->members[i]);
-        }
-        node->known_next_ns = 0;
-    }
+    node_known_noted(node);
     return OK;
 }
 
@@ -95,6 +103,19 @@ int node_groups_read(struct node *node)
 int node_groups_note(struct node *node, uint64_t first_from)
 {
     return write_note(node, &node->directory, first_from);
+}
+
+int node_groups_found(struct disk *disk, struct heap *heap, uint64_t tag, uint32_t id,
+                      const struct directory *directory)
+{
+    struct buffer bytes = {.heap = heap};
+    if (!buffer_reserve(&bytes, NOTE_HEAD_SIZE + directory_size(directory)))
+        return ERROR_NO_MEMORY;
+    store_u64(bytes.data, 0);
+    bytes.size = NOTE_HEAD_SIZE + directory_encode(directory, bytes.data + NOTE_HEAD_SIZE);
+    int error = note_write(disk, heap, note_name, tag, id, buffer_span(&bytes));
+    buffer_free(&bytes);
+    return error;
 }
 
 /* ---- members of the directory ---- */
@@ -124,7 +145,8 @@ static void fill_spec(const struct node *node, struct home *home)
         .tuning = first->tuning,
         .ablations = first->ablations & TX_ABLATIONS,
         .safeguards_off = first->safeguards_off};
-    if (node_learns_directory(node)) node_learn_spec(node, group, &home->spec);
+    if (node_learns_directory(node))
+        node_learn_spec(node, group, &home->spec);
 }
 
 /* This build may lack the protocol or service that a later one created the group with. */
@@ -142,7 +164,7 @@ static void insert(struct node *node, struct member *member)
     for (; place > 1 && node->members[place - 1]->spec->group > member->spec->group; place--)
         node->members[place] = node->members[place - 1];
     node->members[place] = member;
-    node->hosting_changes++;
+    hosting_of(node)->hosting_changes++;
     node_awake_add(member);
 }
 
@@ -153,9 +175,11 @@ uint64_t node_group_seed(uint64_t seed, uint32_t group)
 
 struct member *node_host_group(struct node *node, const struct directory_group *group)
 {
-    if (node->member_count == NODE_MEMBERS_MAX) return NULL;
+    if (node->member_count == NODE_MEMBERS_MAX)
+        return NULL;
     struct home *home = heap_alloc_zero(node->heap, sizeof *home);
-    if (home == NULL) return NULL;
+    if (home == NULL)
+        return NULL;
     home->group = *group;
     fill_spec(node, home);
     uint64_t seed = node_group_seed(node->options->seed, group->number);
@@ -178,14 +202,6 @@ bool node_group_was_lost(const struct node *node, uint32_t number)
 }
 
 /* ---- when the note was lost ---- */
-
-bool node_is_undecided(const struct node *node, uint32_t group)
-{
-    for (uint32_t i = 0; i < node->undecided_count; i++)
-        if (node->undecided[i] == group)
-            return true;
-    return false;
-}
 
 void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count)
 {
@@ -212,34 +228,27 @@ static bool is_news(const struct node *node, const struct directory *directory)
     return directory != NULL && directory->version > node->directory.version && decides(node, directory);
 }
 
-/* The node may have been in the group before: no position and no number is used again. */
-static void go_on_from(struct member *member, const struct known *known)
-{
-    if (known->next_position > 0)
-        wal_set_next_position(member->node->wal, known->group, known->next_position);
-    if (known->next_number > 0)
-        member->lanes[0].next_number = member->lanes[0].first_incomplete = known->next_number;
-}
-
 /* A new member, which has nothing on the disk, unless its note was lost. */
 static bool add_group(struct node *node, const struct directory_group *group)
 {
-    for (uint32_t i = 0; i < node->leaving_count; i++)
-        if (node->leaving[i]->spec->group == group->number)
+    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++)
+        if (hosting_of(node)->leaving[i]->spec->group == group->number)
             return false;
     struct member *member = node_host_group(node, group);
-    if (member == NULL) return false;
+    if (member == NULL)
+        return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
     if (node_is_undecided(node, group->number))
         kind = node_restore_late(node, member);
-    else if (node_known_roster(node, group->number) != NULL)
-        go_on_from(member, node_known(node, group->number));
+    else
+        member_go_on_from_known(member);
     member->start = (struct event_start){
         .kind = kind, .incarnation = node->incarnation, .position = wal_next_position(node->wal, group->number) - 1};
     member->stored_told = wal_stored_position(node->wal, group->number);
     member->room_told = wal_room(node->wal);
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].connected) member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
+        if (node->peers[i].connected)
+            member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
     return true;
 }
 
@@ -295,43 +304,41 @@ static void drop_member(struct node *node, uint32_t place)
 {
     struct member *member = node->members[place];
     invariant(member->home != NULL, "only members of the directory are dropped");
-    for (uint32_t i = place; i + 1 < node->member_count; i++) node->members[i] = node->members[i + 1];
+    for (uint32_t i = place; i + 1 < node->member_count; i++)
+        node->members[i] = node->members[i + 1];
     node->member_count--;
-    node->hosting_changes++;
+    hosting_of(node)->hosting_changes++;
     node_awake_remove(member);
     answer_all(member, &member->lanes[0]);
     answer_all(member, &member->lanes[1]);
     answer_counts(member);
-    member_ties_drop(member);
-    member_notices_dropped(member);
-    if (node_known_roster(node, member->spec->group) != NULL) {
-        struct known *known = node_known(node, member->spec->group);
-        known->next_position = wal_next_position(node->wal, known->group);
-        known->next_number = member->lanes[0].next_number;
-        node_keep_hosted(node);
-    }
+    member_tell_dropped(member);
     if (!disk_holds(member))
         member_end(member);
     else
-        invariant(array_append(node->heap, &node->leaving, &node->leaving_count, &node->leaving_capacity, member),
+        invariant(array_append(node->heap, &hosting_of(node)->leaving, &hosting_of(node)->leaving_count,
+                               &hosting_of(node)->leaving_capacity, member),
                   "the list of groups has room in the node's heap");
 }
 
 static void end_leaving(struct node *node)
 {
-    for (uint32_t i = node->leaving_count; i > 0; i--) {
-        if (disk_holds(node->leaving[i - 1])) continue;
-        member_end(node->leaving[i - 1]);
-        node->leaving[i - 1] = node->leaving[--node->leaving_count];
+    for (uint32_t i = hosting_of(node)->leaving_count; i > 0; i--) {
+        if (disk_holds(hosting_of(node)->leaving[i - 1]))
+            continue;
+        member_end(hosting_of(node)->leaving[i - 1]);
+        hosting_of(node)->leaving[i - 1] = hosting_of(node)->leaving[--hosting_of(node)->leaving_count];
     }
 }
 
-void node_leaving_complete(struct node *node, uint64_t token, int status)
+static void node_leaving_complete(struct node *node, uint64_t token, int status)
 {
-    for (uint32_t i = 0; i < node->leaving_count; i++) {
-        struct member *member = node->leaving[i];
-        if (member->checkpointing.writer != NULL) (void)checkpoint_complete(member->checkpointing.writer, token, status);
-        else if (member->adopting.writer != NULL) (void)checkpoint_complete(member->adopting.writer, token, status);
+    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++) {
+        struct member *member = hosting_of(node)->leaving[i];
+        if (member->checkpointing.writer != NULL)
+            (void)checkpoint_complete(member->checkpointing.writer, token, status);
+        else if (member->adopting.writer != NULL)
+            (void)checkpoint_complete(member->adopting.writer, token, status);
     }
 }
 
@@ -340,7 +347,8 @@ void node_leaving_complete(struct node *node, uint64_t token, int status)
 /* A node that lost its disk learns here up to where it may have promised something. */
 static uint64_t bound_of_promises(const struct node *node)
 {
-    if (node->first_from != FIRST_FROM_UNKNOWN) return node->first_from;
+    if (node->first_from != FIRST_FROM_UNKNOWN)
+        return node->first_from;
     const struct member *first = node->members[0];
     struct member_status status;
     member_status(first, &status);
@@ -370,7 +378,8 @@ static bool do_as_noted(struct node *node)
         const struct directory_group *group = &node->directory.groups[i];
         if (!concerns(node, group) || node_member_of(node, group->number) != NULL)
             continue;
-        if (!add_group(node, group)) all = false;
+        if (!add_group(node, group))
+            all = false;
     }
     for (uint32_t i = 0; all && i < node->undecided_count; i++)
         if (node_member_of(node, node->undecided[i]) == NULL)
@@ -384,31 +393,34 @@ static void follow(struct node *node, const struct directory *directory)
 {
     bool newer = is_news(node, directory);
     uint64_t bound = bound_of_promises(node);
-    if (!newer && node->undecided_count > 0 && !node->groups_undone)
+    if (!newer && node->undecided_count > 0 && !hosting_of(node)->groups_undone)
         return;
-    if (!newer && bound == node->first_from && !node->groups_undone && node->known_note_ns > node->now_ns)
+    if (!newer && bound == node->first_from && !hosting_of(node)->groups_undone &&
+        node_known_note_ns(node) > node->now_ns)
         return;
-    if (node->groups_again_ns > node->now_ns) return;
+    if (hosting_of(node)->groups_again_ns > node->now_ns)
+        return;
     if (newer || bound != node->first_from || !node_known_is_noted(node)) {
         /* The disk is full, say: what is not noted is not done. */
         if (write_note(node, newer ? directory : &node->directory, bound) != OK) {
-            node->groups_undone = true;
-            node->groups_again_ns = node->now_ns + RETRY_S * NS_PER_S;
+            hosting_of(node)->groups_undone = true;
+            hosting_of(node)->groups_again_ns = node->now_ns + RETRY_S * NS_PER_S;
             return;
         }
     }
     node_enrol_clients(node);
-    node->groups_undone = !do_as_noted(node);
-    node->groups_again_ns = node->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
+    hosting_of(node)->groups_undone = !do_as_noted(node);
+    hosting_of(node)->groups_again_ns = hosting_of(node)->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
 }
 
 /* At a client's node: what was heard is done, without a note. */
 static void follow_heard(struct node *node)
 {
     bool news = node_learn_turn(node);
-    if (!news && (!node->groups_undone || node->groups_again_ns > node->now_ns)) return;
-    node->groups_undone = !do_as_noted(node);
-    node->groups_again_ns = node->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
+    if (!news && (!hosting_of(node)->groups_undone || hosting_of(node)->groups_again_ns > node->now_ns))
+        return;
+    hosting_of(node)->groups_undone = !do_as_noted(node);
+    hosting_of(node)->groups_again_ns = hosting_of(node)->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
 }
 
 /* A node that is alone, and went on without data that was lost (node_restore.c): that all is executed again and the
@@ -426,52 +438,82 @@ static const struct directory *directory_kept(struct node *node, const struct di
     return directory;
 }
 
-void node_groups_turn(struct node *node)
+static void node_groups_turn(struct node *node)
 {
-    if (node_learns_directory(node)) follow_heard(node);
+    if (node_learns_directory(node))
+        follow_heard(node);
     if (!node_has_directory(node)) {
-        if (node->known_note_ns <= node->now_ns && node_groups_note(node, node->first_from) != OK)
-            node->known_note_ns = node->now_ns + RETRY_S * NS_PER_S;
+        if (node_known_note_ns(node) <= node->now_ns && node_groups_note(node, node->first_from) != OK)
+            node_known_note_later(node, node->now_ns + RETRY_S * NS_PER_S);
         return;
     }
     const struct member *first = node->members[0];
-    if (node->leaving_count > 0) end_leaving(node);
+    if (hosting_of(node)->leaving_count > 0)
+        end_leaving(node);
     follow(node, directory_kept(node, kv_groups_directory(first->service, first->service_self)));
 }
 
-bool node_groups_wants_turn(const struct node *node)
+static bool node_groups_wants_turn(const struct node *node)
 {
-    if (node->learning.news) return true;
-    if (!node_has_directory(node)) return false;
-    for (uint32_t i = 0; i < node->leaving_count; i++)
-        if (!disk_holds(node->leaving[i])) return true;
+    if (node_learn_has_news(node))
+        return true;
+    if (!node_has_directory(node))
+        return false;
+    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++)
+        if (!disk_holds(hosting_of(node)->leaving[i]))
+            return true;
     const struct member *first = node->members[0];
     const struct directory *directory = kv_groups_directory(first->service, first->service_self);
-    return is_news(node, directory) && node->groups_again_ns <= node->now_ns;
+    return is_news(node, directory) && hosting_of(node)->groups_again_ns <= node->now_ns;
 }
 
-int64_t node_groups_next_ns(const struct node *node)
+static int64_t node_groups_next_ns(const struct node *node)
 {
-    int64_t next = node->groups_undone                           ? node->groups_again_ns
+    int64_t next = hosting_of(node)->groups_undone               ? hosting_of(node)->groups_again_ns
                    : node->arriving || node_known_is_noted(node) ? INT64_MAX
-                                                                 : node->known_note_ns;
-    if (!node_learns_directory(node) || node_learn_next_ns(node) > next) return next;
+                                                                 : node_known_note_ns(node);
+    if (!node_learns_directory(node) || node_learn_next_ns(node) > next)
+        return next;
     return node_learn_next_ns(node);
 }
 
 /* ---- looking in ---- */
 
-const struct directory *node_directory(const struct node *node) { return &node->directory; }
-bool node_hosts(const struct node *node, uint32_t group) { return node_member_of(node, group) != NULL; }
+const struct directory *node_directory(const struct node *node)
+{
+    return &node->directory;
+}
+bool node_hosts(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group) != NULL;
+}
 
 uint64_t node_group_changes(const struct node *node)
 {
-    return node->directory.version + node->hosting_changes;
+    return node->directory.version + hosting_of(node)->hosting_changes;
 }
 
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
 {
-    if (place >= node->member_count) return false;
+    if (place >= node->member_count)
+        return false;
     *group = node->members[place]->spec->group;
     return true;
 }
+
+/* ---- the part ---- */
+
+static void closing(struct node *node)
+{
+    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++)
+        member_close_files(hosting_of(node)->leaving[i]);
+}
+
+const struct node_part directory_part = {
+    .name = "directory",
+    .node_state_size = sizeof(struct hosting),
+    .on_node = {[NODE_CLOSING] = closing, [TURN_HOSTING] = node_groups_turn},
+    .next_ns = node_groups_next_ns,
+    .wants_turn = node_groups_wants_turn,
+    .disk_complete = node_leaving_complete,
+};

@@ -10,8 +10,7 @@
 
 #include "base/array.h"
 #include "base/panic.h"
-#include "node/kernel/node_internal.h"
-#include "node/succession/succession_internal.h"
+#include "node/gateway/gateway_internal.h"
 
 enum {
     ANSWERS_FIELDS_SIZE = 8 + 1 + 4 + 4, /* of CLIENT_ANSWERS, before the list */
@@ -21,7 +20,7 @@ static const size_t LOOK_BYTES_MAX = (size_t)64 << 20;
 
 void member_clients_init(struct member *member)
 {
-    member->clients = (struct clients){.next_look = 1, .again_at_ns = INT64_MAX};
+    *clients_of(member) = (struct clients){.next_look = 1, .again_at_ns = INT64_MAX};
 }
 
 static void free_look(struct clients *clients, struct look *look)
@@ -33,7 +32,7 @@ static void free_look(struct clients *clients, struct look *look)
 
 void member_clients_free(struct member *member)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     struct heap *heap = member->node->heap;
     for (uint32_t i = 0; clients->looks != NULL && i < LOOKS_MAX; i++)
         if (clients->looks[i].number != 0) free_look(clients, &clients->looks[i]);
@@ -46,23 +45,9 @@ void member_clients_free(struct member *member)
 
 /* ---- answers ---- */
 
-/* A client may be enrolled without a key, for groups that need none. */
-static bool may_prove(const struct member *member, const struct peer *client)
-{
-    return client->keyed || !client->client || !spec_proven(member->spec);
-}
-
-const struct peer *member_client(const struct member *member, uint32_t id, uint64_t incarnation)
-{
-    const struct peer *peer = id == member->node->options->id ? NULL : node_peer_of(member->node, id);
-    bool here = peer != NULL && peer->client && !peer->stranger && !member_learns(member) && peer->connected &&
-                peer->incarnation == incarnation;
-    return here && may_prove(member, peer) ? peer : NULL;
-}
-
 static struct told *told_of(struct member *member, const struct peer *client, bool looks)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     for (uint32_t i = 0; i < clients->told_count; i++)
         if (clients->told[i].client == client->id && clients->told[i].looks == looks) return &clients->told[i];
     if (!array_reserve(member->node->heap, &clients->told, &clients->told_capacity, clients->told_count + 1))
@@ -117,10 +102,7 @@ static void send_told(struct member *member, const struct told *told)
 
 void member_answer_clients(struct member *member)
 {
-    struct clients *clients = &member->clients;
-    /* The memory of a large answer is not kept for smaller ones, and is freed before the answer is copied again. */
-    if (member->reply.capacity > POOL_BUFFER_BYTES_MAX)
-        buffer_free(&member->reply);
+    struct clients *clients = clients_of(member);
     for (uint32_t i = 0; i < clients->told_count; i++) {
         struct told *told = &clients->told[i];
         if (member_client(member, told->client, told->session) != NULL) send_told(member, told);
@@ -185,7 +167,7 @@ static bool may_take(const struct member *member, const struct look *look)
 /* A free place, whose number is next_look then; NULL: there is none, or this client has its share. */
 static struct look *place_of_look(struct member *member, uint32_t client, size_t size)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     if (clients->looks == NULL) clients->looks = heap_alloc_zero(member->node->heap, LOOKS_MAX * sizeof(struct look));
     if (clients->looks == NULL) return NULL;
     uint32_t own = 0;
@@ -207,11 +189,11 @@ static void take_look(struct member *member, const struct peer *client, const st
     if (look == NULL) return;
     buffer_init(&look->bundle, member->node->heap);
     if (!buffer_append(&look->bundle, bytes.data, bytes.size)) return;
-    look->number = member->clients.next_look++;
+    look->number = clients_of(member)->next_look++;
     look->client = client->id;
     look->incarnation = bundle->incarnation;
     look->deadline_ns = member->node->now_ns + node_request_timeout_ns(member->node);
-    member->clients.look_bytes += look->bundle.size;
+    clients_of(member)->look_bytes += look->bundle.size;
     hand_in(member, REQUEST_READ, bundle, look->number, 1, bytes);
 }
 
@@ -235,7 +217,7 @@ static void execute_look(struct member *member, const struct look *look, int64_t
 
 void member_deliver_looks(struct member *member, const struct effect_deliver *deliver)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     for (uint32_t i = 0; clients->looks != NULL && i < deliver->count; i++) {
         struct look *look = &clients->looks[(deliver->first_number + i) % LOOKS_MAX];
         if (look->number == 0 || look->number != deliver->first_number + i) continue;
@@ -273,7 +255,8 @@ void member_client_message(struct member *member, struct peer *client, const str
     struct span proof;
     enum reject reason = judge_type(member, header->type);
     const struct message_type *type = &client_messages.types[header->type];
-    if (reason == REJECT_NONE && !may_prove(member, client)) reason = REJECT_PROOF;
+    if (reason == REJECT_NONE && !member_may_prove(member, client))
+        reason = REJECT_PROOF;
     if (reason == REJECT_NONE && !member_take_proof(member, type, header, &body, &proof)) reason = REJECT_PROOF;
     if (reason == REJECT_NONE && !message_decode(type, body, &message)) reason = REJECT_BODY;
     if (reason == REJECT_NONE) reason = judge_bundle(member, header, message.bundle, &bundle);

@@ -6,7 +6,7 @@
  * were lost. */
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/kernel/node_internal.h"
+#include "node/gateway/gateway_internal.h"
 
 enum { KEPT_MAX = 64, KEPT_OF_CLIENT_MAX = 16, AGAIN_DELAY_MS = 10 };
 static const size_t KEPT_BYTES_MAX = (size_t)4 << 20;
@@ -18,7 +18,7 @@ static void read_header(const struct given_back *kept, struct bundle *out)
 
 bool member_client_waits(const struct member *member, const struct bundle *bundle)
 {
-    const struct clients *clients = &member->clients;
+    const struct clients *clients = clients_of(member);
     for (uint32_t i = 0; i < clients->kept_count; i++) {
         struct bundle other;
         read_header(&clients->kept[i], &other);
@@ -42,7 +42,7 @@ static bool has_room(const struct clients *clients, const struct bundle *bundle,
 
 void member_client_keep(struct member *member, const struct bundle *bundle, struct span bytes)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     if (!has_room(clients, bundle, bytes.size)) return;
     if (clients->kept == NULL) clients->kept = heap_alloc_zero(member->node->heap, KEPT_MAX * sizeof *clients->kept);
     if (clients->kept == NULL) return;
@@ -68,7 +68,7 @@ static void hand_in_again(struct member *member, const struct given_back *kept)
 
 void member_clients_turn(struct member *member)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     if (clients->again_at_ns > member->node->now_ns || member->adopting.phase != ADOPT_NONE) return;
     clients->again_at_ns = INT64_MAX;
     /* What is given back once more goes to the end of a new list, in the same order. */
@@ -86,7 +86,7 @@ void member_clients_turn(struct member *member)
 
 void member_client_again_free(struct member *member)
 {
-    struct clients *clients = &member->clients;
+    struct clients *clients = clients_of(member);
     for (uint32_t i = 0; i < clients->kept_count; i++) buffer_free(&clients->kept[i].bundle);
     heap_free(member->node->heap, clients->kept);
 }

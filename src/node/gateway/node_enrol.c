@@ -5,13 +5,7 @@
  * received. Who is expelled, or enrolled again under another key, loses slot, key and connection. */
 #include <string.h>
 
-#include "node/kernel/node_internal.h"
-
-static void proofs_enrol(const struct node *node, uint32_t client, const uint8_t *key)
-{
-    const struct proof_door *proofs = &node->options->proofs;
-    if (proofs->enrol != NULL) proofs->enrol(proofs->context, client, key);
-}
+#include "node/gateway/gateway_internal.h"
 
 static bool stays(const struct node *node, const struct peer *peer)
 {
@@ -19,39 +13,12 @@ static bool stays(const struct node *node, const struct peer *peer)
     return client != NULL && memcmp(client->key, peer->key, sizeof peer->key) == 0;
 }
 
-void node_peer_remove(struct node *node, struct peer *peer)
-{
-    if (peer->keyed) proofs_enrol(node, peer->id, NULL);
-    node_peer_forget(node, peer);
-    *peer = (struct peer){.client = true, .out = peer->out}; /* messages of this turn that name it are dropped */
-}
-
-struct peer *node_peer_add(struct node *node, uint32_t id)
-{
-    uint32_t place = 0;
-    while (place < node->peer_count && node->peers[place].id != 0)
-        place++;
-    if (place == node->peer_capacity)
-        return NULL;
-    node->peer_count += place == node->peer_count;
-    node->peers[place] =
-        (struct peer){.id = id, .client = true, .lost_ns = node->now_ns, .out = node->peers[place].out};
-    return &node->peers[place];
-}
-
-void node_peer_key(struct node *node, struct peer *peer, const uint8_t *key)
-{
-    memcpy(peer->key, key, sizeof peer->key);
-    peer->keyed = true;
-    proofs_enrol(node, peer->id, key);
-}
-
 static void enrol(struct node *node, const struct directory_client *client)
 {
     struct peer *peer = node_peer_add(node, client->node);
     if (peer == NULL)
         return;
-    peer->enrolled = true;
+    peer->kind = PEER_KIND_ENROLLED;
     if (directory_client_has_key(client))
         node_peer_key(node, peer, client->key);
 }
@@ -60,7 +27,7 @@ void node_enrol_clients(struct node *node)
 {
     for (uint32_t i = 0; i < node->peer_count; i++) {
         struct peer *peer = &node->peers[i];
-        if (peer->id != 0 && peer->enrolled && !stays(node, peer))
+        if (peer->id != 0 && peer->kind == PEER_KIND_ENROLLED && !stays(node, peer))
             node_peer_remove(node, peer);
     }
     /* One that the options name already keeps the key that it has from there. */

@@ -12,7 +12,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
-#include "node/kernel/node_internal.h"
+#include "node/gateway/gateway_internal.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
 
@@ -43,7 +43,7 @@ bool node_learn_suits(const struct node *node, const struct directory_group *gro
 
 static void ask(struct node *node)
 {
-    struct learning *learning = &node->learning;
+    struct learning *learning = learning_of(node);
     uint32_t group = node->members[0]->spec->group;
     learning->next_ns = node->now_ns + hurry_ns;
     if (!node_request_room(node, group, true)) return;
@@ -73,7 +73,7 @@ static bool bulk_of(struct span value, struct span *out)
 
 void node_learn_answer(struct node *node, const struct answer *answer)
 {
-    struct learning *learning = &node->learning;
+    struct learning *learning = learning_of(node);
     struct span bytes;
     learning->asked = false;
     learning->next_ns = node->now_ns + interval_ns;
@@ -87,16 +87,18 @@ void node_learn_hint(struct node *node, const struct answer *answer)
     static const char again[] = "-TRYAGAIN";
     size_t size = sizeof again - 1;
     bool changed = answer->kind == ANSWER_VALUE && answer->bytes.size > size && memcmp(answer->bytes.data, again, size) == 0;
-    if (!changed || !node_learns_directory(node) || node->learning.asked) return;
+    if (!changed || !node_learns_directory(node) || learning_of(node)->asked)
+        return;
     int64_t soon_ns = node->now_ns + hurry_ns;
-    if (soon_ns < node->learning.next_ns) node->learning.next_ns = soon_ns;
+    if (soon_ns < learning_of(node)->next_ns)
+        learning_of(node)->next_ns = soon_ns;
 }
 
 /* ---- each turn ---- */
 
 bool node_learn_turn(struct node *node)
 {
-    struct learning *learning = &node->learning;
+    struct learning *learning = learning_of(node);
     bool news = learning->news;
     if (news) {
         struct directory former = node->directory;
@@ -110,5 +112,10 @@ bool node_learn_turn(struct node *node)
 
 int64_t node_learn_next_ns(const struct node *node)
 {
-    return node->learning.asked ? INT64_MAX : node->learning.next_ns;
+    return learning_of(node)->asked ? INT64_MAX : learning_of(node)->next_ns;
+}
+
+bool node_learn_has_news(const struct node *node)
+{
+    return learning_of(node)->news;
 }

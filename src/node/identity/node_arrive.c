@@ -19,8 +19,6 @@
 #include "base/time.h"
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
-#include "node/kernel/node_internal.h"
-#include "node/succession/succession_internal.h"
 
 enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
@@ -28,7 +26,7 @@ enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
 static bool is_other(const struct peer *peer)
 {
-    return peer->id != 0 && !peer->client;
+    return peer->id != 0 && peer_is_node(peer);
 }
 
 /* It is no learner. */
@@ -55,10 +53,11 @@ static bool is_missing(const struct node *node, uint32_t id)
 }
 
 /* One of a build that knows no lives is taken for a member: it cannot say otherwise. */
-static bool is_member(const struct peer *peer)
+static bool is_member(const struct node *node, const struct peer *peer)
 {
     return is_other(peer) && peer->connected &&
-           (peer->card.level < LEVEL_LIVES || (peer->card.standing == STANDING_MEMBER && peer->told_known));
+           (peer->card.level < LEVEL_LIVES ||
+            (peer->card.standing == STANDING_MEMBER && starts_of(node, peer)->told_known));
 }
 
 static bool is_new(const struct peer *peer)
@@ -93,7 +92,7 @@ static bool store(struct node *node, const struct identity *identity)
 {
     if (node_identity_write(node, identity) == OK)
         return true;
-    node->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS; /* the disk is full, say */
+    identity_of(node)->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS; /* the disk is full, say */
     return false;
 }
 
@@ -103,8 +102,8 @@ static const struct peer *find_cluster(const struct node *node)
     uint32_t needed = node_witnesses(node);
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint32_t say = 0;
-        for (uint32_t j = 0; j < node->peer_count && is_member(&node->peers[i]); j++)
-            say += is_member(&node->peers[j]) && node->peers[j].card.cluster == node->peers[i].card.cluster &&
+        for (uint32_t j = 0; j < node->peer_count && is_member(node, &node->peers[i]); j++)
+            say += is_member(node, &node->peers[j]) && node->peers[j].card.cluster == node->peers[i].card.cluster &&
                    node->peers[j].card.birth_level == node->peers[i].card.birth_level &&
                    node->peers[j].card.tag == node->peers[i].card.tag;
         if (say >= needed)
@@ -121,9 +120,10 @@ static uint64_t last_start(const struct node *node)
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint32_t say = 0;
         for (uint32_t j = 0; j < node->peer_count; j++)
-            say += is_member(&node->peers[j]) && node->peers[j].known_of_self >= node->peers[i].known_of_self;
-        if (is_member(&node->peers[i]) && say >= needed && node->peers[i].known_of_self > last)
-            last = node->peers[i].known_of_self;
+            say += is_member(node, &node->peers[j]) &&
+                   starts_of(node, &node->peers[j])->known_of_self >= starts_of(node, &node->peers[i])->known_of_self;
+        if (is_member(node, &node->peers[i]) && say >= needed && starts_of(node, &node->peers[i])->known_of_self > last)
+            last = starts_of(node, &node->peers[i])->known_of_self;
     }
     return last;
 }
@@ -160,7 +160,7 @@ static void join(struct node *node)
 {
     uint32_t members = 0;
     for (uint32_t i = 0; i < node->peer_count; i++)
-        members += is_member(&node->peers[i]) && counts(node, &node->peers[i]);
+        members += is_member(node, &node->peers[i]) && counts(node, &node->peers[i]);
     const struct peer *of = members >= others(node) / 2 + 1 ? find_cluster(node) : NULL;
     if (of == NULL)
         return;
@@ -209,7 +209,7 @@ static bool all_new(const struct node *node)
             return false;
         founds = founds || peer->card.founds;
     }
-    return founds && node->known_count == 0 && !member_learns(node->members[0]);
+    return founds && !node_knows_rosters(node) && !member_learns(node->members[0]);
 }
 
 static bool is_first(const struct node *node)
@@ -234,7 +234,7 @@ static void send_birth(struct node *node)
                                      .lives = span_of(lives, identity->life_count * LIFE_SIZE)};
     for (uint32_t i = 0; i < node->peer_count; i++)
         if (is_new(&node->peers[i]))
-            node_talk_send(node, &node->peers[i], NODE_BIRTH, &birth);
+            identity_send(node, &node->peers[i], NODE_BIRTH, &birth);
 }
 
 /* Draws the number, and stores the list before anybody else has it. */
@@ -337,7 +337,7 @@ void node_arrive_turn(struct node *node)
     if (node->identity.standing == STANDING_BORN) {
         if (stored_by_all(node))
             begin(node);
-        else if (node->arrive_again_ns <= node->now_ns)
+        else if (identity_of(node)->arrive_again_ns <= node->now_ns)
             send_birth(node);
     } else if (all_new(node)) {
         if (is_first(node))
@@ -345,15 +345,15 @@ void node_arrive_turn(struct node *node)
     } else {
         join(node);
     }
-    if (!node->arriving || node->arrive_again_ns > node->now_ns)
+    if (!node->arriving || identity_of(node)->arrive_again_ns > node->now_ns)
         return;
-    node->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
+    identity_of(node)->arrive_again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
     node_lives_announce(node); /* who has not answered is asked again */
 }
 
 int64_t node_arrive_next_ns(const struct node *node)
 {
-    return node->arriving ? node->arrive_again_ns : INT64_MAX;
+    return node->arriving ? identity_of(node)->arrive_again_ns : INT64_MAX;
 }
 
 /* ---- what it waits for ---- */
@@ -364,7 +364,7 @@ static void list_silent(const struct node *node, struct text *out)
     uint32_t count = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!is_other(peer) || is_missing(node, peer->id) || is_member(peer) || is_new(peer))
+        if (!is_other(peer) || is_missing(node, peer->id) || is_member(node, peer) || is_new(peer))
             continue;
         text_add(out, count++ == 0 ? "" : ",");
         text_add_u64(out, peer->id);
@@ -422,7 +422,7 @@ bool node_waits(const struct node *node, char *out, size_t size)
         return member_waits(node, &text);
     uint32_t members = 0, news = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
-        members += is_member(&node->peers[i]);
+        members += is_member(node, &node->peers[i]);
         news += is_new(&node->peers[i]);
     }
     text_add(&text,

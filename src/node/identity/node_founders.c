@@ -7,7 +7,7 @@
 #include "base/hash.h"
 #include "contract/safeguard.h"
 #include "contract/text.h"
-#include "node/succession/succession_internal.h"
+#include "node/identity/identity_internal.h"
 
 enum { LIST_TEXT_SIZE = 200 };
 

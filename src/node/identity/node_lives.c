@@ -24,9 +24,8 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/companion/companion_internal.h"
+#include "node/identity/identity_internal.h"
 #include "node/identity/node_founders.h"
-#include "node/succession/succession_internal.h"
 
 enum { AGAIN_S = 1, DIFFER_MS = 5 };
 /* Where the later additions to a card stand in its field `starts`. */
@@ -46,25 +45,15 @@ static const struct field card_fields[] = {MESSAGE_FIELDS(talk_card, CARD_FIELDS
 static const struct field life_fields[] = {MESSAGE_FIELDS(talk_life, LIFE_FIELDS)};
 static const struct field known_fields[] = {MESSAGE_FIELDS(talk_known, KNOWN_FIELDS)};
 static const struct field birth_fields[] = {MESSAGE_FIELDS(node_birth, NODE_BIRTH_FIELDS)};
-static const struct field clock_ask_fields[] = {MESSAGE_FIELDS(node_clock_ask, NODE_CLOCK_ASK_FIELDS)};
-static const struct field clock_fields[] = {MESSAGE_FIELDS(node_clock, NODE_CLOCK_FIELDS)};
-static const struct field word_fields[] = {MESSAGE_FIELDS(node_word, NODE_WORD_FIELDS)};
 static const struct field ports_fields[] = {MESSAGE_FIELDS(node_ports, NODE_PORTS_FIELDS)};
-static const struct field detector_fields[] = {MESSAGE_FIELDS(node_detector, NODE_DETECTOR_FIELDS)};
 
-/* By type number less NODE_TALK_FIRST. */
 static const struct message_type talk_messages[] = {
-    MESSAGE_TYPE("CARD", talk_card, card_fields),
-    MESSAGE_TYPE("LIFE", talk_life, life_fields),
-    MESSAGE_TYPE("KNOWN", talk_known, known_fields),
-    MESSAGE_TYPE("BIRTH", node_birth, birth_fields),
-    MESSAGE_TYPE("CLOCK-ASK", node_clock_ask, clock_ask_fields),
-    MESSAGE_TYPE("CLOCK", node_clock, clock_fields),
-    MESSAGE_TYPE("WORD", node_word, word_fields),
-    MESSAGE_TYPE("PORTS", node_ports, ports_fields),
-    MESSAGE_TYPE("DETECTOR", node_detector, detector_fields),
+    [NODE_CARD] = MESSAGE_TYPE("CARD", talk_card, card_fields),
+    [NODE_LIFE] = MESSAGE_TYPE("LIFE", talk_life, life_fields),
+    [NODE_KNOWN] = MESSAGE_TYPE("KNOWN", talk_known, known_fields),
+    [NODE_BIRTH] = MESSAGE_TYPE("BIRTH", node_birth, birth_fields),
+    [NODE_PORTS] = MESSAGE_TYPE("PORTS", node_ports, ports_fields),
 };
-enum { TALK_MESSAGES = sizeof talk_messages / sizeof talk_messages[0] };
 
 /* ---- cards ---- */
 
@@ -120,7 +109,7 @@ size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE
     _Static_assert(sizeof body - sizeof body.starts + sizeof(uint32_t) + sizeof starts <= NODE_CARD_SIZE,
                    "an encoded card is no longer than its parts");
     struct span tail;
-    size_t size = message_encode(&talk_messages[0], &body, out, &tail);
+    size_t size = message_encode(&talk_messages[NODE_CARD], &body, out, &tail);
     memcpy(out + size, tail.data, tail.size);
     return size + tail.size;
 }
@@ -150,7 +139,7 @@ static struct node_card card_of(const struct talk_card *body)
 bool node_card_decode(struct span bytes, struct node_card *out)
 {
     struct talk_card body;
-    if (!message_decode(&talk_messages[0], bytes, &body))
+    if (!message_decode(&talk_messages[NODE_CARD], bytes, &body))
         return false;
     *out = card_of(&body);
     return true;
@@ -161,12 +150,12 @@ bool node_card_decode(struct span bytes, struct node_card *out)
 /* The same wherever the same lives are known, whoever knows them; 0 where none is. */
 static void digest_lives(struct node *node)
 {
-    node->lives_digest = 0;
+    identity_of(node)->lives_digest = 0;
     if (node->identity.since > 0)
-        node->lives_digest = hash_mix(node->options->id, node->identity.since);
+        identity_of(node)->lives_digest = hash_mix(node->options->id, node->identity.since);
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (!node->peers[i].client && node->peers[i].since > 0)
-            node->lives_digest += hash_mix(node->peers[i].id, node->peers[i].since);
+        if (peer_is_node(&node->peers[i]) && node->peers[i].since > 0)
+            identity_of(node)->lives_digest += hash_mix(node->peers[i].id, node->peers[i].since);
 }
 
 /* After a torn write, which looks like a damaged one where the machine has run on, only what this start wrote can be
@@ -197,9 +186,9 @@ static void list_lives(const struct node *node, struct identity *identity)
     identity->life_count = 0;
     for (uint32_t i = 0; i < node->peer_count && identity->life_count < IDENTITY_LIVES_MAX; i++) {
         const struct peer *peer = &node->peers[i];
-        if (!peer->client && (peer->since > 0 || peer->known > 0))
+        if (peer_is_node(peer) && (peer->since > 0 || starts_of(node, peer)->known > 0))
             identity->lives[identity->life_count++] =
-                (struct identity_life){.node = peer->id, .since = peer->since, .latest = peer->known};
+                (struct identity_life){.node = peer->id, .since = peer->since, .latest = starts_of(node, peer)->known};
     }
 }
 
@@ -211,33 +200,21 @@ static void note_lives(struct node *node)
     list_lives(node, &identity);
     node->lives_due = node_identity_write(node, &identity) != OK;
     if (node->lives_due)
-        node->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
+        identity_of(node)->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
 }
 
 /* ---- talking ---- */
 
-void node_talk_send(struct node *node, struct peer *to, uint16_t type, const void *body)
+void identity_send(struct node *node, struct peer *to, enum identity_message type, const void *body)
 {
-    if (!to->connected || to->card.level < LEVEL_LIVES)
-        return;
-    uint8_t head[MESSAGE_HEAD_SIZE_MAX];
-    struct span tail;
-    size_t size = message_encode(&talk_messages[type - NODE_TALK_FIRST], body, head, &tail);
-    struct header header = node_header(node, HEADER_NODE, 0, 0, type);
-    header.length = (uint32_t)(size + tail.size);
-    uint8_t *out = buffer_grow(&to->out, HEADER_SIZE + header.length);
-    invariant(out != NULL, "what nodes say of themselves has room in the node's heap");
-    header_seal(0, &header, span_of(head, size), tail, out);
-    memcpy(out + HEADER_SIZE, head, size);
-    if (tail.size > 0)
-        memcpy(out + HEADER_SIZE + size, tail.data, tail.size);
+    node_talk_send(node, to, (uint16_t)type, &talk_messages[type], body);
 }
 
 static void tell_life(struct node *node, struct peer *to, const struct peer *of)
 {
     const struct talk_life life = {.node = of->id, .since = of->since};
-    if (!to->client && of->since > 0)
-        node_talk_send(node, to, NODE_LIFE, &life);
+    if (peer_is_node(to) && of->since > 0)
+        identity_send(node, to, NODE_LIFE, &life);
 }
 
 static void tell_lives(struct node *node, struct peer *to)
@@ -246,7 +223,7 @@ static void tell_lives(struct node *node, struct peer *to)
     if (node->arriving || node_doubts(node))
         return;
     if (own.since > 0)
-        node_talk_send(node, to, NODE_LIFE, &own);
+        identity_send(node, to, NODE_LIFE, &own);
     for (uint32_t i = 0; i < node->peer_count; i++)
         tell_life(node, to, &node->peers[i]);
 }
@@ -257,21 +234,17 @@ static void tell_card(struct node *node, struct peer *to)
     node_greeting_of(node, &greeting);
     struct talk_card body;
     uint8_t bytes[NODE_CARD_SIZE];
-    invariant(message_decode(&talk_messages[0], span_of(bytes, node_card_encode(&greeting.card, bytes)), &body),
+    invariant(message_decode(&talk_messages[NODE_CARD], span_of(bytes, node_card_encode(&greeting.card, bytes)), &body),
               "an own card is well formed");
-    if (!to->client || to->card.level >= LEVEL_TRANSACTIONS) /* which may have come before the cluster had a number */
-        node_talk_send(node, to, NODE_CARD, &body);
+    if (peer_is_node(to) || to->card.level >= LEVEL_TRANSACTIONS) /* which may have come before the cluster had a number
+                                                                   */
+        identity_send(node, to, NODE_CARD, &body);
 }
 
 void node_lives_announce(struct node *node)
 {
     for (uint32_t i = 0; i < node->peer_count; i++)
         tell_card(node, &node->peers[i]);
-}
-
-bool node_doubts(const struct node *node)
-{
-    return spec_proven(&node->options->groups[0]);
 }
 
 uint32_t node_witnesses(const struct node *node)
@@ -303,7 +276,7 @@ uint64_t node_cluster_number(const struct node *node)
 static void tell_known(struct node *node, struct peer *to, uint64_t start)
 {
     const struct talk_known known = {.start = start};
-    node_talk_send(node, to, NODE_KNOWN, &known);
+    identity_send(node, to, NODE_KNOWN, &known);
 }
 
 void node_lives_recall(struct node *node, struct peer *peer)
@@ -313,7 +286,7 @@ void node_lives_recall(struct node *node, struct peer *peer)
         if (identity->lives[i].node != peer->id)
             continue;
         peer->since = identity->lives[i].since;
-        peer->known = identity->lives[i].latest;
+        starts_of(node, peer)->known = identity->lives[i].latest;
     }
     digest_lives(node);
 }
@@ -322,10 +295,10 @@ void node_lives_recall(struct node *node, struct peer *peer)
 uint64_t member_lives_digest(const struct member *member)
 {
     const struct node *node = member->node;
-    if (node->lives_digest == 0 || node_doubts(node))
+    if (identity_of(node)->lives_digest == 0 || node_doubts(node))
         return 0;
     if (node_known_roster(node, node->options->groups[0].group) == NULL)
-        return node->lives_digest;
+        return identity_of(node)->lives_digest;
     uint64_t digest = node->identity.since > 0 ? hash_mix(node->options->id, node->identity.since) : 0;
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
         if (peer->since > 0 && spec_member_place(member->spec, peer->id) >= 0)
@@ -336,14 +309,14 @@ uint64_t member_lives_digest(const struct member *member)
 bool member_lives_agree(struct member *member, struct peer *from, const struct header *header)
 {
     struct node *node = member->node;
-    bool back = from->missed != 0;
+    bool back = starts_of(node, from)->missed != 0;
     bool differ = header->synced != member_lives_digest(member) && !node_doubts(node);
     if (from->card.level < LEVEL_LIVES || (!back && !differ))
         return true;
-    if (node->now_ns - from->differed_ns >= DIFFER_MS * NS_PER_MS) {
-        from->differed_ns = node->now_ns;
+    if (node->now_ns - starts_of(node, from)->differed_ns >= DIFFER_MS * NS_PER_MS) {
+        starts_of(node, from)->differed_ns = node->now_ns;
         if (back)
-            tell_known(node, from, from->missed);
+            tell_known(node, from, starts_of(node, from)->missed);
         tell_lives(node, from);
         tell_card(node, from); /* it is answered by the lives that the other knows */
     }
@@ -405,9 +378,9 @@ static void add_start(const struct peer *peer, struct past *past, uint64_t start
 static struct past past_of(const struct node *node, const struct peer *peer)
 {
     struct past past = {0};
-    add_start(peer, &past, peer->known);
+    add_start(peer, &past, starts_of(node, peer)->known);
     add_start(peer, &past, peer->since);
-    for (uint32_t m = 0; m < (peer->client ? node->member_count : 1); m++) {
+    for (uint32_t m = 0; m < (!peer_is_node(peer) ? node->member_count : 1); m++) {
         const struct session_table *table = &node->members[m]->sessions;
         for (uint32_t i = 0; i < table->count; i++)
             if (table->sessions[i].node == peer->id)
@@ -427,26 +400,26 @@ static void client_greeted(struct node *node, struct peer *client)
 {
     const struct talk_known known = {.start = past_of(node, client).latest};
     if (known.start > client->incarnation)
-        node_talk_send(node, client, NODE_KNOWN, &known);
+        identity_send(node, client, NODE_KNOWN, &known);
 }
 
 void node_lives_greeted(struct node *node, struct peer *peer)
 {
     if (is_client(node) || peer->card.level < LEVEL_LIVES)
         return;
-    if (peer->client) {
+    if (!peer_is_node(peer)) {
         client_greeted(node, peer);
         return;
     }
     bool member = peer->card.standing == STANDING_MEMBER;
     struct past past = past_of(node, peer);
     uint64_t since = peer->since;
-    peer->missed = member ? past.missed : 0;
+    starts_of(node, peer)->missed = member ? past.missed : 0;
     /* A start that lacks others is not noted: it would hide them, should the node hear of them too late for this
      * one. */
-    bool started = peer->missed == 0 && peer->incarnation > peer->known;
+    bool started = starts_of(node, peer)->missed == 0 && peer->incarnation > starts_of(node, peer)->known;
     if (started)
-        peer->known = peer->incarnation;
+        starts_of(node, peer)->known = peer->incarnation;
     tell_lives(node, peer);
     /* It asks what it is. That this node has become a member may not have reached it. */
     if (!node->arriving && !member)
@@ -472,7 +445,7 @@ static bool went_back(const struct node *node, uint64_t *latest)
     uint32_t say = 0, needed = node_witnesses(node);
     *latest = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
-        uint64_t known = node->peers[i].known_of_self;
+        uint64_t known = starts_of(node, &node->peers[i])->known_of_self;
         bool missed = is_client(node) ? known > node->incarnation : misses(node->identity.starts, known);
         if (!missed || known == node->incarnation)
             continue;
@@ -529,7 +502,7 @@ static bool all_noted_loss(const struct node *node)
 
 void node_lives_turn(struct node *node)
 {
-    if (node->options->groups[0].served_by != NULL || node->failed || node->lives_again_ns > node->now_ns)
+    if (node->options->groups[0].served_by != NULL || node->failed || identity_of(node)->lives_again_ns > node->now_ns)
         return;
     if (node->lives_due)
         note_lives(node);
@@ -544,7 +517,7 @@ void node_lives_turn(struct node *node)
     if (noted && identity.forgot == node->identity.forgot && identity.initialised == node->identity.initialised)
         return;
     if (node_identity_write(node, &identity) != OK)
-        node->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
+        identity_of(node)->lives_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
 }
 
 /* ---- hearing ---- */
@@ -571,38 +544,23 @@ static void heard_life(struct node *node, const struct talk_life *life)
     struct peer *of = node_peer_of(node, life->node);
     if (life->node == node->options->id)
         learn_own_life(node, life->since);
-    if (of != NULL && !of->client)
+    if (of != NULL && peer_is_node(of))
         learn_life(node, of, life->since);
 }
 
 static void heard_known(struct node *node, struct peer *from, const struct talk_known *known)
 {
-    from->told_known = true;
-    from->known_of_self = known->start;
+    starts_of(node, from)->told_known = true;
+    starts_of(node, from)->known_of_self = known->start;
     judge_own_past(node);
 }
 
-void node_talk(struct node *node, struct peer *from, const struct header *header, struct span body)
+void identity_receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
     uint64_t decoded[MESSAGE_STRUCT_SIZE_MAX / sizeof(uint64_t)];
-    uint16_t type = (uint16_t)(header->type - NODE_TALK_FIRST);
-    if (header->type == NODE_DETECT) {
-        node_detector_receive(node, from, header, body);
+    if (!node_talk_decode(node, &talk_messages[header->type], body, decoded))
         return;
-    }
-    if (header->type == NODE_CAST) {
-        node_topics_receive(node, header, body);
-        return;
-    }
-    if (type >= TALK_MESSAGES) {
-        node_reject(node, REJECT_TYPE);
-        return;
-    }
-    if (!message_decode(&talk_messages[type], body, decoded)) {
-        node_reject(node, REJECT_BODY);
-        return;
-    }
-    switch ((enum node_talk_type)header->type) {
+    switch ((enum identity_message)header->type) {
     case NODE_CARD:
         heard_card(node, from, header, (const struct talk_card *)decoded);
         return;
@@ -615,24 +573,8 @@ void node_talk(struct node *node, struct peer *from, const struct header *header
     case NODE_BIRTH:
         node_arrive_birth(node, (const struct node_birth *)decoded);
         return;
-    case NODE_CLOCK_ASK:
-        node_clock_asked(node, from, (const struct node_clock_ask *)decoded);
-        return;
-    case NODE_CLOCK:
-        node_clock_told(node, from, (const struct node_clock *)decoded);
-        return;
     case NODE_PORTS:
         node_ports_told(from, (const struct node_ports *)decoded);
-        return;
-    case NODE_DETECTOR:
-        if (header->incarnation >= from->incarnation)
-            node_detector_told(from, (const struct node_detector *)decoded);
-        return;
-    case NODE_DETECT:
-    case NODE_CAST:
-        return;
-    case NODE_WORD:
-        node_word_carried(node, from->id, (const struct node_word *)decoded);
         return;
     }
 }

@@ -2,18 +2,18 @@
 #include "node/node_ports.h"
 
 #include "node/identity/identity_internal.h"
-#include "node/kernel/node_internal.h"
 
 void node_set_ports(struct node *node, struct node_ports ports)
 {
-    node->ports_due |= ports.tls != node->ports.tls || ports.plain_closed != node->ports.plain_closed;
-    node->ports = ports;
+    identity_of(node)->ports_due |= ports.tls != identity_of(node)->ports.tls ||
+                                    ports.plain_closed != identity_of(node)->ports.plain_closed;
+    identity_of(node)->ports = ports;
 }
 
 void node_ports_greeted(struct node *node, struct peer *peer)
 {
     node_ports_told(peer, &(struct node_ports){0});
-    node->ports_due |= node->ports.tls != 0;
+    identity_of(node)->ports_due |= identity_of(node)->ports.tls != 0;
 }
 
 void node_ports_tell(struct node *node)
@@ -21,10 +21,10 @@ void node_ports_tell(struct node *node)
     /* A gateway does not know the cluster's level, and goes by what each member speaks. */
     if (node->options->groups[0].served_by == NULL && node_level(node) < LEVEL_OPERATED)
         return;
-    node->ports_due = false;
+    identity_of(node)->ports_due = false;
     for (uint32_t i = 0; i < node->peer_count; i++)
         if (node->peers[i].card.level >= LEVEL_OPERATED)
-            node_talk_send(node, &node->peers[i], NODE_PORTS, &node->ports);
+            identity_send(node, &node->peers[i], NODE_PORTS, &identity_of(node)->ports);
 }
 
 void node_ports_told(struct peer *from, const struct node_ports *ports)

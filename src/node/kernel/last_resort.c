@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "contract/reply.h"
 #include "contract/safeguard.h"
-#include "node/speech/speech_internal.h"
+#include "node/kernel/node_internal.h"
 #include "service/commands.h"
 
 _Static_assert(ENTRY_MARKS == 1 + NODE_AHEAD_MAX, "the loop and each job have a mark");

@@ -7,8 +7,8 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/kernel/node_ahead.h"
+#include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
-#include "node/succession/succession_internal.h"
 
 enum {
     SEGMENT_BYTES = 8 << 20, /* three of them are in memory */
@@ -88,7 +88,8 @@ static void make_peers(struct node *node)
     invariant(node->peers != NULL, "node_heap_size covers all peers");
     for (uint32_t i = 0; i < count; i++) {
         struct peer *peer = &node->peers[i];
-        peer->client = peer->keyed = i >= options->peer_count;
+        peer->keyed = i >= options->peer_count;
+        peer->kind = peer->keyed ? PEER_KIND_GATEWAY : PEER_KIND_NODE;
         buffer_init(&peer->out, node->heap);
         if (i < options->peer_count) peer->id = options->peers[i];
         else if (i < given) peer->id = options->clients[i - options->peer_count];
@@ -135,22 +136,18 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
     struct node *node = heap_alloc_zero(heap, sizeof(struct node));
     if (node == NULL) return ERROR_NO_MEMORY;
     node->options = options;
-    node->answer_bytes_max = (size_t)node_reserve_single_max(node_reserve_bytes(node));
     node->heap = heap;
     node->disk = options->disk;
     node->now_ns = options->now_ns;
     node->wall_ns = options->wall_ns;
-    node->clock_ahead_ns = options->wall_ns - options->now_ns;
     if (options->observer != NULL) node->observer = *options->observer;
     buffer_init(&node->message, heap);
     directory_init(&node->directory, heap);
-    directory_init(&node->learning.heard, heap);
-    node->markers_next_ns = INT64_MAX;
-    node->known_note_ns = INT64_MAX;
     make_peers(node);
+    invariant(node_parts_make(node), "node_heap_size covers the state of all parts");
     make_members(node);
     struct opening opening = {.node = node, .why = why, .why_size = why_size};
-    error = node_open_directory(&opening);
+    FOR_PARTS_WITH(open, if (error == 0) error = part->open(&opening));
     if (error < 0) {
         inventory_close(&node->inventory_file);
         if (node->wal != NULL) wal_close(node->wal);
@@ -187,8 +184,7 @@ void node_destroy(struct node *node)
 {
     node_ahead_free(node);
     for (uint32_t i = 0; i < node->member_count; i++) member_close_files(node->members[i]);
-    for (uint32_t i = 0; i < node->leaving_count; i++) member_close_files(node->leaving[i]);
-    node_lending_end(node);
+    parts_on_node(node, NODE_CLOSING);
     inventory_close(&node->inventory_file);
     wal_close(node->wal);
 }

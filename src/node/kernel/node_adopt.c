@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "contract/message.h"
 #include "node/kernel/node_internal.h"
-#include "node/succession/succession_internal.h"
+#include "node/kernel/node_parts.h"
 
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
@@ -132,7 +132,7 @@ static void tell_failure(struct member *member)
 {
     struct event_state event = {.kind = STATE_FAILED, .index = member->adopting.index};
     member->adopting.phase = ADOPT_NONE;
-    member->succession.next_ns = 0; /* before the core begins the next one: its instance may have ended */
+    parts_on_member(member, MEMBER_ADOPT_FAILED);
     member_queue_state(member, &event, (struct span){0});
 }
 
@@ -407,14 +407,10 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     member->saving.saved_wall_ns = member->node->wall_ns;
     member->checkpoint_digest = head->digest;
     member->checkpoint_head = *head;
-    member->trail.count = 0;
-    member->succession.part.size = 0;
-    member->succession.next_ns = 0;
-    if (!buffer_append(&member->succession.part, state->front.data, head->part_size))
+    member->instance.part.size = 0;
+    if (!buffer_append(&member->instance.part, state->front.data, head->part_size))
         return ERROR_NO_MEMORY;
-    node_know(member->node, member->spec->group, &member->succession.plan.roster);
-    if (member_learns(member))
-        member_seat_by_state(member);
+    parts_on_member(member, MEMBER_LOADED);
     return 1;
 }
 
@@ -442,7 +438,7 @@ static void load(struct member *member)
     buffer_free(&state->front);
     member_notices_missed(member);
     member_answers_from_sessions(member);
-    member_ties_settle(member, true);
+    parts_on_member(member, MEMBER_ADOPTED);
     member->lanes[0].hand_in = member->lanes[1].hand_in = true;
 }
 

@@ -2,9 +2,8 @@
 #include "node/kernel/node_ahead.h"
 
 #include "base/panic.h"
+#include "node/kernel/node_parts.h"
 #include "node/last_resort.h"
-#include "node/speech/speech_internal.h"
-#include "node/succession/succession_internal.h"
 
 enum {
     BUNDLES_BYTES_MAX = 1 << 20, /* that a job is given */
@@ -160,7 +159,7 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
                               .log = &(struct service_log){ahead, note_line},
                               .tally = &(struct service_tally){ahead, note_command, note_error, note_denial},
                               .notices_wanted = member->node->notices_wanted,
-                              .voice = !delivery->read && member_hears(member) ? &mute : NULL};
+                              .voice = !delivery->read && parts_give_voice(member) ? &mute : NULL};
     size_t refused = heap_refused(member->service_heap);
     buffer_clear(&ahead->reply);
     member->service->deliver(member->service_self, delivery, &out);
@@ -186,8 +185,7 @@ static struct session *session_of(struct ahead *ahead, const struct bundle *bund
 {
     const struct member *member = ahead->member;
     const struct session *known = session_find(&member->sessions, bundle->node, bundle->incarnation);
-    if (known == NULL || (member_hears(member) && member_seats(member, bundle->node) &&
-                          !member_view_has(member, bundle->node, bundle->incarnation)))
+    if (known == NULL || parts_block_ahead(member, bundle))
         return NULL;
     struct session *session = (struct session *)(void *)ahead->sessions.data + (known - member->sessions.sessions);
     if (bundle->first_incomplete > session->first_incomplete)
@@ -330,9 +328,8 @@ static bool is_foreseeable(const struct effect *effect)
 /* How many of its effects a job is to look at; 0: it has none. */
 static uint32_t effects_ahead(const struct member *member)
 {
-    if (member->service->keeps_quiet == NULL || !member->protocol->traits.one_log || member->succession.stopping != 0 ||
-        member->succession.stopped || member->marking.last.phase == MARKER_OPEN ||
-        (member_hears(member) && !member_takes_words(member)))
+    if (member->service->keeps_quiet == NULL || !member->protocol->traits.one_log || member->instance.stopped ||
+        parts_block_ahead(member, NULL))
         return 0;
     uint32_t count = 0;
     for (uint32_t i = 0; i < member->effects.count && is_foreseeable(&member->effects.list[i]); i++)

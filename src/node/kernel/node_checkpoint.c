@@ -19,7 +19,7 @@
 #include "contract/safeguard.h"
 #include "node/kernel/node_crowd.h"
 #include "node/kernel/node_internal.h"
-#include "node/succession/succession_internal.h"
+#include "node/kernel/node_parts.h"
 
 enum {
     PIECE_BYTES = 64 * 1024,
@@ -39,7 +39,7 @@ enum {
 /* By the service, which had no memory for the old versions. */
 static bool is_given_up(const struct member *member)
 {
-    return member->grant.memory != NULL && member->grant.memory->checkpoint_given_up;
+    return member->memory != NULL && member->memory->checkpoint_given_up;
 }
 
 static bool can_go_on(const struct member *member)
@@ -150,7 +150,7 @@ void node_checkpoint_ask(struct node *node, uint32_t group)
  * is a byte of a checkpoint; so with much data a restart may replay for about as long as it loads. */
 static bool is_long_to_replay(struct member *member)
 {
-    struct service_memory *memory = member->grant.memory;
+    struct service_memory *memory = member->memory;
     if (memory == NULL || memory->work < REPLAY_STEPS_MAX ||
         memory->work < member->service->bytes_used(member->service_self) / 2 ||
         safeguard_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
@@ -190,7 +190,7 @@ static uint64_t cut_due(struct member *member)
         return tell_cut(member, gap);
     if (wal_is_short(node->wal))
         cut = wal_cut(node->wal, member->spec->group, 0, 0);
-    else if (member->trail.release_ns == 0 && may_be_long(member))
+    else if (!member->log_is_held && may_be_long(member))
         cut = wal_cut(node->wal, member->spec->group, bytes / 8 * 5, bytes / 4);
     if (cut == 0 || !may_tell(member, cut) || !is_worth_hurry(member))
         return 0;
@@ -267,9 +267,7 @@ void member_make_room(struct member *member)
 bool member_tables_write(const struct member *member, struct buffer *out)
 {
     static const uint8_t no_sessions[4];
-    if (!plan_write(&member->succession.plan, out) || !marking_write(&member->marking, out) ||
-        !ledger_write(&member->speech.ledger, out))
-        return false;
+    FOR_PARTS_WITH(save, if (!part->save(member, out)) return false);
     if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT)
         return buffer_append(out, no_sessions, sizeof no_sessions);
     return session_table_write(&member->sessions, out);
@@ -277,15 +275,16 @@ bool member_tables_write(const struct member *member, struct buffer *out)
 
 bool member_tables_read(struct member *member, struct span bytes)
 {
-    return plan_read(&member->succession.plan, &bytes) && marking_read(&member->marking, &bytes) &&
-           ledger_read(&member->speech.ledger, &bytes) && session_table_read(&member->sessions, bytes);
+    FOR_PARTS_WITH(load, if (!part->load(member, &bytes)) return false);
+    return session_table_read(&member->sessions, bytes);
 }
 
 /* ---- writing ---- */
 
 static void close_service(struct member *member)
 {
-    if (member->checkpointing.service_open) member->service->checkpoint_end(member->service_self);
+    if (member->checkpointing.service_open)
+        member->service->checkpoint_end(member->service_self);
     member->checkpointing.service_open = false;
 }
 
@@ -308,8 +307,7 @@ static void finished(struct member *member, int result)
         member->checkpoint_digest = head->digest;
         member_checkpoint_kept(member);
         member->checkpoint_head = *head;
-        member_trail_release(member);
-        member_grant_checkpoint_durable(member);
+        parts_on_member(member, MEMBER_SAVED);
         member->node->counters.checkpoints++;
         member->cutting.failures = 0;
     } else {
@@ -322,9 +320,9 @@ static void finished(struct member *member, int result)
     state->writer = NULL;
     member->node->checkpoints_open--;
     buffer_free(&state->piece);
-    if (!member->succession.checkpoint_orphaned)
+    if (!member->instance.checkpoint_orphaned)
         member_queue_state(member, &event, (struct span){0});
-    member->succession.checkpoint_orphaned = false;
+    member->instance.checkpoint_orphaned = false;
 }
 
 void member_checkpoint_begin(struct member *member, const struct effect_checkpoint *effect)
@@ -362,9 +360,9 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     }
     node->checkpoints_open++;
     member->service->checkpoint_begin(member->service_self);
-    member_grant_checkpoint_begun(member);
-    if (member->grant.memory != NULL)
-        member->grant.memory->work = 0;
+    parts_on_member(member, MEMBER_SAVE_BEGUN);
+    if (member->memory != NULL)
+        member->memory->work = 0;
     state->service_open = true;
 }
 
@@ -372,10 +370,8 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
 static bool keeps_much(const struct member *member)
 {
     enum { NOTICED_BYTES = 4 << 20 };
-    const struct node *node = member->node;
     uint64_t data = member->service->bytes_used(member->service_self);
-    bool scarce = node->grants.maxmemory != 0 || node->grants.heap_bytes > node_data_share(node) / 8 * 7;
-    return scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES;
+    return member->node->memory_is_scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES;
 }
 
 /* A member keeps only so many entries behind its last checkpoint, and asks for the next at half of that. It takes no
@@ -396,13 +392,15 @@ static bool is_behind(const struct member *member)
 static bool add_piece(struct member *member, int *error)
 {
     struct checkpointing *state = &member->checkpointing;
-    if (state->piece_sent == state->piece.size) return true;
+    if (state->piece_sent == state->piece.size)
+        return true;
     size_t left = state->piece.size - state->piece_sent;
     size_t size = left < PIECE_BYTES ? left : PIECE_BYTES;
     *error = checkpoint_add(state->writer, (struct span){state->piece.data + state->piece_sent, size});
     state->piece_sent += size;
     state->added_bytes += size;
-    if (state->piece_sent < state->piece.size) return false;
+    if (state->piece_sent < state->piece.size)
+        return false;
     buffer_clear(&state->piece);
     if (state->piece.capacity > 4 * PIECE_BYTES)
         buffer_free(&state->piece); /* it held one large value */
@@ -432,7 +430,8 @@ void member_checkpoint_drive(struct member *member)
             result = checkpoint_finish(state->writer, &state->head);
         }
     }
-    if (result != 0) finished(member, result);
+    if (result != 0)
+        finished(member, result);
 }
 
 void member_checkpoint_complete(struct member *member, uint64_t token, int status)
@@ -440,9 +439,11 @@ void member_checkpoint_complete(struct member *member, uint64_t token, int statu
     struct checkpointing *state = &member->checkpointing;
     if (state->writer != NULL) {
         int result = checkpoint_complete(state->writer, token, status);
-        if (result != 0) finished(member, result);
+        if (result != 0)
+            finished(member, result);
     } else if (member->adopting.writer != NULL) {
         int result = checkpoint_complete(member->adopting.writer, token, status);
-        if (result != 0) member->adopting.sealed = result;
+        if (result != 0)
+            member->adopting.sealed = result;
     }
 }

@@ -8,9 +8,10 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "contract/reply.h"
+#include "node/kernel/node_parts.h"
 #include "node/last_resort.h"
 #include "node/kernel/node_ahead.h"
-#include "node/succession/succession_internal.h"
+#include "node/node_stream.h"
 
 enum { LARGE_BYTES = 16 << 10 }; /* for a smaller bundle it does not pay to free its copies early */
 
@@ -86,16 +87,12 @@ void member_execute(struct member *member, const struct delivery *delivery)
                               .calls = calls,
                               .call_capacity = DELIVER_CALLS_MAX,
                               .notices_wanted = member->node->notices_wanted,
-                              .voice = member->speech.delivery != NULL ? &member->speech.voice : NULL};
+                              .voice = member->voice};
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
     buffer_clear(&member->reply);
-    if (delivery->command.op == OP_LEVEL && member->protocol->traits.one_log) {
-        if (spec_member_place(member->spec, delivery->origin) >= 0)
-            member_level_raise(member, &delivery->command);
-        invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
+    if (delivery->command.op < OP_SERVICE_FIRST && parts_execute(member, delivery))
         return;
-    }
     if (member->ahead != NULL)
         member_ahead_take(member, false, delivery->index, &out);
     else
@@ -104,9 +101,9 @@ void member_execute(struct member *member, const struct delivery *delivery)
         stop_starved(member);
     else if (out.notices.list.size > 0 || out.notices.missed)
         member_notices_tell(member, delivery, &out.notices);
-    member->upkeep.reports |= out.reports;
+    member->has_reports |= out.reports;
     if (out.needs_voice && !delivery->read)
-        member_give_voice(member);
+        parts_on_member(member, MEMBER_NEEDS_VOICE);
     if (out.departed && !spec_proven(member->spec)) /* where lies are masked, so is this, and no word stops a member */
         node_fail(member->node,
                   "scripts have written other data here than at the majority of group %s (%s); give this node the "
@@ -158,10 +155,8 @@ static void execute_update(struct member *member, const struct effect_deliver *d
 {
     struct delivery delivery = delivery_of_update(member, deliver, bundle, command, index);
     member->asked_number = delivery.asked_here && !delivery.read ? bundle->first_number + (index - deliver->index) : 0;
-    if (!member_hears(member) && command->op >= OP_SERVICE_FIRST)
+    if (!parts_take_command(member, &delivery, bundle->incarnation))
         member_execute(member, &delivery);
-    else
-        member_speech_execute(member, &delivery, bundle->incarnation);
     member->asked_number = 0;
     struct node *node = member->node;
     node->counters.updates++;
@@ -170,11 +165,16 @@ static void execute_update(struct member *member, const struct effect_deliver *d
     if (deliver->result) queue_result(member, deliver->tag);
 }
 
+static void tell_gateway(struct member *member, const struct peer *gateway, const struct client_answer *answer)
+{
+    PARTS_CALL(gateway_answer, member, gateway, answer);
+}
+
 static void tell_again(struct member *member, const struct peer *client, const struct session *session, uint64_t number)
 {
     struct client_answer answer = {.number = number};
     answer.lost = !session_reply(session, number, &answer.bytes);
-    member_tell_client(member, client, false, &answer);
+    tell_gateway(member, client, &answer);
 }
 
 /* Executes a command of an ordered group so that a crash in it can be traced to it. False: the node has stopped. */
@@ -213,7 +213,7 @@ static void deliver_in_session(struct member *member, const struct effect_delive
         if (own(member, bundle)) answer_own(member, number, index, reply);
         node->answering.executed = NULL;
         if (client != NULL)
-            member_tell_client(member, client, false, &(struct client_answer){.number = number, .index = index, .bytes = reply});
+            tell_gateway(member, client, &(struct client_answer){.number = number, .index = index, .bytes = reply});
         break;
     case SESSION_DUPLICATE:
         node->counters.duplicates++;
@@ -240,17 +240,9 @@ static void deliver_plain(struct member *member, const struct effect_deliver *de
                (struct span){member->reply.data, member->reply.size});
 }
 
-/* The group knows a younger life of this node: its disk was lost and its clock has been set back since. The next start
- * must count from there, or none of its requests would ever execute. */
-static void overtaken(struct member *member, uint32_t self)
+static void after_bundle(struct member *member, const struct effect_deliver *deliver)
 {
-    struct node *node = member->node;
-    struct identity identity = node->identity;
-    for (uint32_t i = 0; i < member->sessions.count; i++)
-        if (member->sessions.sessions[i].node == self) identity.incarnation = member->sessions.sessions[i].incarnation;
-    int error = node_identity_write(node, &identity);
-    node_fail(node, "the group knows a later start of this node: its clock was set back after its disk was lost; "
-              "start it again: %s (%s)", "the number of starts is corrected now", error);
+    PARTS_CALL(after_bundle, member, deliver);
 }
 
 void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
@@ -263,11 +255,11 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     /* A question (a vote, say) changes nothing, so it is no matter of the session's. */
     bool ordered = member->protocol->traits.sessions == SESSIONS_BY_NODE && deliver->kind == DELIVER_UPDATE;
     /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
-    bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->succession.plan.roster.departed ||
+    bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->instance.roster->departed ||
                     member_seats(member, bundle.node);
     struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
     if (ordered && session == NULL && bundle.count > 0 && own(member, &bundle)) {
-        overtaken(member, bundle.node);
+        parts_on_member(member, MEMBER_OVERTAKEN);
         return;
     }
     if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && own(member, &bundle) &&
@@ -289,10 +281,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     if (last > member->state_index) member->state_index = last;
     if (deliver->time_ns > member->state_time_ns) member->state_time_ns = deliver->time_ns;
     member_time_heard(member, deliver->time_ns);
-    if (member->trail.kept && !member->marking.releasing)
-        member_trail_add(member, deliver);
-    if (member->succession.stopping != 0)
-        member_plan_fulfil(member, deliver->time_ns);
+    after_bundle(member, deliver);
 }
 
 /* `ahead`: the service has executed it already. */
@@ -317,7 +306,7 @@ static bool serve_read(struct member *member, struct span command_bytes, int64_t
     if (out.notices.list.size > 0 || out.notices.missed)
         member_notices_tell(member, &delivery, &out.notices);
     tamper_answer(member, &delivery, reply, from);
-    member->upkeep.reports |= out.reports;
+    member->has_reports |= out.reports;
     member->node->counters.reads++;
     return true;
 }
@@ -368,7 +357,7 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
 {
     invariant(member->adopting.phase == ADOPT_NONE, "nothing is delivered while a checkpoint is adopted");
     if (deliver->kind == DELIVER_LOOK) {
-        member_deliver_looks(member, deliver);
+        (void)parts_take_delivery(member, deliver, (struct span){0});
         return;
     }
     if (deliver->kind == DELIVER_READ && deliver->record == 0 && deliver->bundle.size == 0) {
@@ -382,11 +371,10 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
     if (member->node->failed) return;
     if (bytes.size > LARGE_BYTES && deliver->record != 0)
         wal_delivered(member->node->wal, member->spec->group, deliver->record);
-    if (member->marking.last.phase != MARKER_OPEN ||
-        !member_marker_holds(member, deliver->index, deliver->time_ns, bytes))
+    if (parts_take_delivery(member, deliver, bytes))
+        after_bundle(member, deliver);
+    else
         member_execute_bundle(member, deliver, bytes);
-    else if (member->trail.kept)
-        member_trail_add(member, deliver);
 }
 
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply)
@@ -401,6 +389,7 @@ bool node_read_local(struct node *node, uint32_t group, struct span command, str
 uint64_t node_digest(struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    uint64_t tables = ledger_digest(&member->speech.ledger, session_table_digest(&member->sessions));
-    return hash_mix(tables + member->succession.plan.roster.version, member->service->digest(member->service_self));
+    uint64_t tables = session_table_digest(&member->sessions);
+    FOR_PARTS_WITH(digest, tables = part->digest(member, tables));
+    return hash_mix(tables + member->instance.roster->version, member->service->digest(member->service_self));
 }

@@ -6,11 +6,10 @@
 
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/companion/companion_internal.h"
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_crowd.h"
+#include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
-#include "node/succession/succession_internal.h"
 
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
  * sealed message; or the reply's fields and text. */
@@ -87,7 +86,8 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
                       size - proof - HEADER_SIZE);
     struct header header = node_header(node, to_whom, member->spec->group, send->slot, send->type);
     header.sequence = member->spec->instance;
-    header.synced = to_whom == HEADER_MESSAGE ? member_lives_digest(member) : 0;
+    if (to_whom == HEADER_MESSAGE)
+        PARTS_CALL(stamps, member, &header);
     struct node_sending sending = {.group = member->spec->group,
                                    .kind = to_whom,
                                    .slot = send->slot,
@@ -127,13 +127,11 @@ static bool stored_already(const struct member *member, uint64_t position)
     return position == 0 || position <= wal_stored_position(member->node->wal, member->spec->group);
 }
 
-static bool is_client(const struct member *member) { return member->spec->served_by != NULL; }
-
 static void send_alike(struct member *member, const struct effect_send *send)
 {
     struct node *node = member->node;
     struct blob *blob;
-    struct span message = seal(member, is_client(member) ? HEADER_CLIENT : HEADER_MESSAGE, send, &blob);
+    struct span message = seal(member, member->role->sends, send, &blob);
     if (message.size > 0 && !stored_already(member, send->after)) {
         hold(member, send->after, HELD_SEND, send->to, send->to_count, message);
     } else if (message.size > 0) {
@@ -324,15 +322,13 @@ void member_view_changed(struct member *member, uint64_t number, uint32_t ordere
     member->view_number = number;
     member->orderer = orderer;
     if (changed)
-        node_view_tell(member->node, member->spec->group);
+        parts_on_member(member, MEMBER_VIEW_CHANGED);
     if (!changed || orderer == 0)
         return;
     lane_orderer_changed(&member->lanes[0]);
     lane_orderer_changed(&member->lanes[1]);
     for (uint32_t i = 0; i < member->count_requests; i++) member->counts[i].sent = false;
     member->counts_due = member->count_requests > 0;
-    if (member->clients.kept_count > 0 && member->spec->instance > 0)
-        member->clients.again_at_ns = member->node->now_ns;
 }
 
 static void interpret_suspect(struct member *member, const struct effect_suspect *suspect)
@@ -346,23 +342,34 @@ static void interpret_suspect(struct member *member, const struct effect_suspect
 struct effect_deliver member_deliver_of(const struct member *member, struct effect_deliver deliver)
 {
     deliver.index += member->spec->before;
-    if (member->spec->instance > 0 && deliver.time_ns < member->succession.plan.roster.time_ns)
-        deliver.time_ns = member->succession.plan.roster.time_ns;
+    if (member->spec->instance > 0 && deliver.time_ns < member->instance.roster->time_ns)
+        deliver.time_ns = member->instance.roster->time_ns;
     return deliver;
 }
 
 static void interpret_deliver(struct member *member, struct effect_deliver deliver)
 {
-    if (member->succession.stopped && !node_lacks(member->node, SUCCESSION_BEHIND_STOP))
+    if (member->instance.closed)
         return;
     deliver = member_deliver_of(member, deliver);
     member_deliver(member, &deliver);
 }
 
+/* Of a core's CHECKPOINT or ADOPT: true when it cannot be done now, and the core will hear that it failed. */
+static bool member_refuses_state(struct member *member)
+{
+    if (!member->instance.stopped && !member->instance.checkpoint_orphaned &&
+        wal_stored_position(member->node->wal, member->spec->group) >= member->instance.begin_position)
+        return false;
+    member_queue_state(member, &(struct event_state){.kind = STATE_FAILED, .index = member->state_index},
+                       (struct span){0});
+    return true;
+}
+
 static void interpret_checkpoint(struct member *member, struct effect_checkpoint checkpoint)
 {
-    if (member->succession.begin_position > 0 && checkpoint.keep_from <= member->succession.begin_position)
-        checkpoint.keep_from = member->succession.begin_position + 1;
+    if (member->instance.begin_position > 0 && checkpoint.keep_from <= member->instance.begin_position)
+        checkpoint.keep_from = member->instance.begin_position + 1;
     if (!member_refuses_state(member))
         member_checkpoint_begin(member, &checkpoint);
 }

@@ -1,39 +1,27 @@
-/* What the files of node/ call of each other; nobody else includes this. The map:
- *     node_state.h       the structures that they work on
- *     node_start.c       opening the directory
- *     node_founders.c    refusing options that name other members than the directory has
- *     node_restore.c     restoring members from it
- *     node_kept.c        what it must hold, and what people are told of it
- *     node_member.c      making a member, and ending one
- *     node_groups.c      groups that come and go while the node runs
+/* The kernel of a node: what its files call of each other, and what the parts (node/part.h) may call of it.
+ *     node.c             making a node, and looking into it
+ *     node_state.h       the structures that all these work on
+ *     node_parts.h       the calls to the parts; node_parts.c keeps their state
  *     node_turn.c        the order of one turn; stepping
- *     node_rest.c        idle groups, which a turn leaves out
  *     node_effects.c     interpreting effects
- *     node_deliver.c     commands to services, answers from them
- *     node_ahead.c       the same for several groups at once, on the host's threads
+ *     node_member.c      making a member, and ending one; node_role.c says whom it listens to
  *     node_request.c     this node's own requests: bundles, deadlines, handing in again
  *     node_defer.c       their order, when the service has deferred one
+ *     node_deliver.c     commands to services, answers from them
+ *     node_ahead.c       the same for several groups at once, on the host's threads
+ *     session.c          the replicated session table
+ *     last_resort.c      an entry in which the node has crashed twice
  *     node_notice.c      notices of a service, to the fronts
- *     node_memory.c      the limit of the data
- *     node_client.c      clients of the group: their requests, and what was executed for them
- *     node_learn.c       the same at a client's node, which asks for the directory
- *     node_enrol.c       clients that the directory enrols
- *     node_client_again.c  clients' requests that were given back
- *     node_peer.c        messages in and out, fragments
- *     node_greeting.c    what connections begin with
- *     node_lives.c       what nodes tell each other of themselves: starts, lost disks
- *     node_arrive.c      a node with an empty directory finds its cluster, or begins one with others
+ *     node_peer.c        peers; messages in and out, fragments
+ *     node_rest.c        idle groups, which a turn leaves out
+ *     node_time.c        what time it is for a group
  *     node_late.c        by how much things are late
- *     node_distance.c    how far away the other nodes are
- *     node_clock.c       what time it is for a group
- *     node_level.c       what members may say to each other while a cluster is upgraded
- *     speech_internal.h      services that answer later, push and call: a map of its own
- *     companion/         cores of the node itself: its failure detector, the member for all topics
- *     backup/            one point over all groups, archives, and bringing a state back
+ *     node_distance.c    what long round trips add to timeouts
+ *     node_crowd.c       what the view changes of many PBFT groups may cost together
  *     node_checkpoint.c  writing checkpoints
  *     node_adopt.c       fetching one from another member, and serving them
- *     succession/        other members for a group: succession.h is its map
- *     session.c          the replicated session table */
+ *     node_restore.c     restoring members from the data directory
+ *     node_kept.c        what that must hold, and what people are told of it */
 #ifndef LOCKSTEP_NODE_KERNEL_NODE_INTERNAL_H
 #define LOCKSTEP_NODE_KERNEL_NODE_INTERNAL_H
 
@@ -56,6 +44,15 @@ struct member *node_member_of(const struct node *node, uint32_t group);
 /* Parts the body from its proof, which is empty where none is borne. False: it lacks one, or it is not the sender's. */
 bool member_take_proof(const struct member *member, const struct message_type *type, const struct header *header,
                        struct span *body, struct span *proof);
+
+/* node_role.c */
+extern const struct member_role replica_role;
+
+/* node_parts.c */
+/* Makes the parts' state for the node and its peers, and tells them NODE_MADE. False: no memory. */
+bool node_parts_make(struct node *node);
+/* The newest roster of that group which this node has heard of; NULL if the members have never changed. */
+const struct roster *node_known_roster(const struct node *node, uint32_t group);
 
 /* node_rest.c */
 enum { NODE_REST = 10 }; /* of HEADER_NODE */
@@ -99,7 +96,7 @@ void member_send_client(struct member *member, uint32_t to, uint64_t incarnation
 /* Of the last command that the service has seen: more may be held behind a marker. */
 static inline uint64_t member_executed_index(const struct member *member)
 {
-    return member->marking.held.size > 0 ? member->marking.last.index : member->state_index;
+    return member->held_after > 0 ? member->held_after : member->state_index;
 }
 void member_deliver(struct member *member, const struct effect_deliver *deliver);
 /* That a stored record ends in, valid until the log is read again; 0, or the error of wal_read. */
@@ -112,59 +109,6 @@ void member_start_service(struct member *member);
 bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
                  struct buffer *reply);
 
-/* node_speech.c, node_tie.c, node_call.c */
-void member_speech_init(struct member *member);
-/* False: its plain commands need no voice, and no view is kept. */
-static inline bool member_hears(const struct member *member)
-{
-    return member->service->speaks_on_demand ? member->speech.ledger.count > 0 : member->service->hear != NULL;
-}
-/* For a service that speaks on demand, within a delivery. */
-void member_give_voice(struct member *member);
-/* In the place of member_execute, for a service that speaks and for the contract's own commands. */
-void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation);
-void member_speech_turn(struct member *member);
-int64_t member_speech_next_ns(const struct member *member);
-/* Would its turns do nothing? */
-bool member_speech_is_idle(const struct member *member);
-/* A bundle has been closed, or somebody may have gone: the next update is preceded by member_warn. */
-void member_warn_again(struct member *member);
-void member_warn(struct member *member);
-enum { WARNING_WORDS_MAX = 2 };
-/* The lane's answer to a tied request. */
-void member_tie_answered(struct member *member, uint64_t connection, const struct answer *answer);
-/* Connections learn what became of them; `skipped`: the state has gone past commands that were not executed here. */
-void member_ties_settle(struct member *member, bool skipped);
-void member_ties_drop(struct member *member);
-struct node_word;
-void node_word_carried(struct node *node, uint32_t from, const struct node_word *body);
-
-/* node_client.c */
-void member_clients_init(struct member *member);
-void member_clients_free(struct member *member);
-/* The client with that session, if it is connected. */
-const struct peer *member_client(const struct member *member, uint32_t id, uint64_t incarnation);
-/* One more answer of this turn to it. */
-void member_tell_client(struct member *member, const struct peer *client, bool looks,
-                        const struct client_answer *answer);
-/* At the end of the turn: they go out. */
-void member_answer_clients(struct member *member);
-/* A message of HEADER_CLIENT from a client. */
-void member_client_message(struct member *member, struct peer *client, const struct header *header,
-                           struct span body);
-/* Hands a bundle in, unless it was executed already or waits behind others of its client. */
-void member_client_request(struct member *member, const struct peer *client, const struct bundle *bundle,
-                           struct span bytes);
-
-/* node_client_again.c */
-/* Are some of this session kept? */
-bool member_client_waits(const struct member *member, const struct bundle *bundle);
-/* Keeps a bundle, to be handed in again. */
-void member_client_keep(struct member *member, const struct bundle *bundle, struct span bytes);
-void member_clients_turn(struct member *member);
-void member_client_again_free(struct member *member);
-void member_deliver_looks(struct member *member, const struct effect_deliver *deliver);
-
 /* node_request.c */
 /* False, and nothing is kept, when the heap is full. */
 bool lane_init(struct member *member, bool read);
@@ -172,8 +116,8 @@ void lane_close_bundle(struct member *member, struct lane *lane);
 void lane_hand_in(struct member *member, struct lane *lane);
 void lane_answer(struct member *member, struct lane *lane, uint64_t number, const struct answer *answer);
 void lane_given_back(struct member *member, struct lane *lane, uint64_t first, uint32_t count);
-/* Some of these need a place in the order: all unanswered reads become updates, which keep cookies and deadlines. If one
- * alone did, a read behind it on the same connection could see an older state than it. */
+/* Some of these need a place in the order: all unanswered reads become updates, which keep cookies and deadlines. If
+ * one alone did, a read behind it on the same connection could see an older state than it. */
 void lane_order_reads(struct member *member, uint64_t first, uint32_t count);
 struct outgoing *lane_find(struct lane *lane, uint64_t number);
 /* All commands of this node's bundle are about to be executed from the log, and answered. If the lane's copy of them is
@@ -195,11 +139,36 @@ struct buffer node_buffer_take(struct node *node);
 void node_buffer_give(struct node *node, struct buffer *buffer);
 
 /* node_peer.c */
+static inline bool peer_is_node(const struct peer *peer)
+{
+    return peer->kind == PEER_KIND_NODE;
+}
+static inline bool peer_is_gateway(const struct peer *peer)
+{
+    return peer->kind == PEER_KIND_GATEWAY || peer->kind == PEER_KIND_ENROLLED;
+}
+/* A gateway may be enrolled without a key; it can then use only groups that need no proofs. */
+bool member_may_prove(const struct member *member, const struct peer *client);
+/* Sends a message of HEADER_NODE that is about no group, if the peer is connected and understands such messages. */
+void node_talk_send(struct node *node, struct peer *to, uint16_t type, const struct message_type *layout,
+                    const void *body);
+/* Decodes one. False: it is malformed, and has been counted as rejected. */
+bool node_talk_decode(struct node *node, const struct message_type *layout, struct span body, void *out);
+/* A new one, as a client without a key; NULL: there is no room. */
+struct peer *node_peer_add(struct node *node, uint32_t id);
+void node_peer_key(struct node *node, struct peer *peer, const uint8_t *key);
+void node_peer_remove(struct node *node, struct peer *peer);
+/* The client with that session, if it is connected. */
+const struct peer *member_client(const struct member *member, uint32_t id, uint64_t incarnation);
 void member_tell_peer(struct member *member, uint32_t peer, enum peer_state state);
 void node_tell_members(struct node *node, uint32_t peer, enum peer_state state);
 struct peer *node_peer_of(const struct node *node, uint32_t id);
+/* Has this group's service another way of living with members that forgot, in which nobody believes one node's word? */
+bool node_doubts(const struct node *node);
 /* Has it no other node? */
 bool node_is_alone(const struct node *node);
+/* Tells the parts that it has become a node of the cluster. */
+void node_peer_seated(struct node *node, struct peer *peer);
 /* Tells all that care that it is connected. */
 void node_peer_greeted(struct node *node, struct peer *peer);
 /* Is who greets so, and is no peer, taken as a stranger? */
@@ -218,9 +187,6 @@ void node_reject(struct node *node, enum reject reason);
 /* The header of a message that this node sends. */
 struct header node_header(const struct node *node, enum header_kind kind, uint32_t group, uint8_t slot, uint16_t type);
 void node_inputs_drop(struct node *node);
-
-/* backup/node_backup.c */
-void node_lending_end(struct node *node);
 
 /* node_checkpoint.c */
 /* All that node/ itself replicates, as it stands in a checkpoint. False: no memory, or malformed. */
@@ -246,12 +212,32 @@ void member_adopt_drive(struct member *member);
 void member_adopt_message(struct member *member, struct peer *peer, uint16_t type, struct span body);
 bool member_adopt_busy(const struct member *member);
 int64_t member_adopt_next_ns(const struct member *member);
+/* It fails, now or when the disk lets go of it; unless all of the checkpoint has come. */
+void member_adopt_abandon(struct member *member);
 /* Loads a checkpoint's part, session table and service, a piece a call: 0 to go on, 1 when all is there (the part is
  * then the first part_size bytes of adopting.front), or a negative error. Begin with adopting.loaded == 0. */
 int member_load_piece(struct member *member, struct checkpoint_reader *reader, const struct checkpoint_head *head);
 
 /* node_member.c */
-/* Makes a member, which draws from that seed, in memory of the node's heap; false, and nothing is kept, when it has no room. */
+static inline bool member_lacks(const struct member *member, enum ablation rule)
+{
+    return (member->spec->ablations & (uint32_t)rule) != 0;
+}
+static inline bool member_learns(const struct member *member)
+{
+    return member->self == NULL;
+}
+static inline uint8_t member_record_slot(const struct member *member)
+{
+    return (uint8_t)(member->spec->instance % RECORD_SLOT_OWN);
+}
+/* By the state: a member, or a learner. */
+static inline bool member_seats(const struct member *member, uint32_t node)
+{
+    return spec_member_place(member->spec, node) >= 0 || roster_place(member->instance.roster, node) >= 0;
+}
+/* Makes a member, which draws from that seed, in memory of the node's heap; false, and nothing is kept, when it has no
+ * room. */
 bool member_make(struct node *node, struct member *member, const struct group_spec *spec, uint64_t seed);
 /* Its protocol's state, for the specification as it is now. */
 bool member_core_make(struct member *member);
@@ -260,12 +246,12 @@ void member_core_free(struct member *member);
 void member_status(const struct member *member, struct member_status *out);
 /* Files of checkpoints that it writes or reads; the disk must have done with their memory, or be gone. */
 void member_close_files(struct member *member);
+/* Tells the parts and the fronts that its group has left the node. */
+void member_tell_dropped(struct member *member);
 /* Gives all its memory back, but not its own block. */
 void member_free(struct member *member);
 /* Address space that a member of that specification takes at most, in bytes. */
 size_t member_heap_size(const struct node_options *options, const struct group_spec *spec, bool first);
-
-/* node_level.c */
 /* That the group has agreed on; what may be written here, which lags until the directory's identity says so; and the
  * newest of all groups. */
 uint32_t member_level(const struct member *member);
@@ -273,58 +259,8 @@ uint32_t member_level_written(const struct member *member);
 uint32_t node_level(const struct node *node);
 /* That a client must speak: one that knows no users would let everybody do everything. */
 uint32_t node_level_of_clients(const struct node *node);
-void member_level_turn(struct member *member);
-int64_t member_level_next_ns(const struct member *member);
 /* Its data is nearly what there is memory for. */
 bool member_is_cramped(const struct member *member);
-void member_upkeep_turn(struct member *member);
-int64_t member_upkeep_next_ns(const struct member *member);
-/* The command LEVEL, in its place in the order. */
-void member_level_raise(struct member *member, const struct command *command);
-
-/* node_start.c */
-/* By which the members of the first group agree. */
-const char *node_protocol_name(const struct node_options *options);
-/* Nothing has been sent or stored under the former one. */
-void node_set_incarnation(struct node *node, uint64_t incarnation);
-
-/* node_lives.c */
-/* Replaces the identity; 0 when it is durable, else the old one still holds. */
-int node_identity_write(struct node *node, const struct identity *identity);
-/* Has this group's service another way of living with members that forgot, in which nobody believes one node's word? */
-bool node_doubts(const struct node *node);
-/* So many nodes must say the same of the cluster. */
-uint32_t node_witnesses(const struct node *node);
-/* A connection was greeted: judges what the other said of itself, and tells it what it needs to know. */
-void node_lives_greeted(struct node *node, struct peer *peer);
-/* Does the sender of this message know the same lives? Else it is told, and the message must not be handed in. */
-bool member_lives_agree(struct member *member, struct peer *from, const struct header *header);
-uint64_t member_lives_digest(const struct member *member);
-/* What the identity knows of it. */
-void node_lives_recall(struct node *node, struct peer *peer);
-/* Tells all connected nodes what has changed of this one. */
-void node_lives_announce(struct node *node);
-/* A message between nodes, of no member. */
-enum { NODE_TALK_FIRST = 16 };
-void node_talk(struct node *node, struct peer *from, const struct header *header, struct span body);
-void node_talk_send(struct node *node, struct peer *to, uint16_t type, const void *body);
-void node_lives_turn(struct node *node);
-void node_ports_greeted(struct node *node, struct peer *peer);
-void node_ports_tell(struct node *node);
-void node_ports_told(struct peer *from, const struct node_ports *ports);
-/* It begins a life with nothing of the former one, and so misses none of its starts. */
-void node_forget_starts(struct identity *identity);
-/* The bytes of a card in a greeting, and back; false: malformed. */
-enum { NODE_CARD_SIZE = 64 + 8 * IDENTITY_STARTS_MAX };
-size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE]);
-bool node_card_decode(struct span bytes, struct node_card *out);
-
-/* node_arrive.c */
-void node_arrive_turn(struct node *node);
-int64_t node_arrive_next_ns(const struct node *node);
-/* The first list of a cluster. */
-struct node_birth;
-void node_arrive_birth(struct node *node, const struct node_birth *birth);
 
 /* node_late.c */
 /* Something took longer, or came later, by so much than on a quiet machine. */
@@ -334,8 +270,6 @@ void node_late(struct node *node, bool disk, int64_t late_ns);
 int64_t node_late_ns(const struct node *node);
 
 /* node_distance.c. On a near network all round trips count as 0. */
-/* The peer has answered after that time. True: it seems far, and should be asked again at once to make sure. */
-bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns);
 int64_t node_round_trip_ns(const struct node *node, uint32_t id);
 /* To the farthest member of the group. */
 int64_t member_round_trip_ns(const struct member *member);
@@ -344,38 +278,18 @@ int64_t member_awaited_round_trip_ns(const struct member *member);
 /* How long a command may take before it seems lost: the election timeout, and the time that it travels. */
 int64_t member_patience_ns(const struct member *member);
 
-/* node_clock.c */
+/* node_time.c */
 /* So many of its members must be there to order anything; 0: that depends. */
 uint32_t member_quorum(const struct member *member);
 enum { NODE_CLOCK_ASK_MS = 1000 };
-struct node_clock;
-struct node_clock_ask;
-void node_clock_greeted(struct node *node, struct peer *peer);
-void node_clock_asked(struct node *node, struct peer *from, const struct node_clock_ask *ask);
-void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer);
-void node_clock_turn(struct node *node);
+/* How many of its members' clocks must agree to move the group's time; 0: it follows this node's clock. */
+uint32_t member_clocks_needed(const struct member *member);
 /* The group's time now; and one that a command was executed at. */
 void member_time_begin(struct member *member);
 int64_t member_time_ns(struct member *member);
 void member_time_heard(struct member *member, int64_t time_ns);
 /* The member has another state, which is its own or was vouched for. */
 void member_time_restored(struct member *member);
-
-/* node_learn.c */
-/* Is this the node of a client that follows the members' directory? */
-bool node_learns_directory(const struct node *node);
-/* Fills in what a client's specification of a listed group has of its own; served_by is NULL where this build lacks it. */
-void node_learn_spec(const struct node *node, const struct directory_group *group, struct group_spec *spec);
-/* Can a client compare the answers of its members? They need a common order, and there must be as many as it asks
- * (group_spec.vote). Of other groups it is no client. */
-bool node_learn_suits(const struct node *node, const struct directory_group *group);
-/* Asks when it is time. True: the directory is a newer one. */
-bool node_learn_turn(struct node *node);
-int64_t node_learn_next_ns(const struct node *node);
-/* To its own question. */
-void node_learn_answer(struct node *node, const struct answer *answer);
-/* To another request: it may say that the directory has changed. */
-void node_learn_hint(struct node *node, const struct answer *answer);
 
 /* node_restore.c */
 /* Restores a member of the directory while the node runs, from what the disk has of it; how it starts then. */
@@ -387,6 +301,8 @@ void node_find(struct node *node, const char *format, ...) __attribute__((format
 /* What the directory must have of a group; NULL: nothing that is known. */
 const struct inventory_group *node_kept_group(const struct node *node, uint32_t group);
 void node_keep_group(struct node *node, const struct inventory_group *group);
+/* Is it among those whose note was lost, and that the directory has not decided about? */
+bool node_is_undecided(const struct node *node, uint32_t group);
 /* Forgets what is noted of groups that are gone. */
 void node_keep_hosted(struct node *node);
 /* Once a turn: what is new in the directory is noted; damaged files go when the node is whole. */
@@ -399,35 +315,6 @@ bool member_is_noted(const struct member *member);
 /* The member has another checkpoint on the disk, perhaps of the same index: it is to be noted, and none is missed. */
 void member_checkpoint_kept(struct member *member);
 int64_t node_kept_next_ns(const struct node *node);
-
-/* node_groups.c */
-/* Is it among those whose note was lost, and that the directory has not decided about? */
-bool node_is_undecided(const struct node *node, uint32_t group);
-/* The note was lost, and these groups have something on the disk; more of them may be told. */
-void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count);
-/* Does the first group's state here hold the directory? */
-bool node_has_directory(const struct node *node);
-/* Reads the note; 0, or the error of note_read. */
-int node_groups_read(struct node *node);
-/* Writes it, with another bound. */
-int node_groups_note(struct node *node, uint64_t first_from);
-/* Makes the member of a group of the directory; NULL when memory or this build lack what it needs. */
-struct member *node_host_group(struct node *node, const struct directory_group *group);
-/* Was the group created while promises of this node may have been lost? */
-bool node_group_was_lost(const struct node *node, uint32_t number);
-/* Once a turn: follows the directory. */
-void node_groups_turn(struct node *node);
-bool node_groups_wants_turn(const struct node *node);
-int64_t node_groups_next_ns(const struct node *node);
-void node_leaving_complete(struct node *node, uint64_t token, int status);
-
-/* node_enrol.c */
-/* Peers and keys become those of the directory as noted. */
-void node_enrol_clients(struct node *node);
-/* A new one, as a client without a key; NULL: there is no room. */
-struct peer *node_peer_add(struct node *node, uint32_t id);
-void node_peer_key(struct node *node, struct peer *peer, const uint8_t *key);
-void node_peer_remove(struct node *node, struct peer *peer);
 
 /* node.c */
 /* Whose cookie, or connection, that is. */

@@ -181,3 +181,11 @@ void node_kept_turn(struct node *node)
     if (error < 0)
         node_kept_complete(node, error);
 }
+
+bool node_is_undecided(const struct node *node, uint32_t group)
+{
+    for (uint32_t i = 0; i < node->undecided_count; i++)
+        if (node->undecided[i] == group)
+            return true;
+    return false;
+}

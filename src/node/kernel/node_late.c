@@ -50,7 +50,7 @@ void member_note_work(struct member *member)
 {
     enum { STEP_NS = 5, LONG_MS = 20 };
     struct node *node = member->node;
-    const struct service_memory *memory = member->grant.memory;
+    const struct service_memory *memory = member->memory;
     if (memory == NULL || memory->steps == member->steps_noted)
         return;
     uint64_t steps = memory->steps - member->steps_noted, most = DISK_MS_MAX * NS_PER_MS / STEP_NS;

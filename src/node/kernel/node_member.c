@@ -3,7 +3,7 @@
  */
 #include "base/panic.h"
 #include "node/kernel/node_internal.h"
-#include "node/succession/succession_internal.h"
+#include "node/kernel/node_parts.h"
 
 enum { SCRATCH_ALIGNMENT = 16, CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
 static const uint64_t LATER_REGION_MAX = UINT64_C(64) << 30; /* a thousand of them fit into half of 128 TiB */
@@ -16,7 +16,7 @@ static size_t core_size(const struct group_spec *spec)
 
 size_t member_heap_size(const struct node_options *options, const struct group_spec *spec, bool first)
 {
-    size_t size = sizeof(struct member);
+    size_t size = sizeof(struct member) + member_parts_size();
     if (options->region_make == NULL)
         size += spec->tuning.service_heap_bytes;
     if (!first && options->sparse_region_make != NULL)
@@ -33,10 +33,22 @@ static void measure_records(struct member *member)
         uint32_t size = 0;
         for (uint32_t i = 0; i < table->types[type].field_count; i++) {
             switch (table->types[type].fields[i].kind) {
-            case FIELD_U8: size += 1; break;
-            case FIELD_U32: case FIELD_NODE: case FIELD_BYTES: size += 4; break;
-            case FIELD_U64: case FIELD_I64: case FIELD_TIME: case FIELD_INCARNATION: size += 8; break;
-            case FIELD_RECORDS: break;
+            case FIELD_U8:
+                size += 1;
+                break;
+            case FIELD_U32:
+            case FIELD_NODE:
+            case FIELD_BYTES:
+                size += 4;
+                break;
+            case FIELD_U64:
+            case FIELD_I64:
+            case FIELD_TIME:
+            case FIELD_INCARNATION:
+                size += 8;
+                break;
+            case FIELD_RECORDS:
+                break;
             }
         }
         member->record_head_size[type] = size;
@@ -47,11 +59,9 @@ static void make_buffers(struct member *member)
 {
     struct heap *heap = member->node->heap;
     session_table_init(&member->sessions, heap);
-    member_speech_init(member);
     buffer_init(&member->reply, heap);
     buffer_init(&member->held, heap);
-    buffer_init(&member->marking.held, heap);
-    buffer_init(&member->marking.ready, heap);
+    buffer_init(&member->instance.part, heap);
     buffer_init(&member->results, heap);
     buffer_init(&member->calls, heap);
     buffer_init(&member->to_self, heap);
@@ -166,66 +176,110 @@ static bool make_memory(struct node *node, struct member *member)
 
 bool member_make(struct node *node, struct member *member, const struct group_spec *spec, uint64_t seed)
 {
-    *member = (struct member){.node = node, .spec = spec, .protocol = spec->protocol, .service = spec->service,
-                              .tick_at_ns = SERVICE_NO_TICK, .timer_next_ns = INT64_MAX};
+    *member = (struct member){.node = node,
+                              .spec = spec,
+                              .protocol = spec->protocol,
+                              .service = spec->service,
+                              .tick_at_ns = SERVICE_NO_TICK,
+                              .timer_next_ns = INT64_MAX};
     member->admits = !spec_proven(spec);
     random_seed(&member->random, seed ^ 0x72656164);
     member_time_begin(member);
-    member_clients_init(member);
-    member_succession_init(member);
+    member->role = &replica_role;
+    member->instance.spec = *spec;
+    member->has_stream = spec->served_by == NULL && protocol_is_consensus(member->protocol);
     member->seed = seed;
-    bool learns = member->trail.kept && spec_member_place(spec, spec->self) < 0;
+    bool learns = member->has_stream && spec_member_place(spec, spec->self) < 0;
     if (!make_memory(node, member) || (!learns && !member_core_make(member))) {
         member_free(member);
         return false;
     }
     measure_records(member);
-    member->service_self = spec->service->create(member->service_heap, &member->succession.spec);
+    member->service_self = spec->service->create(member->service_heap, &member->instance.spec);
     invariant(member->service_self != NULL, "heap_size covers a new member");
-    member_grant_init(member);
-    return true;
+    member->memory = spec->service->memory != NULL ? spec->service->memory(member->service_self) : NULL;
+    if (member_parts_make(member))
+        return true;
+    member_free(member);
+    return false;
 }
 
 void member_close_files(struct member *member)
 {
     member->node->checkpoints_open -= member->checkpointing.writer != NULL;
-    if (member->checkpointing.writer != NULL) checkpoint_writer_free(member->checkpointing.writer);
-    if (member->adopting.writer != NULL) checkpoint_writer_free(member->adopting.writer);
-    if (member->adopting.reader != NULL) checkpoint_reader_free(member->adopting.reader);
-    if (member->serving != NULL) checkpoint_reader_free(member->serving);
+    if (member->checkpointing.writer != NULL)
+        checkpoint_writer_free(member->checkpointing.writer);
+    if (member->adopting.writer != NULL)
+        checkpoint_writer_free(member->adopting.writer);
+    if (member->adopting.reader != NULL)
+        checkpoint_reader_free(member->adopting.reader);
+    if (member->serving != NULL)
+        checkpoint_reader_free(member->serving);
     member->checkpointing.writer = member->adopting.writer = NULL;
     member->adopting.reader = member->serving = NULL;
 }
 
 static void free_buffers(struct member *member)
 {
-    member_clients_free(member);
     session_table_clear(&member->sessions);
-    ledger_clear(&member->speech.ledger);
-    ledger_clear(&member->speech.ties);
     buffer_free(&member->reply);
     buffer_free(&member->held);
-    buffer_free(&member->marking.held);
-    buffer_free(&member->marking.ready);
+    buffer_free(&member->instance.part);
     buffer_free(&member->results);
     buffer_free(&member->calls);
     buffer_free(&member->to_self);
     buffer_free(&member->state_part);
     buffer_free(&member->checkpointing.piece);
-    if (member->adopting.front.heap != NULL) buffer_free(&member->adopting.front);
-    if (member->adopting.staged.heap != NULL) buffer_free(&member->adopting.staged);
+    if (member->adopting.front.heap != NULL)
+        buffer_free(&member->adopting.front);
+    if (member->adopting.staged.heap != NULL)
+        buffer_free(&member->adopting.staged);
 }
 
 void member_free(struct member *member)
 {
     struct heap *heap = member->node->heap;
-    member_grant_free(member);
+    member_parts_free(member);
     free_buffers(member);
     lane_free(member, &member->lanes[0]);
     lane_free(member, &member->lanes[1]);
     heap_free(heap, member->counts);
     heap_free(heap, member->decoded);
     free_region(member->node, member->service_heap);
-    member_succession_free(member);
     member_core_free(member);
+}
+
+uint32_t member_level(const struct member *member)
+{
+    return member->protocol->traits.one_log ? member->sessions.level : member->node->identity.birth_level;
+}
+
+uint32_t member_level_written(const struct member *member)
+{
+    uint32_t level = member_level(member), noted = member->node->identity.level;
+    return level < noted ? level : noted;
+}
+
+uint32_t node_level(const struct node *node)
+{
+    if (node->arriving)
+        return LEVEL_OLDEST; /* the others will tell */
+    uint32_t level = node->identity.birth_level;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (member_level(node->members[i]) > level)
+            level = member_level(node->members[i]);
+    return level;
+}
+
+/* A quarter is left for what a checkpoint keeps, and for what other nodes admit. */
+bool member_is_cramped(const struct member *member)
+{
+    return member->node->options->region_make != NULL &&
+           heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3;
+}
+
+void member_tell_dropped(struct member *member)
+{
+    parts_on_member(member, MEMBER_DROPPED);
+    member_notices_dropped(member);
 }

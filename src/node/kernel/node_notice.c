@@ -1,5 +1,5 @@
 /* Notices (contract/notice.h), on their way from a service to all fronts of its node. */
-#include "node/speech/speech_internal.h"
+#include "node/kernel/node_parts.h"
 
 static void tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
 {
@@ -14,7 +14,9 @@ static uint64_t asked_cookie(const struct member *member, const struct lane *lan
     const struct pending *pending = &lane->ring[member->asked_number & lane->mask];
     if (!lane_waiting(lane, member->asked_number) || pending->cookie == NODE_COOKIE_OWN)
         return 0;
-    return pending->tied ? ledger_find(&member->speech.ties, 0, 0, pending->cookie)->value : pending->cookie;
+    if (pending->tied)
+        FOR_PARTS_WITH(tie_cookie, return part->tie_cookie(member, pending->cookie));
+    return pending->cookie;
 }
 
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)

@@ -12,8 +12,9 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "base/panic.h"
-#include "node/companion/companion_internal.h"
+#include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
+#include "protocol/detect/detector.h"
 
 enum {
     FRAGMENT_BYTES = 64 * 1024 - 64,
@@ -46,7 +47,7 @@ struct peer *node_peer_of(const struct node *node, uint32_t id)
 bool node_is_alone(const struct node *node)
 {
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (!node->peers[i].client)
+        if (peer_is_node(&node->peers[i]))
             return false;
     return true;
 }
@@ -110,7 +111,7 @@ void node_peer_forget(struct node *node, struct peer *peer)
 void member_tell_peer(struct member *member, uint32_t peer, enum peer_state state)
 {
     if (spec_member_place(member->spec, peer) < 0) return;
-    member_warn_again(member);
+    parts_on_member(member, MEMBER_PEER_CHANGED);
     uint32_t room = sizeof(member->peers_changed) / sizeof(member->peers_changed[0]);
     /* A hint may be lost when a connection flaps many times within one turn: the last ones count. */
     if (member->peers_changed_count == room) {
@@ -126,14 +127,12 @@ void node_tell_members(struct node *node, uint32_t peer, enum peer_state state)
 {
     for (uint32_t i = 0; i < node->member_count; i++) member_tell_peer(node->members[i], peer, state);
     node->patrol_ns = node->now_ns;
-    node_topics_peer(node, peer, state);
+    PARTS_CALL(peer_hint, node, peer, state);
 }
 
 void node_peer_greeted(struct node *node, struct peer *peer)
 {
-    node_clock_greeted(node, peer);
-    node_lives_greeted(node, peer);
-    node_detector_greeted(node, peer);
+    parts_on_peer(node, peer, PEER_ON_GREETING);
     node_tell_members(node, peer->id, PEER_CONNECTED);
 }
 
@@ -141,7 +140,7 @@ bool node_takes_stranger(const struct node *node, const struct node_card *card)
 {
     uint32_t strangers = 0;
     for (uint32_t i = 0; i < node->peer_count; i++)
-        strangers += node->peers[i].stranger;
+        strangers += node->peers[i].kind == PEER_KIND_STRANGER;
     return strangers < STRANGERS_MAX && card->level >= LEVEL_OPERATED && card->standing == STANDING_MEMBER &&
            card->cluster != 0 && card->cluster == node->identity.cluster;
 }
@@ -151,14 +150,14 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
     struct peer *peer = node_peer_of(node, greeting->node);
     if (peer == NULL && node_takes_stranger(node, &greeting->card) &&
         (peer = node_peer_add(node, greeting->node)) != NULL) {
-        peer->stranger = true;
+        peer->kind = PEER_KIND_STRANGER;
         peer->stranger_ns = node->now_ns;
     }
     if (peer == NULL) return;
     struct span client_address = greeting->client_address;
     forget_connection(node, peer);
     peer->connected = true;
-    peer->heard = peer->told_known = false;
+    peer->heard = false;
     peer->incarnation = greeting->incarnation;
     peer->card = greeting->card;
     peer->last_heard_ns = node->now_ns;
@@ -166,12 +165,8 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
                                                                      : sizeof(peer->client_address) - 1;
     if (size > 0) memcpy(peer->client_address, client_address.data, size);
     peer->client_address[size] = 0;
-    node_ports_greeted(node, peer);
-    for (uint32_t i = 0; i < node->known_count; i++)
-        node->known[i]->peer_versions[peer - node->peers] = 0;
-    if (node->known_count > 0 || peer->stranger)
-        node->known_next_ns = 0;
-    if (!peer->stranger)
+    parts_on_peer(node, peer, PEER_ON_CONNECTION);
+    if (peer->kind != PEER_KIND_STRANGER)
         node_peer_greeted(node, peer);
 }
 
@@ -213,7 +208,7 @@ static bool has_room(const struct node *node, const struct peer *peer, size_t si
 {
     size_t waiting = peer->out.size - peer->out_sent + peer->large_bytes;
     /* A protocol that hears nothing of a large message sends it again, and each copy takes memory until it has left. */
-    if (size > NODE_FRAME_SIZE_MAX && peer->large_bytes > 0 && !peer->client &&
+    if (size > NODE_FRAME_SIZE_MAX && peer->large_bytes > 0 && peer_is_node(peer) &&
         peer->large_bytes + size > node->answer_bytes_max)
         return false;
     return waiting == 0 || waiting + size <= node->options->peer_output_bytes_max;
@@ -356,7 +351,7 @@ uint64_t node_command_bytes_max(const struct node *node)
     uint64_t bytes = node->options->groups[0].tuning.command_bytes_max;
     for (uint32_t i = 0; i < node->peer_count && bytes > COMMAND_BYTES_DEFAULT; i++) {
         uint64_t told = (uint64_t)node->peers[i].card.command_mib << 20;
-        if (!node->peers[i].client && told != 0 && told >> 20 < bytes >> 20)
+        if (peer_is_node(&node->peers[i]) && told != 0 && told >> 20 < bytes >> 20)
             bytes = told > COMMAND_BYTES_DEFAULT ? told : COMMAND_BYTES_DEFAULT;
     }
     return bytes;
@@ -418,7 +413,7 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
 {
     struct peer *peer = node_peer_of(node, id);
     if (peer == NULL || !peer->connected) return ERROR_INVALID;
-    if (peer->client && peer->card.level < LEVEL_NEWEST && peer->card.level < node_level_of_clients(node))
+    if (!peer_is_node(peer) && peer->card.level < LEVEL_NEWEST && peer->card.level < node_level_of_clients(node))
         return ERROR_VERSION; /* its next greeting is refused with the reason */
     size_t at = 0;
     while (size - at >= HEADER_SIZE) {
@@ -461,7 +456,7 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
     if (at == node->peer_count) return false;
     const struct peer *peer = &node->peers[at];
     *out = (struct node_peer_status){.node = peer->id,
-                                     .client = peer->client,
+                                     .client = !peer_is_node(peer),
                                      .connected = peer->connected,
                                      .heard = peer->heard,
                                      .incarnation = peer->incarnation,
@@ -477,4 +472,92 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
                                      .watched_by = peer->watched ? node->options->detector->part.name : NULL,
                                      .cut_off = peer->cut_off};
     return true;
+}
+
+static void proofs_enrol(const struct node *node, uint32_t client, const uint8_t *key)
+{
+    const struct proof_door *proofs = &node->options->proofs;
+    if (proofs->enrol != NULL)
+        proofs->enrol(proofs->context, client, key);
+}
+
+void node_peer_remove(struct node *node, struct peer *peer)
+{
+    if (peer->keyed)
+        proofs_enrol(node, peer->id, NULL);
+    node_peer_forget(node, peer);
+    peer_parts_clear(node, peer);
+    *peer = (struct peer){.kind = PEER_KIND_GATEWAY, .out = peer->out}; /* messages of this turn that name it are
+                                                                           dropped */
+}
+
+struct peer *node_peer_add(struct node *node, uint32_t id)
+{
+    uint32_t place = 0;
+    while (place < node->peer_count && node->peers[place].id != 0)
+        place++;
+    if (place == node->peer_capacity)
+        return NULL;
+    node->peer_count += place == node->peer_count;
+    peer_parts_clear(node, &node->peers[place]);
+    node->peers[place] =
+        (struct peer){.id = id, .kind = PEER_KIND_GATEWAY, .lost_ns = node->now_ns, .out = node->peers[place].out};
+    return &node->peers[place];
+}
+
+void node_peer_key(struct node *node, struct peer *peer, const uint8_t *key)
+{
+    memcpy(peer->key, key, sizeof peer->key);
+    peer->keyed = true;
+    proofs_enrol(node, peer->id, key);
+}
+
+/* A client may be enrolled without a key, for groups that need none. */
+bool member_may_prove(const struct member *member, const struct peer *client)
+{
+    return client->keyed || peer_is_node(client) || !spec_proven(member->spec);
+}
+
+const struct peer *member_client(const struct member *member, uint32_t id, uint64_t incarnation)
+{
+    const struct peer *peer = id == member->node->options->id ? NULL : node_peer_of(member->node, id);
+    bool here = peer != NULL && peer_is_gateway(peer) && !member_learns(member) && peer->connected &&
+                peer->incarnation == incarnation;
+    return here && member_may_prove(member, peer) ? peer : NULL;
+}
+
+void node_peer_seated(struct node *node, struct peer *peer)
+{
+    parts_on_peer(node, peer, PEER_ON_SEAT);
+}
+
+void node_talk_send(struct node *node, struct peer *to, uint16_t type, const struct message_type *layout,
+                    const void *body)
+{
+    if (!to->connected || to->card.level < LEVEL_LIVES)
+        return;
+    uint8_t head[MESSAGE_HEAD_SIZE_MAX];
+    struct span tail;
+    size_t size = message_encode(layout, body, head, &tail);
+    struct header header = node_header(node, HEADER_NODE, 0, 0, type);
+    header.length = (uint32_t)(size + tail.size);
+    uint8_t *out = buffer_grow(&to->out, HEADER_SIZE + header.length);
+    invariant(out != NULL, "what nodes say of themselves has room in the node's heap");
+    header_seal(0, &header, span_of(head, size), tail, out);
+    memcpy(out + HEADER_SIZE, head, size);
+    if (tail.size > 0)
+        memcpy(out + HEADER_SIZE + size, tail.data, tail.size);
+}
+
+bool node_talk_decode(struct node *node, const struct message_type *layout, struct span body, void *out)
+{
+    if (message_decode(layout, body, out))
+        return true;
+    node_reject(node, REJECT_BODY);
+    return false;
+}
+
+bool node_doubts(const struct node *node)
+{
+    return spec_proven(&node->options->groups[0]);
 }

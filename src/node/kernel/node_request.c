@@ -13,11 +13,9 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/companion/companion_internal.h"
-#include "node/node_topics.h"
+#include "node/kernel/node_parts.h"
 
 enum { COUNT_DEADLINE_S = 2, RETRY_DELAYS_MAX = 8, AGAIN_DELAY_MS = 10, MIB_A_SECOND = 32 /* at least */ };
-enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10 };
 enum { RING_FIRST = 4 };
 enum { TRANSIT_NS_A_MIB = 20 * NS_PER_MS }; /* to be sent, stored, sent on and stored again */
 enum { TICK_DOUBLINGS_MAX = 4 };            /* member.tick_doublings is one more once a full bundle was proposed */
@@ -99,11 +97,12 @@ static void *ring_doubled(struct heap *heap, void *ring, uint64_t *mask, uint64_
 bool node_request_room(const struct node *node, uint32_t group, bool read)
 {
     const struct member *member = node_member_of(node, group);
-    if (member == NULL) /* dropped meanwhile: who asks again learns it */
-        return group != NODE_TOPICS || node_topics_room(node);
+    if (member == NULL) {
+        FOR_PARTS_WITH(is_full, if (part->is_full(node, group)) return false);
+        return true; /* dropped meanwhile: who asks again learns it */
+    }
     const struct lane *lane = &member->lanes[read];
-    uint64_t warnings = !read && member->speech.warning_due ? WARNING_WORDS_MAX : 0;
-    return lane->next_number - lane->first_incomplete + warnings + lane->reserved < node->options->window;
+    return lane->next_number - lane->first_incomplete + lane->preface + lane->reserved < node->options->window;
 }
 
 int64_t node_request_timeout_ns(const struct node *node)
@@ -115,8 +114,8 @@ struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
 {
     struct member *member = node_member_of(node, group);
     struct lane *lane = &member->lanes[read];
-    if (member->speech.warning_due && !read && node_request_room(node, group, false))
-        member_warn(member);
+    if (lane->preface > 0 && node_request_room(node, group, read))
+        parts_on_member(member, MEMBER_PREFACE);
     if (lane->building_count == 0 && lane->building.size == 0) {
         if (lane->building.capacity == 0) lane->building = node_buffer_take(node);
         invariant(bundle_begin(&lane->building), "a bundle's header has room in the node's heap");
@@ -199,33 +198,12 @@ void lane_close_bundle(struct member *member, struct lane *lane)
     lane->building_count = 0;
     lane->hand_in = true;
     set_deadlines(member, lane, outgoing);
-    member_warn_again(member);
+    parts_on_member(member, MEMBER_BATCH_CLOSED);
 }
 
-/* Many more wait for their answers than the bundle holds; or it is small, and lacks many of those who were there at
- * the last answer. */
-static bool expects_more(const struct lane *lane)
-{
-    uint64_t held = lane->building_count;
-    if (lane->first_incomplete + held + GATHER_FEW < lane->building_first)
-        return true;
-    return held < GATHER_ENOUGH && held + GATHER_FEW < lane->crowd && 4 * held < 3 * lane->crowd;
-}
-
-/* Where members may lie, a bundle costs them some forty proofs and eight writes, whatever its size. So a client of
- * theirs goes on filling one for a short time: while others are under way, and then while those who were answered are
- * likely to ask again. Until when; 0: it does not. */
 static int64_t gathers_until_ns(const struct member *member, const struct lane *lane)
 {
-    const struct group_spec *spec = member->spec;
-    int64_t longest_ns = GATHER_MS_MAX * NS_PER_MS;
-    if (lane->building_count == 0 || lane->read || spec->served_by == NULL || !spec_proven(spec))
-        return 0;
-    if (!expects_more(lane) || member->orderer == 0 || lane->building.size >= spec->tuning.append_bytes_max / 2)
-        return 0;
-    if (lane->first_incomplete < lane->building_first)
-        return lane->ring[(lane->building_first - 1) & lane->mask].taken_ns + longest_ns;
-    return lane->answered_ns + (lane->took_ns < longest_ns ? lane->took_ns : longest_ns) / 2;
+    return member->role->gathers_until_ns != NULL ? member->role->gathers_until_ns(member, lane) : 0;
 }
 
 static bool bundle_complete(const struct member *member, const struct lane *lane)
@@ -470,15 +448,19 @@ void lane_order_reads(struct member *member, uint64_t first, uint32_t count)
 
 static void tell(struct member *member, uint64_t cookie, const struct answer *answer)
 {
-    struct node *node = member->node;
     if (cookie == 0) {
         tick_answered(member, answer);
-    } else if (cookie == NODE_COOKIE_OWN) {
-        node_learn_answer(node, answer);
-    } else {
-        node_learn_hint(node, answer);
-        node_answer(node, cookie, answer);
+        return;
     }
+    if (member->role->answered != NULL)
+        member->role->answered(member, cookie, answer);
+    if (cookie != NODE_COOKIE_OWN)
+        node_answer(member->node, cookie, answer);
+}
+
+static void tell_tie(struct member *member, uint64_t connection, const struct answer *answer)
+{
+    PARTS_CALL(tie_answered, member, connection, answer);
 }
 
 void lane_answer(struct member *member, struct lane *lane, uint64_t number, const struct answer *answer)
@@ -504,7 +486,7 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     node->answering.lane = pending->tied ? NULL : lane;
     node->answering.number = number;
     if (pending->tied)
-        member_tie_answered(member, pending->cookie, &timed);
+        tell_tie(member, pending->cookie, &timed);
     else
         tell(member, pending->cookie, &timed);
     node->answering.lane = NULL;

@@ -14,8 +14,7 @@
  */
 #include "base/hash.h"
 #include "base/time.h"
-#include "node/speech/speech_internal.h"
-#include "node/succession/succession_internal.h"
+#include "node/kernel/node_parts.h"
 
 enum {
     PATROL_MS = 250,     /* for all members */
@@ -49,7 +48,6 @@ static bool orders(const struct member *member)
     return member->orderer == member->spec->self;
 }
 
-/* The core of a gateway has nobody to wait for. */
 static bool is_client(const struct member *member)
 {
     return member->spec->served_by != NULL;
@@ -104,32 +102,6 @@ bool member_hears_node(const struct member *member, uint32_t id)
            !(peer->watched && peer->suspicion > 0);
 }
 
-/* Who is away gets the rest when it is heard again. */
-static bool others_have(const struct member *member, uint64_t index)
-{
-    struct member_progress other;
-    uint32_t there = 1;
-    for (uint32_t place = 0; node_member_progress(member->node, member->spec->group, place, &other); place++) {
-        if (!member_hears_node(member, other.node))
-            continue;
-        if (other.stored_index != index || other.suspicion > 0)
-            return false;
-        there++;
-    }
-    return there >= member_quorum(member);
-}
-
-static bool core_is_settled(const struct member *member)
-{
-    struct member_status status;
-    if (is_client(member))
-        return member->timer_count == 0;
-    member_status(member, &status);
-    if (!status.voter || status.doubts || status.last_index != member->state_index)
-        return false;
-    return orders(member) ? others_have(member, status.last_index) : member_hears_node(member, member->orderer);
-}
-
 static bool ticks_soon(struct member *member)
 {
     return member->tick_at_ns != SERVICE_NO_TICK &&
@@ -140,7 +112,7 @@ static bool ticks_soon(struct member *member)
 static bool is_busy(const struct member *member)
 {
     bool files = member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE;
-    bool successor = member_learns(member) || member->succession.stopped || member->succession.awaited;
+    bool successor = member_learns(member) || member->instance.stopped || parts_busy(member, NEEDS_EVERY_TURN);
     return files || successor || member->rest.untidy || member->resume_due || member_has_input(member);
 }
 
@@ -163,21 +135,21 @@ static bool has_work(struct member *member)
     for (const struct lane *lane = member->lanes; lane < member->lanes + 2; lane++)
         requests |= lane->first_incomplete < lane->next_number;
     return requests || is_busy(member) || !member_is_noted(member) || member_chores_next_ns(member) != INT64_MAX ||
-           member_marker_is_due(member) || ticks_soon(member);
+           parts_busy(member, NEEDS_WAKING) || ticks_soon(member);
 }
 
 static bool can_rest(struct member *member)
 {
     bool suits = is_client(member) || (member->protocol->rests && member_level(member) >= LEVEL_RESTS);
-    return suits && !has_work(member) && !member_is_cramped(member) && member_speech_is_idle(member) &&
-           core_is_settled(member);
+    return suits && !has_work(member) && !member_is_cramped(member) && !parts_busy(member, NEEDS_NO_REST) &&
+           member->role->is_settled(member);
 }
 
 static uint64_t nodes_heard(const struct node *node)
 {
     uint64_t digest = 0;
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
-        if (!peer->client && member_hears_node(node->awake, peer->id))
+        if (peer_is_node(peer) && member_hears_node(node->awake, peer->id))
             digest = hash_mix(digest, peer->id);
     return digest;
 }
@@ -268,7 +240,7 @@ void member_wake_for(struct member *member, const struct peer *from)
         return;
     wake(member);
     /* The orderer must beat again; and if it does not, all are to miss it from the same moment on. */
-    if ((from == NULL || from->client) && !orders(member) && !is_client(member))
+    if ((from == NULL || !peer_is_node(from)) && !orders(member) && !is_client(member))
         say_to_all(member, WORD_AWAKE);
 }
 
@@ -276,7 +248,7 @@ void member_wake_for(struct member *member, const struct peer *from)
  * would be sent, and so on for ever. They tell nothing new, since all had everything before. */
 bool member_rest_ignores(const struct member *member, const struct peer *from, const struct header *header)
 {
-    return member->rest.state == REST_RESTS && from != NULL && from->distance.round_trip_ns > 0 &&
+    return member->rest.state == REST_RESTS && from != NULL && from->round_trip_ns > 0 &&
            header->kind == HEADER_MESSAGE && header->slot == 0 && header->type < 32 &&
            (member->protocol->heartbeat_answers >> header->type & 1) != 0;
 }

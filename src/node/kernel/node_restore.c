@@ -25,8 +25,8 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "node/kernel/node_internal.h"
+#include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
-#include "node/succession/succession_internal.h"
 
 /* ---- what is accepted as lost ---- */
 
@@ -151,11 +151,9 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
         error = load_checkpoint(restoring, &head, why, why_size);
     if (found && error < 0)
         return error;
-    member_restore_instance(member);
+    PARTS_CALL(restore_begin, restoring, found);
     if (found)
         restore_part(restoring, &head);
-    else if (node_known_roster(node, member->spec->group) != NULL) /* it may have been in the group before */
-        restoring->keep_from = node_known(node, member->spec->group)->next_position;
     restoring->next_position = restoring->keep_from > 0 ? restoring->keep_from : 1;
     bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0);
     if (gone && !damaged)
@@ -170,8 +168,14 @@ static bool decode_record(struct member *member, const struct wal_found *record)
 {
     const struct message_type *type = message_type_of(&member->protocol->records, record->type);
     return type != NULL && !member_learns(member) &&
-           (record->slot == member_record_slot(member) || !member->trail.kept) &&
+           (record->slot == member_record_slot(member) || !member->has_stream) &&
            message_decode(type, record->body, member->decoded);
+}
+
+static bool restore_own(struct member *member, const struct wal_found *record)
+{
+    FOR_PARTS_WITH(restore_record, if (part->restore_record(member, record)) return true);
+    return false;
 }
 
 /* A record or a gap, as the log tells them. What is below the checkpoint's keep_from was released; from there on
@@ -192,7 +196,7 @@ static void restore_found(struct restoring *restoring, const struct wal_found *r
     if (restoring->damaged && is_alone(member))
         return;
     bool own = record->slot == RECORD_SLOT_OWN;
-    if (record->gap || !(own ? member_restore_own(member, record) : decode_record(member, record))) {
+    if (record->gap || !(own ? restore_own(member, record) : decode_record(member, record))) {
         restore_gap(restoring, record->position);
         return;
     }
@@ -200,7 +204,7 @@ static void restore_found(struct restoring *restoring, const struct wal_found *r
     restoring->told = true;
     if (own)
         return;
-    member->succession.unpromised = false;
+    member->instance.unpromised = false;
     struct event event = {.kind = EVENT_RESTORE};
     event.restore = (struct event_restore){.kind = RESTORE_RECORD,
                                            .slot = record->slot ^ member_record_slot(member),
@@ -297,8 +301,7 @@ static void go_on(struct restoring *restoring)
         wal_set_next_position(wal, group, restoring->keep_from);
     if (restoring->keep_from > 0)
         wal_release(wal, group, restoring->keep_from);
-    if (!member_replay(member))
-        restoring->damaged = true;
+    FOR_PARTS_WITH(restore_end, restoring->damaged |= !part->restore_end(member));
     member->stored_told = wal_stored_position(wal, group);
     member->room_told = wal_room(wal);
     member->kept = restoring->has_state;

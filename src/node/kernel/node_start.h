@@ -27,7 +27,7 @@ struct opening {
     bool alone;               /* nobody else has what is here: what is lost cannot be fetched */
     bool fresh;               /* there was no identity file, */
     bool unborn;              /* or one that says that its node never had a part in a cluster (node_arrive.c) */
-    bool noted;        /* there was a note of groups */
+    bool noted;               /* there was a note of groups */
     bool note_damaged, note_lost;
     enum wal_condition condition;
     uint32_t first_finding;      /* of those about what members lack */
@@ -37,9 +37,6 @@ struct opening {
     char *why;
     size_t why_size;
 };
-
-/* Restores the members; 0 or a negative error with a sentence in `why`. */
-int node_open_directory(struct opening *opening);
 
 /* The log's options that follow from the node's. */
 struct wal_options node_wal_options(const struct node_options *options);

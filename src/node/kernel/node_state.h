@@ -6,13 +6,10 @@
 #include "base/random.h"
 #include "contract/client.h"
 #include "contract/header.h"
-#include "node/backup/marker_internal.h"
-#include "node/speech/ledger.h"
+#include "contract/memory.h"
 #include "node/node.h"
-#include "node/memory/memory_internal.h"
-#include "node/node_ports.h"
 #include "node/kernel/session.h"
-#include "node/succession/succession_state.h"
+#include "node/roster.h"
 #include "service/directory/kv_groups.h"
 #include "storage/checkpoint.h"
 #include "storage/identity.h"
@@ -26,9 +23,8 @@ enum {
     CHUNKS_INFLIGHT = 8,                          /* asked for and not yet here */
     DELIVER_CALLS_MAX = 16,                       /* that one delivery may make */
     NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
-    LOOKS_MAX = 256,                              /* bundles of reads of clients that a member keeps */
-    LOOKS_OF_CLIENT_MAX = 64,                     /* of one client */
     NODE_AHEAD_MAX = 32,                          /* members that execute at the same time */
+    PARTS_MAX = 16,
     STRANGERS_MAX = 4,
     REASON_SIZE = 256,
     NODE_FINDINGS_MAX = 24,
@@ -41,6 +37,13 @@ enum {
 
 /* While a node that lost its disk does not know up to where its former life may have promised something. */
 #define FIRST_FROM_UNKNOWN UINT64_MAX
+
+/* A core's records bear its instance, modulo this, as their slot; those of the parts bear this one. Such a record that
+ * holds a bundle begins like a delivery of the stream (node_stream.h). */
+enum { RECORD_SLOT_OWN = 255 };
+
+struct member;
+struct peer;
 
 /* ---- requests of this node to one group: updates, or reads ---- */
 
@@ -72,6 +75,7 @@ struct lane {
     uint64_t first_incomplete;
     struct pending *ring; /* at number & mask; it grows up to the window */
     uint64_t mask;
+    uint32_t preface;         /* a part wants to put so many commands in front of the next update (MEMBER_PREFACE) */
     uint64_t reserved;        /* of the window, for markers: updates that are held must not keep out what ends that */
     struct outgoing *bundles; /* at place & bundles_mask */
     uint64_t bundles_mask;
@@ -150,7 +154,7 @@ struct adopting {
     uint64_t loaded;
 };
 
-/* What time it is for a group, as this node knows it (node_clock.c). */
+/* What time it is for a group, as this node knows it (node_time.c). */
 struct agreed {
     int64_t time_ns, at_ns; /* at that monotone time */
     /* What a quorum's clocks have reached, and have not passed, less the monotone time; INT64_MIN and INT64_MAX: too
@@ -171,56 +175,6 @@ struct queued_peer {
     enum peer_state state;
 };
 
-/* ---- clients of the group (node_client.c) ---- */
-
-/* A client's bundle of reads, until the protocol says that the state here may answer them. */
-struct look {
-    uint64_t number; /* at number % LOOKS_MAX; 0: free */
-    uint32_t client;
-    uint64_t incarnation;
-    int64_t deadline_ns;
-    struct buffer bundle;
-};
-
-/* Answers of this turn to one client's session. */
-struct told {
-    uint32_t client;
-    uint64_t session;
-    bool looks;
-    struct buffer answers;
-};
-
-/* A client's bundle that the protocol gave back (node_client_again.c). */
-struct given_back {
-    struct buffer bundle;
-};
-
-struct clients {
-    struct look *looks; /* LOOKS_MAX, once there was one */
-    uint64_t next_look;
-    size_t look_bytes;
-    struct told *told;
-    uint32_t told_count, told_capacity;
-    struct given_back *kept; /* in their order */
-    uint32_t kept_count;
-    size_t kept_bytes;
-    int64_t again_at_ns; /* hand them in again; INT64_MAX: there are none */
-};
-
-/* Of a service that speaks, or is called (speech_internal.h). */
-struct speech {
-    struct ledger ledger;  /* replicated, like the sessions */
-    struct ledger ties;    /* this node's own */
-    bool ties_due;         /* something is to be said of them */
-    bool warning_due;      /* before the next update (node_doubt.c) */
-    struct buffer replies; /* to ties, within a delivery: u64 connection, u64 size, bytes */
-    struct voice voice;
-    const struct delivery *delivery; /* that is being executed, */
-    uint64_t connection;             /* and whose it is; 0: nobody's that could wait */
-    int64_t next_ns, enter_again_ns;
-    int64_t turned_ns, awake_ns; /* of its last turn; of the first one after the node had stood still */
-};
-
 /* Of an idle group (node_rest.c). WAKES: it has not heard yet what became of its peers meanwhile. */
 struct rest {
     enum { REST_AWAKE, REST_RESTS, REST_WAKES } state;
@@ -239,8 +193,38 @@ struct rest {
     uint64_t offered_index;
 };
 
+/* What differs between a member that replicates, whether it votes or only learns, and one at a gateway. */
+struct member_role {
+    enum header_kind sends; /* the kind of its core's messages */
+    /* May it take a message of that kind from that peer? `from` is NULL for its own. */
+    bool (*may_receive)(const struct member *member, const struct peer *from, enum header_kind kind);
+    /* Is its core at a point at which the group could rest? */
+    bool (*is_settled)(const struct member *member);
+    /* Until when the lane's open batch waits for more commands; 0: it does not. May be NULL. */
+    int64_t (*gathers_until_ns)(const struct member *member, const struct lane *lane);
+    /* Sees each answer before a front does, and those to the node's own requests. May be NULL. */
+    void (*answered)(struct member *member, uint64_t cookie, const struct answer *answer);
+};
+
+/* A group changes its members by ending one *instance* of its protocol and beginning the next (succession/). This is
+ * what the kernel must know of the present one. */
+struct instance {
+    struct group_spec spec; /* the member's, from the first roster on; the service's always */
+    uint32_t members[ROSTER_MEMBERS_MAX];
+    const struct roster *roster; /* as the replicated state has it; version 0: the members have never changed */
+    bool stopped;                /* the state is at the end of the instance, */
+    bool closed;                 /* and what the core still delivers is dropped */
+    uint64_t stop_position;      /* of the record that says so; it is not the core's */
+    uint64_t begin_position;     /* of the core's BEGIN, if that was met or stored in this start */
+    bool unpromised;             /* and the core had stored nothing behind it when it started */
+    bool checkpoint_orphaned;    /* the core that asked for the checkpoint which is being written is gone */
+    struct buffer part;          /* the protocol's part of the checkpoint that was loaded last */
+};
+
 struct member {
     struct node *node;
+    const struct member_role *role;
+    void *parts[PARTS_MAX]; /* their private state (node/part.h) */
     void *home; /* of the directory (node_groups.c): its block, with its specification; NULL: given by the options */
     const struct group_spec *spec;
     const struct protocol *protocol;
@@ -277,24 +261,18 @@ struct member {
     struct agreed agreed;
     int64_t tick_at_ns;
     bool tick_pending;
-    uint8_t tick_doublings;   /* of the number that are proposed together */
-    int64_t tick_again_at_ns; /* monotone: no tick is proposed before */
-    struct upkeep {
-        bool evicting, reports; /* what there is to propose (node_memory.c) */
-        uint64_t bytes_max;
-        uint64_t next_number; /* behind that of the last proposal */
-        int64_t proposed_ns;
-    } upkeep;
-    struct member_grant grant;
-    uint64_t steps_noted; /* of its service, by member_note_work */
+    uint8_t tick_doublings;        /* of the number that are proposed together */
+    int64_t tick_again_at_ns;      /* monotone: no tick is proposed before */
+    struct service_memory *memory; /* of its service; NULL: that takes no grants */
+    bool has_reports;              /* the service has something to propose through service.upkeep */
+    uint64_t steps_noted;          /* of its service, by member_note_work */
     struct buffer reply;
+    struct voice *voice; /* that the service gets for the command which is being executed; NULL: none */
     struct ahead *ahead; /* NULL unless its service has executed what is delivered next (node_ahead.h) */
     struct random random;
 
     uint64_t view_number;
     uint32_t orderer;
-    int64_t level_again_ns; /* no level is proposed before */
-    bool level_asked;       /* node_level_ask */
     uint64_t noticed_index; /* node_notices_behind */
 
     struct lane lanes[2]; /* updates, reads */
@@ -303,7 +281,6 @@ struct member {
     uint64_t next_count_id;
     bool counts_due; /* some are not handed in */
 
-    struct clients clients;
     bool asked_by_client; /* the step under way is about a client's numbers, not about those of the lanes, */
     bool gave_back;       /* and it was not taken */
 
@@ -328,11 +305,12 @@ struct member {
     uint64_t serving_index;
     struct checkpoint_head serving_head;
 
-    struct speech speech;
-    struct marking marking;
+    struct instance instance;
+    bool has_stream;       /* what it delivers can be read again (node_stream.h) */
+    bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
+    uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */
+    bool releasing;        /* they are being executed now */
     uint64_t asked_number; /* of the own request that is being executed; else 0 */
-    struct trail trail;
-    struct succession succession;
 };
 
 /* A message too large for one frame: one copy for all its receivers. */
@@ -350,20 +328,17 @@ struct large {
     uint64_t stream;
 };
 
-/* How far away a peer is (node_distance.c). */
-enum { DISTANCE_SAMPLES = 4 };
-struct distance {
-    int64_t samples_ns[DISTANCE_SAMPLES]; /* the latest round trips */
-    uint64_t count;                       /* of all that were measured */
-    int64_t round_trip_ns;                /* 0: it is near, or has not answered yet */
+enum peer_kind {
+    PEER_KIND_NODE,     /* a node of the cluster */
+    PEER_KIND_GATEWAY,  /* a gateway that the options name; also a free slot */
+    PEER_KIND_ENROLLED, /* a gateway that the directory lists */
+    PEER_KIND_STRANGER, /* a node of the cluster that is not in the roster here; the two only exchange rosters */
 };
 
 struct peer {
-    uint32_t id;   /* 0: the slot is free */
-    bool client;   /* no member of any group: it asks */
-    bool enrolled; /* by the directory, not by the options */
-    bool stranger; /* a node of the cluster that is not in its roster: a client that only tells and is told rosters */
-    bool keyed;    /* the door of proofs knows its key */
+    uint32_t id; /* 0: the slot is free */
+    enum peer_kind kind;
+    bool keyed; /* the door of proofs knows its key */
     bool connected;
     bool heard;                             /* since it was connected */
     struct large *large_first, *large_last; /* these and `out` lie beside the id, as each turn looks at them */
@@ -371,17 +346,9 @@ struct peer {
     size_t out_sent, large_bytes;
     uint8_t key[DIRECTORY_KEY_SIZE]; /* of who is enrolled */
     uint64_t incarnation;
-    struct node_card card;  /* as it greeted */
-    bool anew;              /* its new life is to be told to the members */
-    uint64_t since;         /* messages of earlier starts are void: it has lost its disk (of a member) */
-    uint64_t known;         /* its latest start that this node knows of */
-    uint64_t missed;        /* one that its directory has forgotten, so that nothing it says counts; 0: none */
-    bool told_known;        /* NEW: it has told what it knows of this node's starts, */
-    uint64_t known_of_self; /* which is this one */
-    int64_t differed_ns;    /* when it was last told the lives that are known here */
-    int64_t clock_ahead_ns; /* its wall clock, less the monotone one here */
-    bool clock_new;         /* it has greeted since the last turn */
-    int64_t clock_ask_ns;   /* when it is asked again */
+    struct node_card card; /* as it greeted */
+    bool anew;             /* its new life is to be told to the members */
+    uint64_t since;        /* messages of earlier starts are void: it has lost its disk (of a member) */
     char client_address[64];
     char tls_address[68];
     bool plain_closed;
@@ -394,18 +361,10 @@ struct peer {
     int64_t repeats_paid_ns; /* when the repeated messages that it was sent will have had their time (node_crowd.c) */
     uint64_t unproven;       /* messages whose proof is not its */
     struct node_contact contact;
-    struct distance distance;
+    int64_t round_trip_ns; /* 0: it is near, or has not answered yet (node_distance.c) */
     uint32_t suspicion;
-    uint64_t detector;     /* digest of the one that it lives by (companion/node_detector.c); 0: none */
     bool watched, cut_off; /* by this node's; as in node_peer_status */
     int64_t stranger_ns;   /* since when it is one */
-};
-
-/* What a client's node hears of the directory (node_learn.c). */
-struct learning {
-    bool asked, news;
-    int64_t next_ns; /* when to ask again */
-    struct directory heard;
 };
 
 struct input {
@@ -423,17 +382,12 @@ enum { NODE_DELAYS = 4 };
 struct node {
     size_t answer_bytes_max; /* node_reserve_single_max */
     const struct node_options *options;
-    struct identity identity; /* as it is on the disk, or will be once the node has arrived */
-    bool arriving;            /* no member has started: node_arrive.c */
-    int64_t arrive_again_ns;
-    struct node_ports ports;
-    bool ports_due;         /* to be told */
-    int64_t level_again_ns; /* to note a level that could not be written */
-    int64_t lives_again_ns; /* to note a life */
-    bool lives_due;         /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
-    bool lives_anew;        /* some peer is `anew` */
-    uint64_t lives_digest;  /* of the lives that this node knows */
-    bool begins_anew, removed, began_torn;
+    void *parts[PARTS_MAX], *peer_parts[PARTS_MAX]; /* their private state (node/part.h) */
+    struct identity identity;                       /* as it is on the disk, or will be once the node has arrived */
+    bool arriving;                                  /* no member has started: node_arrive.c */
+    bool lives_due;  /* the identity on the disk lacks one; its node's messages are dropped meanwhile */
+    bool lives_anew; /* some peer is `anew` */
+    bool begins_anew, began_torn;
     bool torn;                    /* the log's last write could not be read, and no member has started since */
     bool leaves_room;             /* a checkpoint found none, and the log leaves some for the next */
     uint64_t carried_records_max; /* a PBFT group with more behind its checkpoint takes the next (node_crowd.c) */
@@ -460,23 +414,20 @@ struct node {
     struct node_tamper tamper;
     uint64_t incarnation;
     int64_t now_ns, wall_ns;
-    int64_t clock_ahead_ns;                   /* wall time less monotone time */
-    int64_t clock_ask_ns;                     /* when another's clock is to be asked for */
     struct node_delay delays[NODE_DELAYS];    /* the worst of those seen lately (node_late.c) */
     int64_t farthest_ns;                      /* the longest round trip to a peer (node_distance.c) */
     struct node_delay long_work;              /* the same of expensive commands */
-    uint64_t clocks_changed;                  /* how often one of them was seen to be elsewhere */
+    uint64_t clocks_changed;                  /* how often a node's wall clock was seen to have moved */
     struct member *members[NODE_MEMBERS_MAX]; /* ascending by group, but the first of the options comes first */
     uint32_t member_count;
     struct member *awake, **awake_end; /* those that do not rest, the first one first */
     uint32_t resting_count, patrolled;
     uint64_t resting_bytes;
-    struct node_grants grants;
+    bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;
     struct member *given;       /* the block of the options' members */
     struct directory directory; /* as noted */
     uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */
-    uint64_t hosting_changes;   /* members that were made or dropped */
     uint32_t *undecided;        /* groups that have something on the disk, the note that listed them being lost */
     uint32_t undecided_count, undecided_capacity;
     struct inventory inventory; /* as it is to be written next (node_kept.c) */
@@ -487,17 +438,6 @@ struct node {
     bool has_damaged;           /* files were set aside, and are still there */
     char findings[NODE_FINDINGS_MAX][REASON_SIZE];
     uint32_t finding_count;
-    struct known **known; /* rosters, ascending by group */
-    uint32_t known_count, known_capacity;
-    uint64_t known_changes;
-    int64_t known_next_ns, known_note_ns; /* when they are told; when they are noted, INT64_MAX if they are */
-    struct learning learning;
-    struct detecting *detecting; /* companion/; NULL until they are needed */
-    struct casting *casting;
-    bool groups_undone; /* the note could not be written, or not all of it be done */
-    int64_t groups_again_ns;
-    struct member **leaving; /* dropped, but the disk still reads their memory */
-    uint32_t leaving_count, leaving_capacity;
     struct peer *peers; /* the other nodes and clients: those of the options first */
     uint32_t peer_count, peer_capacity;
     struct input *inputs;
@@ -511,13 +451,6 @@ struct node {
     uint64_t unhurried_records; /* while the log has taken just so many, the unwritten ones are unhurried */
     int64_t unhurried_until_ns; /* they wait for another until then */
     bool writing;
-    int64_t markers_next_ns;
-    enum marker_ablation marker_ablation;
-    struct lending {
-        struct checkpoint_reader *reader; /* of the checkpoint that a backup reads; NULL: none */
-        struct checkpoint_head head;
-        int64_t until_ns;
-    } lending;
     struct node_counters counters;
     bool failed;
     char failure[REASON_SIZE];

@@ -5,9 +5,8 @@
 #include <string.h>
 
 #include "base/panic.h"
-#include "node/companion/companion_internal.h"
 #include "node/kernel/node_ahead.h"
-#include "node/succession/succession_internal.h"
+#include "node/kernel/node_parts.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
 
@@ -39,7 +38,8 @@ static inline void step_begin(struct member *member, struct event *event)
     event->now_ns = node->now_ns;
     event->wall_ns = member_time_ns(member);
     event->wall_error_ns = INT64_MAX;
-    event->late_ns = member_late_ns(member);
+    event->late_ns = node_late_ns(node) + member_awaited_round_trip_ns(member);
+    FOR_PARTS_WITH(patience_ns, event->late_ns += part->patience_ns(member));
     event->level = member_level(member);
     member->effects.level = member_level_written(member);
     member->effects.count = 0;
@@ -52,7 +52,8 @@ static inline void step_begin(struct member *member, struct event *event)
 static inline void step_observe(const struct member *member, const struct event *event)
 {
     const struct node *node = member->node;
-    if (node->observer.event != NULL) node->observer.event(node->observer.context, member->spec->group, event);
+    if (node->observer.event != NULL)
+        node->observer.event(node->observer.context, member->spec->group, event);
 }
 
 static inline void step_end(struct member *member, const struct event *event)
@@ -60,8 +61,10 @@ static inline void step_end(struct member *member, const struct event *event)
     struct node *node = member->node;
     member_interpret(member);
     member->stepping = false;
-    if (event->kind != EVENT_TURN) member->touched = true;
-    if (node->observer.stepped != NULL) node->observer.stepped(node->observer.context, member->spec->group);
+    if (event->kind != EVENT_TURN)
+        member->touched = true;
+    if (node->observer.stepped != NULL)
+        node->observer.stepped(node->observer.context, member->spec->group);
 }
 
 static void step_once(struct member *member, struct event *event)
@@ -88,12 +91,13 @@ void member_step(struct member *member, struct event *event)
         step_peers(member);
     }
     if (member_learns(member)) {
-        member_learner_event(member, event);
+        PARTS_CALL(step_learner, member, event);
         return;
     }
     if (tamper->event != NULL && !comes_once(event->kind))
         times = tamper->event(tamper->context, member->spec->group, event);
-    for (; times > 0 && !member->node->failed; times--) step_once(member, event);
+    for (; times > 0 && !member->node->failed; times--)
+        step_once(member, event);
 }
 
 void member_queue_state(struct member *member, const struct event_state *event, struct span part)
@@ -111,7 +115,8 @@ void member_timer_refresh(struct member *member)
 {
     member->timer_next_ns = INT64_MAX;
     for (uint32_t i = 0; i < member->timer_count; i++)
-        if (member->timers[i].at_ns < member->timer_next_ns) member->timer_next_ns = member->timers[i].at_ns;
+        if (member->timers[i].at_ns < member->timer_next_ns)
+            member->timer_next_ns = member->timers[i].at_ns;
 }
 
 void member_step_stored(struct member *member)
@@ -125,11 +130,12 @@ void member_step_stored(struct member *member)
     uint64_t cut = member_log_cut(member);
     if (stored <= member->stored_told && !room_turned && cut == 0)
         return;
-    if (stored < member->stored_told) stored = member->stored_told;
+    if (stored < member->stored_told)
+        stored = member->stored_told;
     member_release_held(member, stored);
     member->stored_told = stored;
     member->room_told = room;
-    if (stored == member->succession.stop_position && stored > member->start.position)
+    if (stored == member->instance.stop_position && stored > member->start.position)
         stored--; /* that record is not the core's */
     struct event event = {.kind = EVENT_STORED};
     event.stored = (struct event_stored){.position = stored,
@@ -156,7 +162,8 @@ static void step_results(struct member *member)
 
 static void step_state(struct member *member)
 {
-    if (!member->state_queued) return;
+    if (!member->state_queued)
+        return;
     member->state_queued = false;
     struct event event = {.kind = EVENT_STATE, .state = member->state_event};
     event.state.index -= member->spec->before;
@@ -202,26 +209,14 @@ bool member_take_proof(const struct member *member, const struct message_type *t
 {
     enum message_proof kind = proof_kind(member->spec, type);
     *proof = (struct span){0};
-    if (kind == PROOF_NONE) return true;
+    if (kind == PROOF_NONE)
+        return true;
     size_t size = proof_size(member->spec, kind);
-    if (body->size < size) return false;
+    if (body->size < size)
+        return false;
     body->size -= size;
     *proof = (struct span){body->data + body->size, size};
     return proof_check(&member->node->options->proofs, member->spec, kind, header, *body, proof->data);
-}
-
-/* Members speak with members, clients with members; a client's core hears of client's messages only. Proofs say who sent
- * a message, and not whether it may. */
-static bool may_send(const struct member *member, const struct peer *from, enum header_kind kind)
-{
-    bool client = member->spec->served_by != NULL;
-    if (from == NULL) return !client;
-    if (from->client)
-        return !client && !from->stranger && kind == HEADER_CLIENT;
-    if (spec_member_place(member->spec, from->id) >= 0)
-        return (kind == HEADER_CLIENT) == client;
-    const struct roster *known = node_known_roster(member->node, member->spec->group);
-    return !client && kind != HEADER_MESSAGE && known != NULL && roster_place(known, from->id) >= 0; /* a learner */
 }
 
 /* NULL: the member takes no such message. */
@@ -245,11 +240,12 @@ static bool is_needless(struct member *member, const struct message_type *type, 
            member->protocol->needless(member->self, &message);
 }
 
-/* These bear no proof, so they do not show that a gateway and a member accept each other's keys. */
-static bool measures_for_gateway(const struct node *node, const struct peer *from, const struct header *header)
+/* Some bear no proof, so they do not show that a gateway and a member accept each other's keys. */
+static bool shows_life(const struct node *node, const struct peer *from, const struct node_part *receiver,
+                       uint16_t type)
 {
-    return header->kind == HEADER_NODE && (header->type == NODE_CLOCK_ASK || header->type == NODE_CLOCK) &&
-           (from->client || node->options->groups[0].served_by != NULL);
+    return receiver == NULL || (receiver->messages_unproven & MESSAGE_BIT(type)) == 0 ||
+           (peer_is_node(from) && node->options->groups[0].served_by == NULL);
 }
 
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes)
@@ -261,20 +257,15 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         node_reject(node, REJECT_SENDER);
         return;
     }
-    if (from != NULL && !measures_for_gateway(node, from, &header)) {
+    const struct node_part *receiver = from != NULL && header.kind == HEADER_NODE ? parts_receiver(header.type) : NULL;
+    if (from != NULL && shows_life(node, from, receiver, header.type)) {
         from->heard = true;
         from->last_heard_ns = node->now_ns;
     }
-    if (header.kind == HEADER_NODE && header.type >= NODE_TALK_FIRST && from != NULL &&
-        (!from->client || header.type == NODE_PORTS || header.type == NODE_CLOCK_ASK)) {
-        node_talk(node, from, &header, body);
+    if (receiver != NULL && (peer_is_node(from) || (receiver->messages_of_gateways & MESSAGE_BIT(header.type)) != 0)) {
+        receiver->receive(node, from, &header, body);
         if (!node->arriving)
             step_lives(node);
-        return;
-    }
-    if (header.kind == HEADER_NODE && header.type >= FILL_ASK && header.type < SUCCESSION_MESSAGES_END &&
-        from != NULL) {
-        succession_receive(node, from, &header, body);
         return;
     }
     struct member *member = node_member_of(node, header.group);
@@ -288,13 +279,9 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         node_reject(node, REJECT_INCARNATION);
         return;
     }
-    if (header.kind != HEADER_NODE && !member_takes_instance(member, &header, bytes))
+    if (header.kind != HEADER_NODE && !parts_admit(member, from, &header, bytes))
         return;
-    if (from != NULL && header.kind == HEADER_MESSAGE && !member_lives_agree(member, from, &header)) {
-        node_reject(node, REJECT_LIVES);
-        return;
-    }
-    if (!may_send(member, from, header.kind)) {
+    if (!member->role->may_receive(member, from, header.kind)) {
         node_reject(node, REJECT_ROLE);
         return;
     }
@@ -313,8 +300,8 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         node_reject(node, REJECT_INCARNATION);
         return;
     }
-    if (from != NULL && header.kind == HEADER_CLIENT && member->spec->served_by == NULL) {
-        member_client_message(member, from, &header, body);
+    if (from != NULL && header.kind != member->role->sends) {
+        PARTS_CALL(gateway_asks, member, from, &header, body);
         return;
     }
     const struct message_type *type = type_of(member, &header);
@@ -326,7 +313,8 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         return;
     struct span proof;
     if (!member_take_proof(member, type, &header, &body, &proof)) {
-        if (from != NULL) from->unproven++;
+        if (from != NULL)
+            from->unproven++;
         node_reject(node, REJECT_PROOF);
         return;
     }
@@ -348,7 +336,7 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
 static void step_inputs(struct node *node, bool clients)
 {
     for (uint32_t i = 0; i < node->input_count; i++)
-        if (node->inputs[i].peer->client == clients)
+        if (peer_is_node(node->inputs[i].peer) != clients)
             node_step_message(node, node->inputs[i].peer, node->inputs[i].bytes);
 }
 
@@ -373,7 +361,8 @@ static void step_timeouts(struct member *member)
          fired++, hastened = false) {
         uint32_t first = 0;
         for (uint32_t i = 1; i < member->timer_count; i++)
-            if (member->timers[i].at_ns < member->timers[first].at_ns) first = i;
+            if (member->timers[i].at_ns < member->timers[first].at_ns)
+                first = i;
         struct armed armed = member->timers[first];
         member->timers[first] = member->timers[--member->timer_count];
         node_late(member->node, false, member->node->now_ns - armed.at_ns);
@@ -384,7 +373,10 @@ static void step_timeouts(struct member *member)
     }
 }
 
-static bool orders(const struct member *member) { return member->orderer == member->node->options->id; }
+static bool orders(const struct member *member)
+{
+    return member->orderer == member->node->options->id;
+}
 
 static void tick_if_due(struct member *member)
 {
@@ -392,12 +384,14 @@ static void tick_if_due(struct member *member)
     if (member->tick_at_ns == SERVICE_NO_TICK || member->tick_at_ns > member_time_ns(member) || member->tick_pending ||
         !orders(member))
         return;
-    if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns) member_submit_tick(member);
+    if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns)
+        member_submit_tick(member);
 }
 
 static void step_turn(struct member *member)
 {
-    if (!member->touched && !member->again) return;
+    if (!member->touched && !member->again)
+        return;
     member->touched = member->again = false;
     struct event event = {.kind = EVENT_TURN};
     member_step(member, &event);
@@ -405,13 +399,15 @@ static void step_turn(struct member *member)
 
 static void after_turn(struct member *member)
 {
-    member_succession_turn(member);
-    member_grant_turn(member);
+    parts_on_member(member, MEMBER_STEPPED);
     member_note_work(member);
     member_checkpoint_drive(member);
     member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
     member_adopt_drive(member);
-    member_answer_clients(member);
+    /* The memory of a large answer is not kept for smaller ones, and is freed before the answer is copied again. */
+    if (member->reply.capacity > POOL_BUFFER_BYTES_MAX)
+        buffer_free(&member->reply);
+    parts_on_member(member, MEMBER_TURN_ENDS);
     member_note_calm(member);
 }
 
@@ -460,12 +456,10 @@ static void turn_of_members(struct node *node)
         if (member_stays_calm(member))
             continue;
         tick_if_due(member);
-        member_level_turn(member);
-        member_upkeep_turn(member);
-        member_speech_turn(member);
+        parts_on_member(member, MEMBER_PROPOSES);
         member_requests_expire(member);
         member_requests_turn(member);
-        member_clients_turn(member);
+        parts_on_member(member, MEMBER_REQUESTED);
         step_timeouts(member);
         if (node->options->crew.run == NULL || (node->awake->rest.next == NULL && !node->options->crew.always)) {
             step_turn(member);
@@ -489,15 +483,13 @@ static void turn_of_stranger(struct node *node)
     node_inputs_drop(node);
     for (uint32_t i = 0; i < node->member_count; i++)
         member_requests_expire(node->members[i]);
-    if (node->known_next_ns <= node->now_ns)
-        node_known_turn(node);
-    node_arrive_turn(node);
+    parts_on_node(node, TURN_ARRIVING);
 }
 
 void member_start(struct member *member)
 {
     struct node *node = member->node;
-    member->start.kind = member_start_kind(member);
+    parts_on_member(member, MEMBER_STARTS);
     member->started = true;
     for (uint32_t i = 0; i < node->peer_count; i++)
         if (node->peers[i].lost_ns == 0)
@@ -515,31 +507,36 @@ static void start_member(struct member *member)
     if (member->started)
         return;
     member->start.doubt_ns = member->node->torn ? member->node->options->doubt_ns : 0;
-    member_succession_turn(member);
+    parts_on_member(member, MEMBER_UNSTARTED);
     if (!member->started)
         member_start(member);
 }
 
 static void note_write_latency(struct node *node)
 {
-    if (!node->stored_changed) return;
+    if (!node->stored_changed)
+        return;
     node->stored_changed = false;
     /* What completed may also have been the allocation of a segment. */
-    if (!node->writing) return;
+    if (!node->writing)
+        return;
     node->writing = false;
     int64_t latency = node->now_ns - node->write_began_ns;
     node->counters.last_sync_ns = latency;
     node_late(node, true, latency);
-    if (latency > node->counters.max_sync_ns) node->counters.max_sync_ns = latency;
+    if (latency > node->counters.max_sync_ns)
+        node->counters.max_sync_ns = latency;
 }
 
 void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
 {
-    if (node->failed) return;
-    if (now_ns > node->now_ns) node->now_ns = now_ns;
+    if (node->failed)
+        return;
+    if (now_ns > node->now_ns)
+        node->now_ns = now_ns;
     node->wall_ns = wall_ns;
     node->counters.turns++;
-    node_clock_turn(node);
+    parts_on_node(node, TURN_BEGINS);
     note_write_latency(node);
     node_leave_room(node);
     wal_tick(node->wal, node->now_ns);
@@ -547,7 +544,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         turn_of_stranger(node);
     if (node->arriving || node->failed)
         return;
-    node_groups_turn(node);
+    parts_on_node(node, TURN_HOSTING);
     node_kept_turn(node);
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member_stays_calm(member))
@@ -565,40 +562,37 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     step_inputs(node, false);
     step_inputs(node, true);
     node_inputs_drop(node);
-    node_detector_turn(node);
+    parts_on_node(node, TURN_RECEIVED);
     node_rest_turn(node);
     turn_of_members(node);
-    node_topics_turn(node);
-    node->markers_next_ns = node_markers_turn(node);
-    if (node->lending.reader != NULL && node->lending.until_ns <= node->now_ns)
-        node_lending_end(node);
-    node_lives_turn(node);
-    if (node->known_next_ns <= node->now_ns)
-        node_known_turn(node);
-    if (node->ports_due)
-        node_ports_tell(node);
+    parts_on_node(node, TURN_DELIVERED);
+    parts_on_node(node, TURN_RECORDING);
+    parts_on_node(node, TURN_ENDS);
     wal_shed(node->wal);
 }
 
 bool member_has_input(const struct member *member)
 {
-    if (!member->started || member->again || member->state_queued || member->touched) return true;
-    if (member->results.size > 0 || member->calls.size > 0 || member->to_self.size > 0) return true;
+    if (!member->started || member->again || member->state_queued || member->touched)
+        return true;
+    if (member->results.size > 0 || member->calls.size > 0 || member->to_self.size > 0)
+        return true;
     if (member->peers_changed_count > 0 || member->rest.untidy)
         return true;
-    if (wal_stored_position(member->node->wal, member->spec->group) > member->stored_told) return true;
-    if (member_hand_in_due(member) || member->counts_due || member->succession.next_ns == 0)
+    if (wal_stored_position(member->node->wal, member->spec->group) > member->stored_told)
+        return true;
+    if (member_hand_in_due(member) || member->counts_due || parts_busy(member, NEEDS_TURN_NOW))
         return true;
     return member_checkpoint_busy(member) || member_adopt_busy(member);
 }
 
 bool node_wants_turn(const struct node *node)
 {
-    if (node->failed) return false;
+    if (node->failed)
+        return false;
     if (node->arriving)
         return node->input_count > 0;
-    if (node->input_count > 0 || node->known_next_ns == 0 || node_groups_wants_turn(node) ||
-        node_topics_next_ns(node) <= node->now_ns)
+    if (node->input_count > 0 || parts_want_turn(node))
         return true;
     for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
         if (!member->rest.calm && member_has_input(member))
@@ -610,52 +604,34 @@ bool node_wants_turn(const struct node *node)
 static int64_t tick_in_monotone(const struct member *member)
 {
     bool waits = member->tick_at_ns != SERVICE_NO_TICK && !member->tick_pending && orders(member);
-    if (!waits || member->adopting.phase != ADOPT_NONE) return INT64_MAX;
+    if (!waits || member->adopting.phase != ADOPT_NONE)
+        return INT64_MAX;
     const struct agreed *agreed = &member->agreed;
     int64_t wait = member->tick_at_ns - (agreed->time_ns + member->node->now_ns - agreed->at_ns);
     int64_t at_ns = wait <= 0 ? member->node->now_ns : member->node->now_ns + wait;
     return at_ns > member->tick_again_at_ns ? at_ns : member->tick_again_at_ns;
 }
 
-static int64_t earlier(int64_t a, int64_t b) { return a < b ? a : b; }
-
-static int64_t not_past(const struct node *node, int64_t at_ns)
-{
-    return at_ns > node->now_ns ? at_ns : node->now_ns;
-}
-
 int64_t member_chores_next_ns(const struct member *member)
 {
-    int64_t next = member->started ? not_past(member->node, member->succession.next_ns) : INT64_MAX;
-    next = earlier(next, member->trail.release_ns != 0 ? member->trail.release_ns : INT64_MAX);
-    next = earlier(next, member_requests_next_ns(member));
-    next = earlier(next, member->clients.again_at_ns);
-    next = earlier(next, member_level_next_ns(member));
-    next = earlier(next, member_upkeep_next_ns(member));
-    next = earlier(next, member->grant.next_ns);
-    next = earlier(next, member_adopt_next_ns(member));
-    return earlier(next, member_checkpoint_next_ns(member));
+    int64_t next = earlier_ns(parts_member_next_ns(member), member_requests_next_ns(member));
+    next = earlier_ns(next, member_adopt_next_ns(member));
+    return earlier_ns(next, member_checkpoint_next_ns(member));
 }
 
 int64_t member_next_ns(const struct member *member)
 {
-    return earlier(earlier(member->timer_next_ns, tick_in_monotone(member)),
-                   earlier(member_speech_next_ns(member), member_chores_next_ns(member)));
+    return earlier_ns(earlier_ns(member->timer_next_ns, tick_in_monotone(member)),
+                      earlier_ns(parts_member_poll_ns(member), member_chores_next_ns(member)));
 }
 
 int64_t node_next_timer_ns(const struct node *node)
 {
-    int64_t next = earlier(earlier(node_kept_next_ns(node), wal_next_ns(node->wal)),
-                           earlier(node_groups_next_ns(node), node_arrive_next_ns(node)));
-    next = earlier(next, node->clock_ask_ns);
-    next = earlier(next, node_write_waits(node) ? node->unhurried_until_ns : INT64_MAX);
-    next = earlier(next, node->markers_next_ns);
-    next = earlier(next, node_detector_next_ns(node));
-    next = earlier(next, node_topics_next_ns(node));
-    next = earlier(next, not_past(node, node->known_next_ns));
-    next = earlier(next, node_rest_next_ns(node));
+    int64_t next = earlier_ns(earlier_ns(node_kept_next_ns(node), wal_next_ns(node->wal)), parts_next_ns(node));
+    next = earlier_ns(next, node_write_waits(node) ? node->unhurried_until_ns : INT64_MAX);
+    next = earlier_ns(next, node_rest_next_ns(node));
     for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
-        next = earlier(next, member->rest.calm ? member->rest.due_ns : member_next_ns(member));
+        next = earlier_ns(next, member->rest.calm ? member->rest.due_ns : member_next_ns(member));
     return next;
 }
 
@@ -663,26 +639,32 @@ int node_write(struct node *node)
 {
     if (node->failed || !wal_wants_write(node->wal) || node_write_waits(node))
         return 0;
-    if (!node->writing) node->write_began_ns = node->now_ns;
+    if (!node->writing)
+        node->write_began_ns = node->now_ns;
     node->writing = true;
     int done = wal_write(node->wal);
     if (done < 0) {
         node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again", "disk", done);
         return done;
     }
-    if (done == 1) node->stored_changed = true;
+    if (done == 1)
+        node->stored_changed = true;
     return done;
 }
 
-size_t node_write_size(const struct node *node) { return wal_write_size(node->wal); }
+size_t node_write_size(const struct node *node)
+{
+    return wal_write_size(node->wal);
+}
 
 void node_disk_complete(struct node *node, uint64_t token, int status)
 {
-    if (node->failed) return;
+    if (node->failed)
+        return;
     if (disk_token_owner(token) == DISK_TOKEN_LOG) {
         int done = wal_complete(node->wal, disk_token_value(token), status);
-        if (done < 0) node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again",
-                                "disk", done);
+        if (done < 0)
+            node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again", "disk", done);
         node->stored_changed = true;
         return;
     }
@@ -692,5 +674,5 @@ void node_disk_complete(struct node *node, uint64_t token, int status)
     }
     for (struct member *member = node->awake; member != NULL; member = member->rest.next)
         member_checkpoint_complete(member, disk_token_value(token), status);
-    node_leaving_complete(node, disk_token_value(token), status);
+    PARTS_CALL(disk_complete, node, disk_token_value(token), status);
 }

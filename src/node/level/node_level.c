@@ -11,30 +11,28 @@
  * does not speak; if others do speak it, it counts among those that fail until it is upgraded. */
 #include "base/panic.h"
 #include "base/time.h"
-#include "node/kernel/node_internal.h"
+#include "node/identity/identity.h"
+#include "node/part.h"
 
 enum { PROPOSE_AGAIN_S = 1, NOTE_AGAIN_S = 1 };
 
-uint32_t member_level(const struct member *member)
+struct level_note {
+    int64_t level_again_ns; /* to note a level that could not be written */
+};
+
+struct level_proposal {
+    int64_t level_again_ns; /* no level is proposed before */
+    bool level_asked;       /* node_level_ask */
+};
+
+static inline struct level_note *note_of(const struct node *node)
 {
-    return member->protocol->traits.one_log ? member->sessions.level : member->node->identity.birth_level;
+    return node->parts[PART_level];
 }
 
-uint32_t member_level_written(const struct member *member)
+static inline struct level_proposal *proposal_of(const struct member *member)
 {
-    uint32_t level = member_level(member), noted = member->node->identity.level;
-    return level < noted ? level : noted;
-}
-
-uint32_t node_level(const struct node *node)
-{
-    if (node->arriving)
-        return LEVEL_OLDEST; /* the others will tell */
-    uint32_t level = node->identity.birth_level;
-    for (uint32_t i = 0; i < node->member_count; i++)
-        if (member_level(node->members[i]) > level)
-            level = member_level(node->members[i]);
-    return level;
+    return member->parts[PART_level];
 }
 
 uint32_t node_birth_level(const struct node *node)
@@ -90,8 +88,8 @@ struct node_levels node_levels(const struct node *node)
 
 void node_level_ask(struct node *node)
 {
-    node->members[0]->level_asked = true;
-    node->members[0]->level_again_ns = node->now_ns;
+    proposal_of(node->members[0])->level_asked = true;
+    proposal_of(node->members[0])->level_again_ns = node->now_ns;
 }
 
 static void propose(struct member *member, uint32_t level)
@@ -113,41 +111,42 @@ static void propose(struct member *member, uint32_t level)
 static bool may_propose(const struct member *member)
 {
     const struct node *node = member->node;
-    return member->sessions.level < LEVEL_NEWEST && (member->orderer == node->options->id || member->level_asked) &&
+    return member->sessions.level < LEVEL_NEWEST &&
+           (member->orderer == node->options->id || proposal_of(member)->level_asked) &&
            member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE;
 }
 
 /* Before anything newer is written: what this directory may hold from now on. */
 static void note_level(struct node *node, uint32_t level)
 {
-    if (node->identity.level >= level || node->level_again_ns > node->now_ns)
+    if (node->identity.level >= level || note_of(node)->level_again_ns > node->now_ns)
         return;
     struct identity identity = node->identity;
     identity.level = level;
     if (node_identity_write(node, &identity) != OK)
-        node->level_again_ns = node->now_ns + NOTE_AGAIN_S * NS_PER_S;
+        note_of(node)->level_again_ns = node->now_ns + NOTE_AGAIN_S * NS_PER_S;
 }
 
-void member_level_turn(struct member *member)
+static void member_level_turn(struct member *member)
 {
     struct node *node = member->node;
     note_level(node, member_level(member));
-    if (!may_propose(member) || member->level_again_ns > node->now_ns)
+    if (!may_propose(member) || proposal_of(member)->level_again_ns > node->now_ns)
         return;
-    member->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
+    proposal_of(member)->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
     struct node_levels levels = levels_of(member);
-    bool held = levels.holder != 0 && member == node->members[0] && !member->level_asked;
-    member->level_asked = false;
+    bool held = levels.holder != 0 && member == node->members[0] && !proposal_of(member)->level_asked;
+    proposal_of(member)->level_asked = false;
     if (!held && levels.spoken > member->sessions.level && node_request_room(node, member->spec->group, false))
         propose(member, levels.spoken);
 }
 
-int64_t member_level_next_ns(const struct member *member)
+static int64_t member_level_next_ns(const struct member *member)
 {
-    return may_propose(member) ? member->level_again_ns : INT64_MAX;
+    return may_propose(member) ? proposal_of(member)->level_again_ns : INT64_MAX;
 }
 
-void member_level_raise(struct member *member, const struct command *command)
+static void member_level_raise(struct member *member, const struct command *command)
 {
     struct span rest = command->arguments, argument;
     if (!argument_next(&rest, &argument) || argument.size != 4)
@@ -167,3 +166,24 @@ void member_level_raise(struct member *member, const struct command *command)
     member->sessions.level = level;
     note_level(member->node, level);
 }
+
+static bool execute(struct member *member, const struct delivery *delivery)
+{
+    if (!member->protocol->traits.one_log)
+        return false;
+    if (spec_member_place(member->spec, delivery->origin) >= 0)
+        member_level_raise(member, &delivery->command);
+    invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
+    return true;
+}
+
+const struct node_part level_part = {
+    .name = "level",
+    .node_state_size = sizeof(struct level_note),
+    .member_state_size = sizeof(struct level_proposal),
+    .on_member = {[MEMBER_PROPOSES] = member_level_turn},
+    .member_next_ns = member_level_next_ns,
+    .op_first = OP_LEVEL,
+    .op_last = OP_LEVEL,
+    .execute = execute,
+};

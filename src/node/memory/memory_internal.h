@@ -1,25 +1,18 @@
-/* What a node grants of its memory to each of its groups (contract/memory.h). Private to node/. */
+/* What a node grants of its memory to each of its groups (contract/memory.h). Private to memory/. */
 #ifndef LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
 #define LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "contract/memory.h"
-
-struct node;
-struct member;
+#include "node/part.h"
 
 struct member_grant {
-    struct service_memory *memory; /* of its service; NULL: that takes no grants */
-    struct memory_grant proposed;  /* the last proposal, */
-    uint64_t next_number;          /* the request number behind it, */
-    int64_t again_ns;              /* and when it may be repeated; 0: there was none in this start */
-    uint64_t lower_to;             /* another group needs room, so this one is to get only so much; 0: no */
-    uint64_t grows_at;             /* data of this size is worth looking for a larger grant */
-    uint64_t wanted_index;         /* of the want that is being answered, */
-    int64_t wanted_ns;             /* since then */
-    int64_t next_ns;               /* when there is something to do; INT64_MAX: nothing */
+    struct memory_grant proposed; /* the last proposal, */
+    uint64_t next_number;         /* the request number behind it, */
+    int64_t again_ns;             /* and when it may be repeated; 0: there was none in this start */
+    uint64_t lower_to;            /* another group needs room, so this one is to get only so much; 0: no */
+    uint64_t grows_at;            /* data of this size is worth looking for a larger grant */
+    uint64_t wanted_index;        /* of the want that is being answered, */
+    int64_t wanted_ns;            /* since then */
+    int64_t next_ns;              /* when there is something to do; INT64_MAX: nothing */
     /* The most data since the checkpoint that a restart would begin with, and since the one that is being written. */
     uint64_t peak_bytes, next_peak_bytes;
     uint64_t heap_bytes; /* that it counts for in the node's sum */
@@ -30,6 +23,39 @@ struct node_grants {
     uint64_t heap_bytes; /* in the heaps of all services */
 };
 
+/* What there is to propose in order to stay below maxmemory (node_memory.c). */
+struct upkeep {
+    bool evicting;
+    uint64_t bytes_max;
+    uint64_t next_number; /* behind that of the last proposal */
+    int64_t proposed_ns;
+};
+
+struct member_memory {
+    struct member_grant grant;
+    struct upkeep upkeep;
+};
+
+static inline struct node_grants *grants_of(const struct node *node)
+{
+    return node->parts[PART_memory];
+}
+
+static inline struct member_grant *grant_of(const struct member *member)
+{
+    return &((struct member_memory *)member->parts[PART_memory])->grant;
+}
+
+static inline struct upkeep *upkeep_of(const struct member *member)
+{
+    return &((struct member_memory *)member->parts[PART_memory])->upkeep;
+}
+
+/* node_memory.c */
+void member_upkeep_turn(struct member *member);
+int64_t member_upkeep_next_ns(const struct member *member);
+
+/* node_grant.c */
 void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
 /* After the member's turn. */

@@ -16,7 +16,7 @@
 
 #include "base/time.h"
 #include "contract/safeguard.h"
-#include "node/succession/succession_internal.h"
+#include "node/node_members.h"
 
 enum {
     FIRST_GRANT_PARTS = 8192, /* of the share: a thousand idle groups hold an eighth of it */
@@ -46,7 +46,7 @@ static uint64_t beyond(uint64_t amount, uint64_t limit)
 /* On a large machine an operator's maxmemory may take more than half, as long as 4 GiB remain. */
 uint64_t node_data_share(const struct node *node)
 {
-    uint64_t memory = node->options->memory_bytes, maxmemory = node->grants.maxmemory;
+    uint64_t memory = node->options->memory_bytes, maxmemory = grants_of(node)->maxmemory;
     if (memory == 0)
         return UINT64_MAX;
     return larger(memory / 2, smaller(maxmemory + maxmemory / 7, beyond(memory, 4 * GIB)));
@@ -77,20 +77,21 @@ static uint64_t data_of(const struct member *member)
 
 static bool is_proposing(const struct member *member)
 {
-    return member->lanes[0].first_incomplete < member->grant.next_number;
+    return member->lanes[0].first_incomplete < grant_of(member)->next_number;
 }
 
 static uint64_t granted(const struct member *member)
 {
-    const struct service_memory *memory = member->grant.memory;
+    const struct service_memory *memory = member->memory;
     if (memory == NULL)
         return 0;
-    return larger(larger(memory->bound, memory->own.bytes), is_proposing(member) ? member->grant.proposed.bytes : 0);
+    return larger(larger(memory->bound, memory->own.bytes),
+                  is_proposing(member) ? grant_of(member)->proposed.bytes : 0);
 }
 
 static uint64_t held(const struct member *member)
 {
-    return larger(granted(member), larger(member->grant.peak_bytes, data_of(member)));
+    return larger(granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
 }
 
 /* The most that this group could be granted now. */
@@ -107,7 +108,7 @@ static uint64_t available(const struct member *member)
 
 static bool grants(const struct member *member)
 {
-    return member->grant.memory != NULL && member->spec->served_by == NULL && !member_learns(member) &&
+    return member->memory != NULL && member->spec->served_by == NULL && !member_learns(member) &&
            member->protocol->traits.one_log && member_level(member) >= LEVEL_BOUNDS;
 }
 
@@ -124,10 +125,10 @@ static bool lower_others(const struct member *member, bool urgent)
             continue;
         uint64_t data = data_of(other), enough = urgent ? data + data / 32 + first : 2 * data + first;
         bool has_spare = granted(other) > (urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16);
-        bool was_larger = urgent && other->grant.peak_bytes > enough + data / 32;
-        if (has_spare && other->grant.lower_to == 0 && !is_proposing(other)) {
-            other->grant.lower_to = enough;
-            other->grant.next_ns = node->now_ns;
+        bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
+        if (has_spare && grant_of(other)->lower_to == 0 && !is_proposing(other)) {
+            grant_of(other)->lower_to = enough;
+            grant_of(other)->next_ns = node->now_ns;
             member_wake(other);
             other->touched = true;
         }
@@ -143,12 +144,12 @@ static bool lower_others(const struct member *member, bool urgent)
 static void propose(struct member *member, uint64_t bytes)
 {
     struct node *node = member->node;
-    struct member_grant *state = &member->grant;
+    struct member_grant *state = grant_of(member);
     uint32_t group = member->spec->group;
     const struct memory_grant grant = {.bytes = smaller(bytes, share_of(member)),
                                        .share = share_of(member),
                                        .scratch = scratch_of(node),
-                                       .answers = state->memory->wanted_index,
+                                       .answers = member->memory->wanted_index,
                                        .data_max = member->spec->tuning.service_bytes_max,
                                        .command_max = member->spec->tuning.command_bytes_max};
     state->proposed = grant;
@@ -176,11 +177,11 @@ static uint64_t ample(const struct member *member, uint64_t most)
 
 static void answer_want(struct member *member)
 {
-    struct member_grant *state = &member->grant;
+    struct member_grant *state = grant_of(member);
     int64_t now_ns = member->node->now_ns;
-    uint64_t wanted = state->memory->wanted_bytes, most = available(member);
-    if (state->wanted_index != state->memory->wanted_index) {
-        state->wanted_index = state->memory->wanted_index;
+    uint64_t wanted = member->memory->wanted_bytes, most = available(member);
+    if (state->wanted_index != member->memory->wanted_index) {
+        state->wanted_index = member->memory->wanted_index;
         state->wanted_ns = now_ns;
     }
     int64_t patience_ns = LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
@@ -190,13 +191,13 @@ static void answer_want(struct member *member)
     }
     /* A transaction that was stopped half-way needs more than it has asked for. */
     uint64_t generous = wanted + smaller(wanted, beyond(most, wanted) / 2);
-    propose(member, larger(state->memory->own.bytes, smaller(larger(generous, ample(member, most)), most)));
+    propose(member, larger(member->memory->own.bytes, smaller(larger(generous, ample(member, most)), most)));
 }
 
 static void grow_ahead(struct member *member)
 {
-    struct member_grant *state = &member->grant;
-    uint64_t data = data_of(member), own = state->memory->own.bytes, bytes = ample(member, available(member));
+    struct member_grant *state = grant_of(member);
+    uint64_t data = data_of(member), own = member->memory->own.bytes, bytes = ample(member, available(member));
     state->grows_at = data + larger(data / 16, first_grant(member->node) / 4);
     if (bytes > own + own / 4 && bytes <= available(member))
         propose(member, bytes);
@@ -206,7 +207,7 @@ static void grow_ahead(struct member *member)
 
 static bool is_outdated(const struct member *member)
 {
-    const struct service_memory *memory = member->grant.memory;
+    const struct service_memory *memory = member->memory;
     /* The size of a region can differ a little from start to start. */
     uint64_t share = share_of(member), slack = share / 64;
     return memory->own.share > share + slack || memory->own.share + slack < share ||
@@ -217,8 +218,8 @@ static bool is_outdated(const struct member *member)
 
 static void decide(struct member *member)
 {
-    struct member_grant *state = &member->grant;
-    const struct service_memory *memory = state->memory;
+    struct member_grant *state = grant_of(member);
+    const struct service_memory *memory = member->memory;
     bool outdated = is_outdated(member), wanted = memory->own.answers < memory->wanted_index;
     uint64_t data = data_of(member), own = memory->own.bytes;
     bool grows = data >= state->grows_at && data > own / 4 * 3 && own + share_of(member) / 64 < share_of(member);
@@ -257,7 +258,7 @@ static void stop_too_small(struct member *member)
     (void)snprintf(what, sizeof what,
                    "the groups' data takes over %" PRIu64 " MiB, and this node may use only %" PRIu64
                    " MiB in all; give it twice as much memory as there is data",
-                   node->grants.heap_bytes / MIB, node->options->memory_bytes / MIB);
+                   grants_of(node)->heap_bytes / MIB, node->options->memory_bytes / MIB);
     node_fail(node, "%s (%s)", what, ERROR_NO_MEMORY);
 }
 
@@ -265,23 +266,23 @@ static void stop_too_small(struct member *member)
 static void watch_heap(struct member *member)
 {
     struct node *node = member->node;
-    struct member_grant *state = &member->grant;
+    struct member_grant *state = grant_of(member);
     uint64_t used = heap_used(member->service_heap), memory = node->options->memory_bytes;
-    node->grants.heap_bytes += used - state->heap_bytes;
+    grants_of(node)->heap_bytes += used - state->heap_bytes;
     state->heap_bytes = used;
     heap_trim_above(member->service_heap, smaller(node_idle_bytes_max(node->options), 8 * MIB + used / 8));
     uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
-    uint64_t room = beyond(allowed, node->grants.heap_bytes) / larger(node->checkpoints_open, 1);
-    state->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
-    if (node->grants.heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
+    uint64_t room = beyond(allowed, grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
+    member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
+    if (grants_of(node)->heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
         !safeguard_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
         stop_too_small(member);
 }
 
 void member_grant_turn(struct member *member)
 {
-    struct member_grant *state = &member->grant;
-    if (state->memory == NULL || member->node->options->memory_bytes == 0 ||
+    struct member_grant *state = grant_of(member);
+    if (member->memory == NULL || member->node->options->memory_bytes == 0 ||
         safeguard_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
         return;
     state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
@@ -295,23 +296,21 @@ void member_grant_turn(struct member *member)
 
 void member_grant_init(struct member *member)
 {
-    const struct service *service = member->service;
-    member->grant = (struct member_grant){
-        .memory = service->memory != NULL ? service->memory(member->service_self) : NULL, .next_ns = INT64_MAX};
+    grant_of(member)->next_ns = INT64_MAX;
 }
 
 void member_grant_free(struct member *member)
 {
-    member->node->grants.heap_bytes -= member->grant.heap_bytes;
-    member->grant.heap_bytes = 0;
+    grants_of(member->node)->heap_bytes -= grant_of(member)->heap_bytes;
+    grant_of(member)->heap_bytes = 0;
 }
 
 void member_grant_checkpoint_begun(struct member *member)
 {
-    member->grant.next_peak_bytes = data_of(member);
+    grant_of(member)->next_peak_bytes = data_of(member);
 }
 
 void member_grant_checkpoint_durable(struct member *member)
 {
-    member->grant.peak_bytes = member->grant.next_peak_bytes;
+    grant_of(member)->peak_bytes = grant_of(member)->next_peak_bytes;
 }

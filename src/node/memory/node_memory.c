@@ -3,7 +3,7 @@
  * The limit is each node's own, so any node that is over it proposes: a size to evict down to, which is harmless when
  * several say it. One proposal of a member is on its way at a time. */
 #include "base/time.h"
-#include "node/kernel/node_internal.h"
+#include "node/memory/memory_internal.h"
 #include "node/node_members.h"
 
 enum { EVICT_EVERY_MS = 1, REPORT_EVERY_MS = 100 };
@@ -18,13 +18,6 @@ static bool evicts(const struct member *member)
     return member->service->evicts != NULL && member->service->evicts(member->service_self);
 }
 
-/* A quarter is left for what a checkpoint keeps, and for what other nodes admit. */
-bool member_is_cramped(const struct member *member)
-{
-    return member->node->options->region_make != NULL &&
-           heap_used(member->service_heap) > heap_size(member->service_heap) / 4 * 3;
-}
-
 static struct member *largest_that_evicts(const struct node *node)
 {
     struct member *largest = NULL;
@@ -37,13 +30,13 @@ static struct member *largest_that_evicts(const struct node *node)
 enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
-    node->grants.maxmemory = bytes_max;
+    grants_of(node)->maxmemory = bytes_max;
     /* A cache is to evict before its writes meet the bound. */
     if (bytes_max > node_data_share(node) / 8 * 7 + 8)
         bytes_max = node_data_share(node) / 8 * 7;
     uint64_t bytes = node->resting_bytes;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
-        member->upkeep.evicting = false;
+        upkeep_of(member)->evicting = false;
         cramped |= !member->rest.calm && member_is_cramped(member);
         bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : bytes_of(member);
     }
@@ -54,15 +47,15 @@ enum node_memory node_memory(struct node *node, uint64_t bytes_max)
         return MEMORY_FULL;
     uint64_t others = bytes - bytes_of(largest);
     member_wake(largest);
-    largest->upkeep.evicting = true;
-    largest->upkeep.bytes_max = bytes_max > others ? bytes_max - others : 0;
+    upkeep_of(largest)->evicting = true;
+    upkeep_of(largest)->bytes_max = bytes_max > others ? bytes_max - others : 0;
     return cramped ? MEMORY_FULL : MEMORY_EVICTS;
 }
 
 int64_t member_upkeep_next_ns(const struct member *member)
 {
-    const struct upkeep *upkeep = &member->upkeep;
-    if (!(upkeep->evicting || upkeep->reports) || member->lanes[0].first_incomplete < upkeep->next_number ||
+    const struct upkeep *upkeep = upkeep_of(member);
+    if (!(upkeep->evicting || member->has_reports) || member->lanes[0].first_incomplete < upkeep->next_number ||
         member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return INT64_MAX;
     return upkeep->proposed_ns + (upkeep->evicting ? EVICT_EVERY_MS : REPORT_EVERY_MS) * NS_PER_MS;
@@ -71,7 +64,7 @@ int64_t member_upkeep_next_ns(const struct member *member)
 void member_upkeep_turn(struct member *member)
 {
     struct node *node = member->node;
-    struct upkeep *upkeep = &member->upkeep;
+    struct upkeep *upkeep = upkeep_of(member);
     uint32_t group = member->spec->group;
     if (member_upkeep_next_ns(member) > node->now_ns)
         return;
@@ -84,7 +77,7 @@ void member_upkeep_turn(struct member *member)
     else
         node_request_abandon(node, group, false);
     upkeep->next_number = member->lanes[0].next_number;
-    upkeep->evicting = upkeep->reports = false;
+    upkeep->evicting = member->has_reports = false;
 }
 
 uint64_t node_data_bytes(const struct node *node)
@@ -101,7 +94,7 @@ struct node_load node_load(const struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
         load.heap_bytes += heap_used(member->service_heap);
-        load.steps += member->grant.memory != NULL ? member->grant.memory->steps : 0;
+        load.steps += member->memory != NULL ? member->memory->steps : 0;
     }
     return load;
 }

@@ -1,6 +1,6 @@
 /* The share of the node's memory that is kept for its clients. The front divides it (front/front_reserve.h). */
 #include "contract/safeguard.h"
-#include "node/kernel/node_internal.h"
+#include "node/memory/memory_internal.h"
 
 uint64_t node_reserve_bytes(const struct node *node)
 {
@@ -21,6 +21,6 @@ uint64_t node_request_bytes_max(const struct node *node)
     uint64_t usable = node->options->memory_bytes / 8 * 7;
     if (node_reserve_bytes(node) == NODE_RESERVE_UNLIMITED || spec == NULL)
         return UINT64_MAX;
-    uint64_t data = node->grants.heap_bytes < usable / 4 * 3 ? node->grants.heap_bytes : usable / 4 * 3;
+    uint64_t data = grants_of(node)->heap_bytes < usable / 4 * 3 ? grants_of(node)->heap_bytes : usable / 4 * 3;
     return (usable - data) / (spec->member_count > 1 ? spec->member_count + COPIES_BESIDE_MEMBERS : COPIES_ALONE);
 }

@@ -1,7 +1,7 @@
 /* A ledger: rows in the order of their keys, each with a few numbers and some bytes.
  *
- * It holds what node/ replicates for a service that speaks (speech_internal.h says what the rows mean), so that all of that
- * has one encoding and one digest. A pointer to a row is good until one is added or removed. */
+ * It holds what node/ replicates for a service that speaks (speech_internal.h says what the rows mean), so that all of
+ * that has one encoding and one digest. A pointer to a row is good until one is added or removed. */
 #ifndef LOCKSTEP_NODE_SPEECH_LEDGER_H
 #define LOCKSTEP_NODE_SPEECH_LEDGER_H
 

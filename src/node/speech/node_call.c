@@ -7,9 +7,7 @@
  * A group hears words from its own members only. Between groups that mask crashes, a node that is no member sends the
  * word to one that is. Where either masks lies nothing is passed on: each node that belongs to both says in one what
  * its own copy of the other holds, so there must be 2k+1 such nodes. */
-#include "node/identity/identity_internal.h"
 #include "node/speech/speech_internal.h"
-#include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
 
 enum { UNKNOWN_ROUNDS_MAX = 5 }; /* in which a node may yet hear of a group that is new */
@@ -21,8 +19,13 @@ static const char apart[] = "-ERR a call from or to a group that masks lies need
                             "groups; nothing was executed\r\n";
 static const char too_long[] = "-ERR the call was executed, but its answer is over the limit of 32 KiB\r\n";
 
-/* Members, k and protocol of a group, whether it is hosted here or not. False: this node knows of none. */
-static bool look_up(const struct node *node, uint32_t group, struct group_spec *out)
+static const struct field word_fields[] = {MESSAGE_FIELDS(node_word, NODE_WORD_FIELDS)};
+static const struct message_type word_type = MESSAGE_TYPE("WORD", node_word, word_fields);
+
+/* Members, k and protocol of a group, whether it is hosted here or not. False: this node knows of none. `out` may point
+ * into `members`. */
+static bool look_up(const struct node *node, uint32_t group, struct group_spec *out,
+                    uint32_t members[ROSTER_MEMBERS_MAX])
 {
     const struct member *member = node_member_of(node, group);
     const struct directory_group *listed = directory_find_number(&node->directory, group);
@@ -31,11 +34,11 @@ static bool look_up(const struct node *node, uint32_t group, struct group_spec *
         out->members = listed->members;
         out->member_count = listed->member_count;
         out->k = listed->k;
-        if (node_known_roster(node, group) != NULL) {
-            const struct known *known = node->known[node_known_place(node, group)];
-            out->members = known->members;
-            out->member_count = known->member_count;
-            out->k = known->roster.k;
+        const struct roster *roster = node_known_roster(node, group);
+        if (roster != NULL) {
+            out->members = members;
+            out->member_count = roster_list(roster, SEAT_MEMBER, members);
+            out->k = roster->k;
         }
         out->protocol = protocol_find(listed->protocol);
     }
@@ -67,7 +70,7 @@ static void carry(struct member *member, const struct group_spec *to, const stru
         if (peer == NULL || !peer->connected || peer->out.size > node->options->peer_output_bytes_max)
             continue;
         const struct node_word body = {to->group, word->op, word->who, word->number, word->bytes};
-        node_talk_send(node, peer, NODE_WORD, &body);
+        node_talk_send(node, peer, NODE_WORD, &word_type, &body);
         return;
     }
 }
@@ -77,7 +80,8 @@ void node_word_carried(struct node *node, uint32_t from, const struct node_word 
     struct member *member = node_member_of(node, body->group);
     const struct word word = {(uint16_t)body->op, body->who, body->number, body->bytes};
     struct group_spec other;
-    if (member == NULL || !look_up(node, body->who, &other))
+    uint32_t members[ROSTER_MEMBERS_MAX];
+    if (member == NULL || !look_up(node, body->who, &other, members))
         node_reject(node, REJECT_GROUP);
     else if (doubts(member, &other) || spec_member_place(&other, from) < 0)
         node_reject(node, REJECT_ROLE);
@@ -87,12 +91,20 @@ void node_word_carried(struct node *node, uint32_t from, const struct node_word 
         (void)member_say(member, &word, NODE_COOKIE_OWN);
 }
 
+void node_word_receive(struct node *node, struct peer *from, const struct header *header, struct span body)
+{
+    struct node_word word;
+    (void)header;
+    if (node_talk_decode(node, &word_type, body, &word))
+        node_word_carried(node, from->id, &word);
+}
+
 /* ---- the caller ---- */
 
 uint64_t member_call(void *context, uint32_t to, struct span command)
 {
     struct member *member = context;
-    struct ledger *ledger = &member->speech.ledger;
+    struct ledger *ledger = &speech_of(member)->ledger;
     uint32_t unanswered;
     (void)ledger_kind(ledger, ROW_CALL, &unanswered);
     if (unanswered >= SPEECH_CALLS_MAX || command.size > SPEECH_BYTES_MAX ||
@@ -100,25 +112,25 @@ uint64_t member_call(void *context, uint32_t to, struct span command)
         return 0;
     uint64_t number = ++ledger_open(ledger, ROW_CALLEE, to, 0)->value;
     ledger_keep(ledger, ledger_open(ledger, ROW_CALL, to, number), command);
-    member->speech.next_ns = member->node->now_ns;
+    speech_of(member)->next_ns = member->node->now_ns;
     return number;
 }
 
 static uint64_t answered_by(const struct member *member, uint32_t callee)
 {
-    const struct row *row = ledger_find(&member->speech.ledger, ROW_CALLEE, callee, 0);
+    const struct row *row = ledger_find(&speech_of(member)->ledger, ROW_CALLEE, callee, 0);
     return row != NULL ? row->index : 0;
 }
 
 /* The one that is under way, or NULL. */
 static struct row *call_to(const struct member *member, uint32_t callee)
 {
-    return ledger_find(&member->speech.ledger, ROW_CALL, callee, answered_by(member, callee) + 1);
+    return ledger_find(&speech_of(member)->ledger, ROW_CALL, callee, answered_by(member, callee) + 1);
 }
 
 void member_call_answered(struct member *member, const struct word *word)
 {
-    struct ledger *ledger = &member->speech.ledger;
+    struct ledger *ledger = &speech_of(member)->ledger;
     const struct row *call = call_to(member, word->who);
     if (call == NULL || call->number != word->number || !member_believes(member, word))
         return;
@@ -127,7 +139,7 @@ void member_call_answered(struct member *member, const struct word *word)
         next->rounds = 1; /* what waited behind an overdue call is overdue */
     ledger_remove(ledger, call_to(member, word->who), 1);
     ledger_open(ledger, ROW_CALLEE, word->who, 0)->index = word->number;
-    member->speech.next_ns = member->node->now_ns;
+    speech_of(member)->next_ns = member->node->now_ns;
     member_hear(member, (struct news){.kind = NEWS_ANSWER, .answer = {word->who, word->number, word->bytes}});
 }
 
@@ -180,8 +192,9 @@ static bool orders_by_quorums(const struct group_spec *spec)
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other)
 {
     struct group_spec first, second;
-    if (!look_up(node, one, &first) || !look_up(node, other, &second) || !orders_by_quorums(&first) ||
-        !orders_by_quorums(&second))
+    uint32_t members[2][ROSTER_MEMBERS_MAX];
+    if (!look_up(node, one, &first, members[0]) || !look_up(node, other, &second, members[1]) ||
+        !orders_by_quorums(&first) || !orders_by_quorums(&second))
         return "a group that does not order by quorums";
     bool doubted = spec_proven(&first) || spec_proven(&second);
     return doubted && are_apart(&first, &second) ? "a group that masks lies and shares at most 2k nodes with another"
@@ -199,7 +212,8 @@ static bool is_due(struct member *member, struct row *call, bool speaker)
 static void make_call(struct member *member, struct row *call)
 {
     struct group_spec callee;
-    bool known = look_up(member->node, call->who, &callee), doubted = known && doubts(member, &callee);
+    uint32_t members[ROSTER_MEMBERS_MAX];
+    bool known = look_up(member->node, call->who, &callee, members), doubted = known && doubts(member, &callee);
     if (!is_due(member, call, doubted || member_is_speaker(member)))
         return;
     if ((call->who & SPEECH_CONNECTOR) != 0)
@@ -219,7 +233,7 @@ static void make_call(struct member *member, struct row *call)
 void member_calls_turn(struct member *member)
 {
     uint32_t count;
-    struct row *calls = ledger_kind(&member->speech.ledger, ROW_CALL, &count);
+    struct row *calls = ledger_kind(&speech_of(member)->ledger, ROW_CALL, &count);
     for (uint32_t i = 0; i < count; i++)
         if (i == 0 || calls[i].who != calls[i - 1].who)
             make_call(member, &calls[i]);
@@ -231,18 +245,19 @@ void member_calls_turn(struct member *member)
 static void answer_call(struct member *member, const struct row *last, bool executed_now)
 {
     struct group_spec caller;
+    uint32_t members[ROSTER_MEMBERS_MAX];
     const struct member *here = node_member_of(member->node, last->who);
-    if (!look_up(member->node, last->who, &caller))
+    if (!look_up(member->node, last->who, &caller, members))
         return;
     const struct row *awaited = here != NULL ? call_to(here, member->spec->group) : NULL;
     bool witness = executed_now && spec_proven(&caller) && awaited != NULL && awaited->number == last->value;
-    if (member->started && (member->speech.delivery->asked_here || witness))
+    if (member->started && (speech_of(member)->delivery->asked_here || witness))
         carry(member, &caller, &(struct word){OP_ANSWER, member->spec->group, last->value, row_bytes(last)});
 }
 
 void member_called(struct member *member, const struct word *word)
 {
-    struct ledger *ledger = &member->speech.ledger;
+    struct ledger *ledger = &speech_of(member)->ledger;
     struct row *last = ledger_find(ledger, ROW_CALLER, word->who, 0);
     if (last != NULL && word->number <= last->value && !member_lacks(member, ABLATION_CALL_NOT_NUMBERED)) {
         if (word->number == last->value)

@@ -13,7 +13,7 @@ enum { DOUBTED_A_WORD_MAX = 256 };
 
 static struct row *doubt_of(const struct member *member, uint32_t node)
 {
-    return ledger_find(&member->speech.ledger, ROW_DOUBT, node, 0);
+    return ledger_find(&speech_of(member)->ledger, ROW_DOUBT, node, 0);
 }
 
 /* ---- saying ---- */
@@ -30,7 +30,7 @@ static void say_doubts(struct member *member)
     uint8_t list[4 * DOUBTED_A_WORD_MAX];
     size_t size = 0;
     uint32_t count;
-    const struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
+    const struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count && size < sizeof list; i++) {
         if (rows[i].index != 0 && is_out_of_sight(member, &rows[i]) && doubt_of(member, rows[i].who) == NULL) {
             store_u32(list + size, rows[i].who);
@@ -43,13 +43,13 @@ static void say_doubts(struct member *member)
 
 void member_warn_again(struct member *member)
 {
-    member->speech.warning_due = member->service->speaks_on_demand && member->lanes[0].mask >= WARNING_WORDS_MAX &&
-                                 member_speaks(member);
+    bool due = member->service->speaks_on_demand && member->lanes[0].mask >= WARNING_WORDS_MAX && member_speaks(member);
+    member->lanes[0].preface = due ? WARNING_WORDS_MAX : 0;
 }
 
 void member_warn(struct member *member)
 {
-    member->speech.warning_due = false;
+    member->lanes[0].preface = 0;
     member_ties_warn(member);
     say_doubts(member);
 }
@@ -66,11 +66,11 @@ void member_doubt_turn(struct member *member)
 
 static void begin_doubt(struct member *member, uint32_t node)
 {
-    const struct row *row = ledger_find(&member->speech.ledger, ROW_MEMBER, node, 0);
+    const struct row *row = ledger_find(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
     if (!member->service->speaks_on_demand || row == NULL || row->index == 0 || doubt_of(member, node) != NULL)
         return;
-    ledger_open(&member->speech.ledger, ROW_DOUBT, node, 0)->index = member->speech.delivery->index;
-    member->speech.next_ns = member->node->now_ns;
+    ledger_open(&speech_of(member)->ledger, ROW_DOUBT, node, 0)->index = speech_of(member)->delivery->index;
+    speech_of(member)->next_ns = member->node->now_ns;
 }
 
 void member_doubt_all(struct member *member)
@@ -83,14 +83,14 @@ void member_doubt_end(struct member *member, uint32_t node)
 {
     struct row *doubt = doubt_of(member, node);
     if (doubt != NULL)
-        ledger_remove(&member->speech.ledger, doubt, 1);
+        ledger_remove(&speech_of(member)->ledger, doubt, 1);
 }
 
 void member_doubt_said(struct member *member, const struct word *word)
 {
     for (size_t at = 0; at + 4 <= word->bytes.size; at += 4)
         begin_doubt(member, load_u32(word->bytes.data + at));
-    const struct row *own = doubt_of(member, member->speech.delivery->origin);
+    const struct row *own = doubt_of(member, speech_of(member)->delivery->origin);
     if (own != NULL && own->index == word->number) {
         member_doubt_end(member, own->who);
         member_view_tell(member);

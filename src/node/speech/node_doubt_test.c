@@ -70,7 +70,7 @@ static void without_waiters_there_is_no_ledger(void **state)
 {
     (void)state;
     assert_true(pushed_stays(follower));
-    assert_int_equal(node_member_of(node_of(leader), BENCH_GROUP)->speech.ledger.count, 0);
+    assert_int_equal(speech_of(node_member_of(node_of(leader), BENCH_GROUP))->ledger.count, 0);
 }
 
 static void a_connection_that_has_ended(void **state)

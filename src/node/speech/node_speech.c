@@ -8,7 +8,6 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "contract/safeguard.h"
-#include "node/succession/succession_internal.h"
 
 enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
 
@@ -26,14 +25,14 @@ static bool may_speak(const struct member *member)
 
 bool member_speaks(const struct member *member)
 {
-    return (member_hears(member) || member->speech.ties.count > 0) && may_speak(member);
+    return (member_hears(member) || speech_of(member)->ties.count > 0) && may_speak(member);
 }
 
 /* Any row will do, and this one says what is true: no call to the own group has been made. */
 void member_give_voice(struct member *member)
 {
     if (!member_hears(member))
-        (void)ledger_open(&member->speech.ledger, ROW_CALLEE, member->spec->group, 0);
+        (void)ledger_open(&speech_of(member)->ledger, ROW_CALLEE, member->spec->group, 0);
 }
 
 bool node_speaks(const struct node *node, uint32_t group)
@@ -53,7 +52,7 @@ static bool watches(void *context, uint32_t node)
 void member_speech_init(struct member *member)
 {
     struct heap *heap = member->node->heap;
-    member->speech = (struct speech){
+    *speech_of(member) = (struct speech){
         .ledger = {.heap = heap},
         .ties = {.heap = heap},
         .replies = {.heap = heap},
@@ -102,10 +101,10 @@ bool member_say_anyway(struct member *member, const struct word *word, uint64_t 
 /* Without warnings: two nodes that do not see each other would else doubt and answer for ever. */
 bool member_say(struct member *member, const struct word *word, uint64_t cookie)
 {
-    bool warning_due = member->speech.warning_due;
-    member->speech.warning_due = false;
+    uint32_t preface = member->lanes[0].preface;
+    member->lanes[0].preface = 0;
     bool said = !is_stuck(member) && member_say_anyway(member, word, cookie);
-    member->speech.warning_due = warning_due;
+    member->lanes[0].preface = preface;
     return said;
 }
 
@@ -124,7 +123,7 @@ bool member_repeats(const struct member *member, int64_t *again_ns)
 
 int64_t member_speech_next_ns(const struct member *member)
 {
-    return member_speaks(member) && member->started ? member->speech.next_ns : INT64_MAX;
+    return member_speaks(member) && member->started ? speech_of(member)->next_ns : INT64_MAX;
 }
 
 bool member_speech_is_idle(const struct member *member)
@@ -132,19 +131,19 @@ bool member_speech_is_idle(const struct member *member)
     uint32_t calls, doubts;
     if (!member_speaks(member))
         return true;
-    (void)ledger_kind(&member->speech.ledger, ROW_CALL, &calls);
-    (void)ledger_kind(&member->speech.ledger, ROW_DOUBT, &doubts);
-    return member->speech.ties.count + calls + doubts == 0 && member_view_is_true(member);
+    (void)ledger_kind(&speech_of(member)->ledger, ROW_CALL, &calls);
+    (void)ledger_kind(&speech_of(member)->ledger, ROW_DOUBT, &doubts);
+    return speech_of(member)->ties.count + calls + doubts == 0 && member_view_is_true(member);
 }
 
 void member_speech_turn(struct member *member)
 {
     if (member_speech_next_ns(member) > member->node->now_ns)
         return;
-    if (member->node->now_ns - member->speech.turned_ns > member->spec->tuning.election_timeout_ns)
-        member->speech.awake_ns = member->node->now_ns;
-    member->speech.turned_ns = member->node->now_ns;
-    member->speech.next_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
+    if (member->node->now_ns - speech_of(member)->turned_ns > member->spec->tuning.election_timeout_ns)
+        speech_of(member)->awake_ns = member->node->now_ns;
+    speech_of(member)->turned_ns = member->node->now_ns;
+    speech_of(member)->next_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
     member_ties_expire(member);
     if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return;
@@ -172,7 +171,7 @@ static struct span digest_of(const struct word *word, uint8_t out[SHA256_SIZE])
 static struct row *hearsay(const struct member *member, uint32_t node, struct span digest)
 {
     uint32_t count;
-    struct row *rows = ledger_whose(&member->speech.ledger, ROW_HEARSAY, node, &count);
+    struct row *rows = ledger_whose(&speech_of(member)->ledger, ROW_HEARSAY, node, &count);
     for (uint32_t i = 0; i < count; i++)
         if (span_equal(row_bytes(&rows[i]), digest))
             return &rows[i];
@@ -189,17 +188,17 @@ bool member_has_said(const struct member *member, const struct word *word)
 static void forget_old_hearsay(struct member *member)
 {
     uint32_t count;
-    struct row *rows = ledger_kind(&member->speech.ledger, ROW_HEARSAY, &count);
+    struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_HEARSAY, &count);
     while (count-- > 0)
-        if (member->speech.delivery->time_ns - (int64_t)rows[count].value > HEARSAY_S * NS_PER_S)
-            ledger_remove(&member->speech.ledger, &rows[count], 1);
+        if (speech_of(member)->delivery->time_ns - (int64_t)rows[count].value > HEARSAY_S * NS_PER_S)
+            ledger_remove(&speech_of(member)->ledger, &rows[count], 1);
 }
 
 /* A liar displaces only what it said itself. */
 static void note_hearsay(struct member *member, struct span digest)
 {
-    struct ledger *ledger = &member->speech.ledger;
-    const struct delivery *delivery = member->speech.delivery;
+    struct ledger *ledger = &speech_of(member)->ledger;
+    const struct delivery *delivery = speech_of(member)->delivery;
     uint32_t count;
     if (hearsay(member, delivery->origin, digest) != NULL)
         return;
@@ -226,7 +225,7 @@ bool member_believes(struct member *member, const struct word *word)
     for (uint32_t i = 0; i < spec->member_count && witnesses > spec->k; i++) {
         struct row *row = hearsay(member, spec->members[i], digest);
         if (row != NULL)
-            ledger_remove(&member->speech.ledger, row, 1);
+            ledger_remove(&speech_of(member)->ledger, row, 1);
     }
     return witnesses > spec->k;
 }
@@ -236,12 +235,12 @@ bool member_believes(struct member *member, const struct word *word)
 void member_hear(struct member *member, struct news news)
 {
     struct service_out out = {.tick_at_ns = member->tick_at_ns,
-                              .voice = &member->speech.voice,
+                              .voice = &speech_of(member)->voice,
                               .notices_wanted = member->node->notices_wanted};
     out.built_max = member->node->answer_bytes_max;
-    news.level = member->speech.delivery->level;
-    news.index = member->speech.delivery->index;
-    news.time_ns = member->speech.delivery->time_ns;
+    news.level = speech_of(member)->delivery->level;
+    news.index = speech_of(member)->delivery->index;
+    news.time_ns = speech_of(member)->delivery->time_ns;
     member->service->hear(member->service_self, &news, &out);
     member_notices_tell(member, NULL, &out.notices);
     member_ties_flush(member);
@@ -266,7 +265,7 @@ static void answer_with(struct member *member, const char *text)
 
 void member_execute_within(struct member *member, struct span command)
 {
-    struct delivery inner = *member->speech.delivery;
+    struct delivery inner = *speech_of(member)->delivery;
     if (command_open(command, &inner.command) && inner.command.op >= OP_SERVICE_FIRST)
         member_execute(member, &inner);
     else
@@ -276,9 +275,9 @@ void member_execute_within(struct member *member, struct span command)
 static void execute_word(struct member *member, const struct word *word)
 {
     if (word->op == OP_FROM) {
-        member->speech.connection = word->number;
+        speech_of(member)->connection = word->number;
         member_execute_within(member, word->bytes);
-        member->speech.connection = 0;
+        speech_of(member)->connection = 0;
         if (member->reply.size == 0)
             answer_with(member, SPEECH_HELD);
         return;
@@ -298,25 +297,24 @@ static void execute_word(struct member *member, const struct word *word)
 
 void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation)
 {
-    if (delivery->read || !member_takes_words(member)) {
+    /* A marker is no sign that its node is there. */
+    if (delivery->read || !member_takes_words(member) ||
+        (delivery->command.op == OP_MARKER && delivery->level >= LEVEL_OPERATED)) {
         member_execute(member, delivery);
-        return;
-    }
-    if (delivery->command.op == OP_MARKER && delivery->level >= LEVEL_OPERATED) {
-        member_marker_execute(member, delivery);
         return;
     }
     struct word word = {0};
     bool of_member = member_seats(member, delivery->origin);
-    member->speech.delivery = delivery;
+    speech_of(member)->delivery = delivery;
+    member->voice = &speech_of(member)->voice;
     bool is_word = of_member && read_word(&delivery->command, delivery->level, &word);
     bool names_connection = is_word && (word.op == OP_FROM || word.op == OP_ENDED);
     bool enters = of_member && may_speak(member), heard = member_hears(member) || names_connection;
     if (enters && heard)
         member_view_enter(member, delivery->origin, incarnation);
-    if (is_word && word.op >= OP_PLAN)
-        answer_with(member, member_plan_word(member, &word, incarnation));
-    else if (is_word)
+    speech_of(member)->word = is_word ? &word : NULL;
+    speech_of(member)->incarnation = incarnation;
+    if (is_word && word.op <= OP_DOUBT) /* other parts execute the other words */
         execute_word(member, &word);
     else if (!of_member && delivery->command.op == OP_FROM && delivery->level >= LEVEL_TRANSACTIONS)
         answer_with(member, "-TRYAGAIN this node has left the group; nothing was executed: ask another\r\n");
@@ -325,5 +323,21 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
     if (enters && !heard && member_hears(member)) /* who has demanded the voice is in the very first view */
         member_view_enter(member, delivery->origin, incarnation);
     member_ties_flush(member);
-    member->speech.delivery = NULL;
+    speech_of(member)->delivery = NULL;
+    speech_of(member)->word = NULL;
+    member->voice = NULL;
+}
+
+bool member_word_now(const struct member *member, struct word *word, uint64_t *incarnation)
+{
+    if (speech_of(member)->word == NULL)
+        return false;
+    *word = *speech_of(member)->word;
+    *incarnation = speech_of(member)->incarnation;
+    return true;
+}
+
+const struct delivery *member_word_delivery(const struct member *member)
+{
+    return speech_of(member)->delivery;
 }

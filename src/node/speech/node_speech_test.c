@@ -5,7 +5,6 @@
 
 #include <cmocka.h>
 
-#include "node/identity/identity_internal.h"
 #include "node/speech/speech_internal.h"
 #include "node/node_testing.h"
 #include "protocol/registry.h"
@@ -36,7 +35,7 @@ static int tear_down(void **state)
 /* Changes whenever a node leaves the view or enters it. */
 static uint64_t view_of(struct bench *bench)
 {
-    const struct ledger *ledger = &member_of(bench, 1)->speech.ledger;
+    const struct ledger *ledger = &speech_of(member_of(bench, 1))->ledger;
     assert_int_equal(ledger->count, 3);
     return ledger_digest(ledger, 0);
 }
@@ -58,10 +57,10 @@ static void only_members_of_a_group_carry_its_calls(void **state)
     const struct node_word call = {.group = BENCH_GROUP, .op = OP_CALL, .who = BENCH_GROUP, .number = 1};
     node_word_carried(member->node, 9, &call);
     bench_advance(bench, NS_PER_S);
-    assert_null(ledger_find(&member->speech.ledger, ROW_CALLER, BENCH_GROUP, 0));
+    assert_null(ledger_find(&speech_of(member)->ledger, ROW_CALLER, BENCH_GROUP, 0));
     node_word_carried(member->node, 2, &call);
     bench_advance(bench, NS_PER_S);
-    assert_non_null(ledger_find(&member->speech.ledger, ROW_CALLER, BENCH_GROUP, 0));
+    assert_non_null(ledger_find(&speech_of(member)->ledger, ROW_CALLER, BENCH_GROUP, 0));
 }
 
 /* Node 1's member, which from now on takes its group for one with a liar. It is not stepped any more. */
@@ -75,9 +74,9 @@ static struct member *doubting(struct bench *bench)
 static bool believed(struct member *member, uint32_t from, int64_t second, const char *text)
 {
     const struct delivery delivery = {.origin = from, .index = (uint64_t)second, .time_ns = second * NS_PER_S};
-    member->speech.delivery = &delivery;
+    speech_of(member)->delivery = &delivery;
     bool believes = member_believes(member, &(struct word){.op = OP_ANSWER, .bytes = span_string(text)});
-    member->speech.delivery = NULL;
+    speech_of(member)->delivery = NULL;
     return believes;
 }
 

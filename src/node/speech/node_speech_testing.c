@@ -7,7 +7,7 @@ uint32_t node_speech_troubles(const struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
     uint32_t count, troubles = 0;
-    const struct row *calls = ledger_kind(&member->speech.ledger, ROW_CALL, &count);
+    const struct row *calls = ledger_kind(&speech_of(member)->ledger, ROW_CALL, &count);
     if (count > 1 && calls[0].rounds > 1 && calls[1].who == calls[0].who)
         troubles |= TROUBLE_CALLS_BEHIND_OVERDUE;
     if (node_log_room(node) == 0 && !member_view_is_here(member, member->spec->self))

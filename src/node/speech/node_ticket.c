@@ -6,13 +6,13 @@
 
 static struct row *row_of(const struct member *member, const struct asker_id *asker)
 {
-    return ledger_find(&member->speech.ledger, ROW_ASKER, asker->node, asker->connection);
+    return ledger_find(&speech_of(member)->ledger, ROW_ASKER, asker->node, asker->connection);
 }
 
 /* Of the request that is being delivered. */
 static struct row *open_asker(struct member *member, struct asker_id *out)
 {
-    struct speech *speech = &member->speech;
+    struct speech *speech = speech_of(member);
     uint32_t count;
     *out = (struct asker_id){speech->delivery->origin, speech->connection};
     (void)ledger_whose(&speech->ledger, ROW_ASKER, out->node, &count);
@@ -30,8 +30,8 @@ bool member_hold(void *context, struct ticket *out)
     if (row == NULL || (row->flags & ASKER_WAITS) != 0)
         return false;
     row->flags = (row->flags & ~(uint32_t)ASKER_ANSWERED) | ASKER_WAITS;
-    row->index = out->index = member->speech.delivery->index;
-    ledger_keep(&member->speech.ledger, row, (struct span){0});
+    row->index = out->index = speech_of(member)->delivery->index;
+    ledger_keep(&speech_of(member)->ledger, row, (struct span){0});
     return true;
 }
 
@@ -46,13 +46,13 @@ bool member_reaches(void *context, const struct ticket *ticket)
 {
     const struct member *member = context;
     return holder_of(member, ticket) != NULL &&
-           ledger_find(&member->speech.ledger, ROW_DOUBT, ticket->asker.node, 0) == NULL;
+           ledger_find(&speech_of(member)->ledger, ROW_DOUBT, ticket->asker.node, 0) == NULL;
 }
 
 bool member_reply_later(void *context, const struct ticket *ticket, struct span value)
 {
     struct member *member = context;
-    struct ledger *ledger = &member->speech.ledger;
+    struct ledger *ledger = &speech_of(member)->ledger;
     struct row *row = holder_of(member, ticket);
     if (row == NULL)
         return false;
@@ -103,7 +103,7 @@ static void tell_left(struct member *member, struct row *row)
 
 void member_askers_leave(struct member *member, uint32_t node, bool for_good)
 {
-    struct ledger *ledger = &member->speech.ledger;
+    struct ledger *ledger = &speech_of(member)->ledger;
     uint32_t count;
     struct row *rows = ledger_whose(ledger, ROW_ASKER, node, &count);
     for (uint32_t i = 0; i < count; i++)
@@ -118,7 +118,7 @@ void member_askers_leave(struct member *member, uint32_t node, bool for_good)
 
 void member_askers_ended(struct member *member, const struct word *word)
 {
-    uint32_t node = member->speech.delivery->origin;
+    uint32_t node = speech_of(member)->delivery->origin;
     for (size_t at = 0; at + 8 <= word->bytes.size; at += 8) {
         struct row *row = row_of(member, &(struct asker_id){node, load_u64(word->bytes.data + at)});
         if (row != NULL)
@@ -128,7 +128,7 @@ void member_askers_ended(struct member *member, const struct word *word)
         const struct asker_id asker = {node, load_u64(word->bytes.data + at)};
         if (row_of(member, &asker) != NULL) {
             tell_left(member, row_of(member, &asker));
-            ledger_remove(&member->speech.ledger, row_of(member, &asker), 1);
+            ledger_remove(&speech_of(member)->ledger, row_of(member, &asker), 1);
         }
         if (member_view_is_here(member, node))
             member_tie_ended(member, asker.connection);

@@ -25,13 +25,14 @@ static const char dropped[] = "INDETERMINATE the group was dropped while the com
 
 static struct row *tie_of(const struct member *member, uint64_t connection)
 {
-    return ledger_find(&member->speech.ties, 0, 0, connection);
+    return ledger_find(&speech_of(member)->ties, 0, 0, connection);
 }
 
 static const struct row *asker_of(const struct member *member, const struct row *tie)
 {
     uint32_t self = member->spec->self;
-    return member_view_is_here(member, self) ? ledger_find(&member->speech.ledger, ROW_ASKER, self, tie->number) : NULL;
+    return member_view_is_here(member, self) ? ledger_find(&speech_of(member)->ledger, ROW_ASKER, self, tie->number)
+                                             : NULL;
 }
 
 static void tell(struct member *member, const struct row *tie, enum tie_news news, struct span bytes)
@@ -44,14 +45,14 @@ static void tell(struct member *member, const struct row *tie, enum tie_news new
 static void finish(struct member *member, struct row *tie, const struct answer *answer)
 {
     tie->flags &= TIE_ENDS;
-    ledger_keep(&member->speech.ties, tie, (struct span){0});
+    ledger_keep(&speech_of(member)->ties, tie, (struct span){0});
     node_answer(member->node, tie->value, answer);
 }
 
 /* The time that it waited is not time that it took. */
 static void finish_held(struct member *member, struct row *tie, enum answer_kind kind, struct span bytes)
 {
-    const struct delivery *delivery = member->speech.delivery;
+    const struct delivery *delivery = speech_of(member)->delivery;
     if ((tie->flags & (TIE_HELD | TIE_AGAIN)) == 0)
         return;
     const struct answer answer = {.kind = kind,
@@ -65,8 +66,8 @@ static void finish_held(struct member *member, struct row *tie, enum answer_kind
 static void end(struct member *member, struct row *tie)
 {
     tie->flags |= TIE_ENDS;
-    member->speech.ties_due = true;
-    member->speech.next_ns = member->node->now_ns;
+    speech_of(member)->ties_due = true;
+    speech_of(member)->next_ns = member->node->now_ns;
     member_wake(member);
     member_warn_again(member);
 }
@@ -85,7 +86,7 @@ static void settle_held(struct member *member, struct row *tie)
     if (asker != NULL && (asker->flags & ASKER_ANSWERED) == 0) {
         if (!member_lacks(member, ABLATION_NOT_ASKED_AGAIN))
             tie->flags ^= TIE_HELD | TIE_AGAIN;
-        member->speech.ties_due = true;
+        speech_of(member)->ties_due = true;
     } else if (asker != NULL && asker->size > 0) {
         finish_held(member, tie, ANSWER_VALUE, row_bytes(asker));
     } else {
@@ -96,8 +97,8 @@ static void settle_held(struct member *member, struct row *tie)
 void member_ties_settle(struct member *member, bool skipped)
 {
     member_warn_again(member);
-    for (uint32_t i = 0; i < member->speech.ties.count; i++) {
-        struct row *tie = &member->speech.ties.rows[i];
+    for (uint32_t i = 0; i < speech_of(member)->ties.count; i++) {
+        struct row *tie = &speech_of(member)->ties.rows[i];
         const struct row *asker = asker_of(member, tie);
         settle_held(member, tie);
         bool missed = asker != NULL && (asker->flags & (skipped ? ASKER_LISTENS : ASKER_DEAF)) != 0;
@@ -120,12 +121,12 @@ static bool ask(struct member *member, uint64_t connection, struct span command)
 bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie)
 {
     struct member *member = node_member_of(node, group);
-    if (member->speech.ties.kept_bytes + command.size > SPEECH_KEPT_MAX || !ask(member, connection, command))
+    if (speech_of(member)->ties.kept_bytes + command.size > SPEECH_KEPT_MAX || !ask(member, connection, command))
         return false;
-    struct row *tie = ledger_open(&member->speech.ties, 0, 0, connection);
+    struct row *tie = ledger_open(&speech_of(member)->ties, 0, 0, connection);
     tie->flags |= TIE_ASKED;
     tie->value = cookie;
-    ledger_keep(&member->speech.ties, tie, command);
+    ledger_keep(&speech_of(member)->ties, tie, command);
     return true;
 }
 
@@ -135,7 +136,7 @@ bool node_request_listening(struct node *node, uint32_t group, uint64_t connecti
     struct member *member = node_member_of(node, group);
     if (!member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, cookie))
         return false;
-    (void)ledger_open(&member->speech.ties, 0, 0, connection);
+    (void)ledger_open(&speech_of(member)->ties, 0, 0, connection);
     return true;
 }
 
@@ -168,7 +169,7 @@ void member_tie_answered(struct member *member, uint64_t connection, const struc
     if (answer->kind == ANSWER_INDETERMINATE)
         cut(member, tie); /* it may be held yet, with nobody to hear the reply */
     else if (asker_of(member, tie) == NULL)
-        ledger_remove(&member->speech.ties, tie, 1);
+        ledger_remove(&speech_of(member)->ties, tie, 1);
 }
 
 static void reply_now(struct member *member, uint64_t connection, struct span value)
@@ -183,7 +184,7 @@ static void reply_now(struct member *member, uint64_t connection, struct span va
 void member_tie_reply(struct member *member, uint64_t connection, struct span value)
 {
     bool behind_notices = member->service->speaks_on_demand;
-    uint8_t *at = behind_notices ? buffer_grow(&member->speech.replies, REPLY_HEAD_SIZE + value.size) : NULL;
+    uint8_t *at = behind_notices ? buffer_grow(&speech_of(member)->replies, REPLY_HEAD_SIZE + value.size) : NULL;
     if (at == NULL) {
         reply_now(member, connection, value);
         return;
@@ -198,7 +199,7 @@ void member_tie_reply(struct member *member, uint64_t connection, struct span va
 
 void member_ties_flush(struct member *member)
 {
-    struct buffer *replies = &member->speech.replies;
+    struct buffer *replies = &speech_of(member)->replies;
     if (replies->size == 0)
         return;
     for (const uint8_t *at = replies->data; at < replies->data + replies->size;
@@ -220,19 +221,19 @@ void member_tie_ended(struct member *member, uint64_t connection)
     if (tie == NULL || (tie->flags & TIE_ASKED) != 0)
         return;
     finish_held(member, tie, ANSWER_REFUSED, span_string(ended));
-    ledger_remove(&member->speech.ties, tie, 1);
+    ledger_remove(&speech_of(member)->ties, tie, 1);
 }
 
 void member_ties_drop(struct member *member)
 {
-    for (uint32_t i = 0; i < member->speech.ties.count; i++)
-        finish_held(member, &member->speech.ties.rows[i], ANSWER_INDETERMINATE, span_string(dropped));
+    for (uint32_t i = 0; i < speech_of(member)->ties.count; i++)
+        finish_held(member, &speech_of(member)->ties.rows[i], ANSWER_INDETERMINATE, span_string(dropped));
     member_ties_settle(member, true);
 }
 
 void member_ties_warn(struct member *member)
 {
-    const struct speech *speech = &member->speech;
+    const struct speech *speech = speech_of(member);
     struct buffer list = {.heap = member->node->heap};
     for (uint32_t i = 0; speech->ties_due && i < speech->ties.count && list.size < SPEECH_BYTES_MAX; i++) {
         const struct row *tie = &speech->ties.rows[i];
@@ -247,8 +248,8 @@ void member_ties_warn(struct member *member)
 
 void member_ties_expire(struct member *member)
 {
-    for (uint32_t i = 0; i < member->speech.ties.count; i++) {
-        struct row *tie = &member->speech.ties.rows[i];
+    for (uint32_t i = 0; i < speech_of(member)->ties.count; i++) {
+        struct row *tie = &speech_of(member)->ties.rows[i];
         if (tie->index == 0 || (int64_t)tie->index > member->node->now_ns || (tie->flags & (TIE_HELD | TIE_AGAIN)) == 0)
             continue;
         end(member, tie);
@@ -258,7 +259,7 @@ void member_ties_expire(struct member *member)
 
 void member_ties_turn(struct member *member)
 {
-    struct speech *speech = &member->speech;
+    struct speech *speech = speech_of(member);
     uint8_t list[8 * ENDED_A_WORD_MAX];
     size_t size = 0;
     if (!speech->ties_due)

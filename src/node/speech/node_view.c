@@ -11,13 +11,13 @@ enum { SILENCE_S = 3 }; /* of a node that no detector suspects: each is asked fo
 
 static struct row *row_of(const struct member *member, uint32_t node)
 {
-    return ledger_find(&member->speech.ledger, ROW_MEMBER, node, 0);
+    return ledger_find(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
 }
 
 void member_view_tell(struct member *member)
 {
     uint32_t known, count = 0;
-    const struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &known);
+    const struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &known);
     struct view_member *members = heap_alloc(member->node->heap, (known + 1) * sizeof *members);
     invariant(members != NULL, "a view has room in the node's heap");
     for (uint32_t i = 0; i < known; i++)
@@ -37,7 +37,7 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
 {
     if (member_view_has(member, node, incarnation))
         return;
-    struct row *row = ledger_open(&member->speech.ledger, ROW_MEMBER, node, 0);
+    struct row *row = ledger_open(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
     bool restarted = row->value != 0 && row->value != incarnation;
     if (row->value != incarnation && !member_lacks(member, ABLATION_FORMER_START_STAYS))
         member_askers_leave(member, node, true);
@@ -47,7 +47,7 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
     member_warn_again(member);
     row = row_of(member, node);
     row->value = incarnation;
-    row->index = member->speech.delivery->index;
+    row->index = speech_of(member)->delivery->index;
     member_view_tell(member);
 }
 
@@ -70,7 +70,7 @@ void member_view_leave(struct member *member, uint32_t node)
         return;
     member_doubt_end(member, node);
     member_askers_leave(member, node, true);
-    ledger_remove(&member->speech.ledger, row_of(member, node), 1);
+    ledger_remove(&speech_of(member)->ledger, row_of(member, node), 1);
     member_view_tell(member);
 }
 
@@ -84,7 +84,7 @@ bool member_view_is_here(const struct member *member, uint32_t node)
 static int64_t silence_ns(const struct member *member, const struct peer *peer)
 {
     int64_t since_ns = peer->connected ? peer->last_heard_ns : peer->lost_ns;
-    return member->node->now_ns - (since_ns > member->speech.awake_ns ? since_ns : member->speech.awake_ns);
+    return member->node->now_ns - (since_ns > speech_of(member)->awake_ns ? since_ns : speech_of(member)->awake_ns);
 }
 
 static bool is_trusted(const struct peer *peer)
@@ -98,7 +98,7 @@ static bool seems_gone(const struct member *member, const struct peer *peer)
         return false;
     if (peer->watched && peer->suspicion > 0) /* the node's detector has done the waiting */
         return silence_ns(member, peer) > member->spec->tuning.heartbeat_ns;
-    int64_t reconnect_ns = 3 * peer->distance.round_trip_ns; /* TCP, TLS and the greeting */
+    int64_t reconnect_ns = 3 * peer->round_trip_ns; /* TCP, TLS and the greeting */
     int64_t patience_ns = member->spec->tuning.election_timeout_ns + node_late_ns(member->node) + reconnect_ns;
     return silence_ns(member, peer) > patience_ns + (peer->watched || is_trusted(peer) ? SILENCE_S * NS_PER_S : 0);
 }
@@ -106,7 +106,7 @@ static bool seems_gone(const struct member *member, const struct peer *peer)
 /* One that is connected may be unable to end a doubt: it is far behind, or its log is full. Others wait for that. */
 static bool stays_in_doubt(struct member *member, uint32_t node)
 {
-    struct row *doubt = ledger_find(&member->speech.ledger, ROW_DOUBT, node, 0);
+    struct row *doubt = ledger_find(&speech_of(member)->ledger, ROW_DOUBT, node, 0);
     if (doubt == NULL || node == member->spec->self)
         return false;
     if (doubt->again_ns == 0)
@@ -133,7 +133,7 @@ static bool is_missing(const struct member *member)
 bool member_view_is_true(const struct member *member)
 {
     uint32_t count;
-    const struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
+    const struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count && member_is_speaker(member); i++)
         if (rows[i].index != 0 && !member_hears_node(member, rows[i].who))
             return false;
@@ -143,11 +143,11 @@ bool member_view_is_true(const struct member *member)
 void member_view_turn(struct member *member)
 {
     uint32_t count;
-    if (is_missing(member) && member_repeats(member, &member->speech.enter_again_ns))
+    if (is_missing(member) && member_repeats(member, &speech_of(member)->enter_again_ns))
         (void)member_say(member, &(struct word){.op = OP_ENDED}, NODE_COOKIE_OWN);
     if (!member_is_speaker(member) || !hears_quorum(member) || member_lacks(member, ABLATION_NOBODY_GIVEN_UP))
         return;
-    struct row *rows = ledger_kind(&member->speech.ledger, ROW_MEMBER, &count);
+    struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count; i++) {
         struct word word = {.op = OP_GONE, .who = rows[i].who, .number = rows[i].index};
         if (rows[i].index != 0 &&

@@ -1,17 +1,74 @@
-/* Services that speak (contract/speech.h), among the files that do it; private to node/.
+/* Services that speak (contract/speech.h), among the files that do it; private to speech/.
  *     node_speech.c   words: saying one, believing it, executing it
  *     node_view.c     which members' nodes are there
  *     node_ticket.c   what the service holds of connections, as all members know it
  *     node_tie.c      the same connections at their own node
  *     node_doubt.c    keeping later replies from those who are gone
  *     node_call.c     calls to other groups and to connectors
+ *     node_forget.c   what a restored cluster must not inherit
+ *     speech_part.c   where the kernel calls all this
  *
  * All that must survive is in the member's ledger, which changes only by ordered commands. Nodes look at it and say
  * what is missing, again and again until it shows; so no word needs an answer, and each may be lost or come twice. */
 #ifndef LOCKSTEP_NODE_SPEECH_SPEECH_INTERNAL_H
 #define LOCKSTEP_NODE_SPEECH_SPEECH_INTERNAL_H
 
-#include "node/kernel/node_internal.h"
+#include "node/part.h"
+#include "node/speech/ledger.h"
+#include "node/speech/speech.h"
+
+/* Of a service that speaks, or is called (speech_internal.h). */
+struct speech {
+    struct ledger ledger;  /* replicated, like the sessions */
+    struct ledger ties;    /* this node's own */
+    bool ties_due;         /* something is to be said of them */
+    struct buffer replies; /* to ties, within a delivery: u64 connection, u64 size, bytes */
+    struct voice voice;
+    const struct delivery *delivery; /* that is being executed, */
+    uint64_t connection;             /* and whose it is; 0: nobody's that could wait */
+    const struct word *word;         /* that is being executed, if it is one, */
+    uint64_t incarnation;            /* and the session that it came in */
+    int64_t next_ns, enter_again_ns;
+    int64_t turned_ns, awake_ns; /* of its last turn; of the first one after the node had stood still */
+};
+
+static inline struct speech *speech_of(const struct member *member)
+{
+    return member->parts[PART_speech];
+}
+
+enum { NODE_WORD = 22 }; /* of HEADER_NODE */
+
+/* A call or its answer, for the receiver to say in a group of which the sender is no member. */
+#define NODE_WORD_FIELDS(FIELD, S)                                                                                     \
+    FIELD(S, U32, group) FIELD(S, U32, op) FIELD(S, U32, who) FIELD(S, U64, number) FIELD(S, BYTES, bytes)
+MESSAGE_STRUCT(node_word, NODE_WORD_FIELDS)
+
+void member_speech_init(struct member *member);
+/* False: its plain commands need no voice, and no view is kept. */
+static inline bool member_hears(const struct member *member)
+{
+    return member->service->speaks_on_demand ? speech_of(member)->ledger.count > 0 : member->service->hear != NULL;
+}
+/* For a service that speaks on demand, within a delivery. */
+void member_give_voice(struct member *member);
+/* In the place of member_execute, for a service that speaks and for the contract's own commands. */
+void member_speech_execute(struct member *member, const struct delivery *delivery, uint64_t incarnation);
+void member_speech_turn(struct member *member);
+int64_t member_speech_next_ns(const struct member *member);
+/* Would its turns do nothing? */
+bool member_speech_is_idle(const struct member *member);
+/* A bundle has been closed, or somebody may have gone: the next update is preceded by member_warn. */
+void member_warn_again(struct member *member);
+void member_warn(struct member *member);
+enum { WARNING_WORDS_MAX = 2 };
+/* The lane's answer to a tied request. */
+void member_tie_answered(struct member *member, uint64_t connection, const struct answer *answer);
+/* Connections learn what became of them; `skipped`: the state has gone past commands that were not executed here. */
+void member_ties_settle(struct member *member, bool skipped);
+void member_ties_drop(struct member *member);
+void node_word_carried(struct node *node, uint32_t from, const struct node_word *body);
+void node_word_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
 
 /* The numbers stand in checkpoints. */
 enum row_kind {
@@ -32,45 +89,12 @@ enum asker_flag {
     ASKER_KNOWN = 16, /* to the service, which is owed NEWS_LEFT */
 };
 
-/* A *word* is a command of node/ itself, with two arguments: u32 who and u64 number; the bytes.
- *     OP_FROM     a command (bytes) of a connection (number) that may be held
- *     OP_ENDED    connections of the speaker have ended (bytes: u64 each); without any: the speaker is there
- *     OP_GONE     a node (who) that is in the view since an index (number) is given up
- *     OP_CALL     a group (who) asks (bytes), under its number
- *     OP_ANSWER   a group or connector (who) answers (bytes) the call with that number
- *     OP_DOUBT    nodes (bytes: u32 each) may be gone; the speaker, in doubt since an index (number), is not */
-struct word {
-    uint16_t op;
-    uint32_t who;
-    uint64_t number;
-    struct span bytes;
-};
-
 /* The session's answer to a request that is held: no RESP. */
 #define SPEECH_HELD "?"
 
-static inline bool member_lacks(const struct member *member, enum ablation rule)
-{
-    return (member->spec->ablations & (uint32_t)rule) != 0;
-}
-
 /* node_speech.c */
-/* Has the group agreed on words? */
-bool member_takes_words(const struct member *member);
 /* Has this node anything to say for the service? */
 bool member_speaks(const struct member *member);
-/* Hands a word in. False: there is no room for it now. */
-bool member_say(struct member *member, const struct word *word, uint64_t cookie);
-/* The same, also while the requests before it are overdue. */
-bool member_say_anyway(struct member *member, const struct word *word, uint64_t cookie);
-/* While a word is executed: have enough members said it? */
-bool member_believes(struct member *member, const struct word *word);
-/* Has this node said it, and the group waits for others? */
-bool member_has_said(const struct member *member, const struct word *word);
-/* Is it for this node to say what the group as a whole must? */
-bool member_is_speaker(const struct member *member);
-/* True once in a while for each `again_ns`. */
-bool member_repeats(const struct member *member, int64_t *again_ns);
 void member_hear(struct member *member, struct news news);
 /* The command that a word holds goes to the service; its answer is in member->reply. */
 void member_execute_within(struct member *member, struct span command);
@@ -80,8 +104,6 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
 /* Would that do nothing? */
 bool member_view_has(const struct member *member, uint32_t node, uint64_t incarnation);
 void member_view_gone(struct member *member, const struct word *word);
-/* For good. */
-void member_view_leave(struct member *member, uint32_t node);
 /* Is that this node, and does the state speak of its present start? */
 bool member_view_is_here(const struct member *member, uint32_t node);
 /* Is this node in it, and nobody whom this node would have to give up? */

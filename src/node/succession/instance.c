@@ -8,10 +8,9 @@ enum { EARLY_BYTES_MAX = 1 << 20 };
 
 void member_seat(struct member *member, const struct roster *roster)
 {
-    struct succession *state = &member->succession;
-    struct group_spec *spec = &state->spec;
-    spec->members = state->members;
-    spec->member_count = roster_list(roster, SEAT_MEMBER, state->members);
+    struct group_spec *spec = &member->instance.spec;
+    spec->members = member->instance.members;
+    spec->member_count = roster_list(roster, SEAT_MEMBER, member->instance.members);
     spec->k = roster->k;
     spec->instance = roster->instance;
     spec->before = spec->served_by == NULL ? roster->index : 0;
@@ -26,8 +25,8 @@ void member_seat_by_state(struct member *member)
 {
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     struct roster founders;
-    if (member->succession.plan.roster.version > 0)
-        member_seat(member, &member->succession.plan.roster);
+    if (succession_of(member)->plan.roster.version > 0)
+        member_seat(member, &succession_of(member)->plan.roster);
     else if (known != NULL && roster_found(&founders, known->founders, known->founder_count, known->founder_k))
         member_seat(member, &founders); /* the options may name later members */
 }
@@ -37,7 +36,7 @@ void member_seat_by_state(struct member *member)
 void member_renew_core(struct member *member, bool with_core)
 {
     struct node *node = member->node;
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     member_core_free(member);
     member->timer_count = member->peers_changed_count = member->orderer = 0;
     member->timer_next_ns = INT64_MAX;
@@ -45,9 +44,9 @@ void member_renew_core(struct member *member, bool with_core)
     member->again = member->state_queued = false;
     member->cutting = (struct cutting){.asked = member->saving.asked};
     member_requests_take_back(member);
-    state->checkpoint_orphaned = member->checkpointing.writer != NULL;
-    state->stopped = state->unpromised = false;
-    state->stop_position = state->begin_position = 0;
+    member->instance.checkpoint_orphaned = member->checkpointing.writer != NULL;
+    member->instance.stopped = member->instance.closed = member->instance.unpromised = false;
+    member->instance.stop_position = member->instance.begin_position = 0;
     state->say_ns = state->ask_ns = 0;
     memset(state->votes, 0, sizeof state->votes);
     if (with_core && !member_core_make(member))
@@ -64,7 +63,7 @@ void member_store_role(struct member *member, enum own_record type)
     invariant(buffer_grow(&record, 8) != NULL && known_write(node_known(member->node, member->spec->group), &record),
               "a roster has room in the node's heap");
     store_u64(record.data, member->state_index);
-    member->succession.begin_position = member_store_own(member, type, buffer_span(&record));
+    member->instance.begin_position = member_store_own(member, type, buffer_span(&record));
     buffer_free(&record);
 }
 
@@ -75,20 +74,20 @@ void member_give_part(struct member *member)
         return;
     struct event event = {.kind = EVENT_RESTORE};
     event.restore = (struct event_restore){.kind = RESTORE_PART,
-                                           .position = member->succession.begin_position + 1,
+                                           .position = member->instance.begin_position + 1,
                                            .index = head->index - member->spec->before,
                                            .digest = head->digest,
                                            .seal = head->seal,
                                            .origin = PART_GIVEN,
-                                           .part = buffer_span(&member->succession.part)};
+                                           .part = buffer_span(&member->instance.part)};
     member_step(member, &event);
 }
 
 enum start_kind member_start_kind(const struct member *member)
 {
-    const struct roster *roster = &member->succession.plan.roster;
+    const struct roster *roster = &succession_of(member)->plan.roster;
     int place = roster_place(roster, member->spec->self);
-    if (!member->succession.unpromised || member->start.kind == START_AMNESIAC ||
+    if (!member->instance.unpromised || member->start.kind == START_AMNESIAC ||
         node_lacks(member->node, SUCCESSION_FORMER_LIFE))
         return member->start.kind;
     return place >= 0 && member->node->identity.since <= roster->seats[place].start ? START_FIRST : START_AMNESIAC;
@@ -96,9 +95,9 @@ enum start_kind member_start_kind(const struct member *member)
 
 static void step_early(struct member *member)
 {
-    struct buffer early = member->succession.early;
+    struct buffer early = succession_of(member)->early;
     struct header header;
-    buffer_init(&member->succession.early, early.heap);
+    buffer_init(&succession_of(member)->early, early.heap);
     for (size_t at = 0; at < early.size; at += HEADER_SIZE + header.length) {
         header_decode(early.data + at, &header);
         struct peer *from = node_peer_of(member->node, header.sender);
@@ -128,7 +127,7 @@ static void start_core(struct member *member, int64_t doubt_ns)
 
 static bool may_begin(const struct member *member, const struct roster *known)
 {
-    const struct roster *roster = &member->succession.plan.roster;
+    const struct roster *roster = &succession_of(member)->plan.roster;
     bool at_checkpoint = member->state_index == member->checkpoint_index && member->checkpoint_head.part_size > 0;
     return roster->instance == known->instance && roster_has(known, member->spec->self, SEAT_MEMBER) &&
            (member->state_index == roster->index || at_checkpoint);
@@ -142,10 +141,10 @@ static void begin(struct member *member, const struct roster *known)
     member_seat(member, known);
     member_renew_core(member, true);
     member_store_role(member, RECORD_BEGIN);
-    member->succession.unpromised = true;
+    member->instance.unpromised = true;
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++) {
-        buffer_free(&member->succession.fellows[i].batch);
-        member->succession.fellows[i].taken = 0;
+        buffer_free(&succession_of(member)->fellows[i].batch);
+        succession_of(member)->fellows[i].taken = 0;
     }
     member_give_part(member);
     start_core(member, doubts ? node->options->doubt_ns : 0);
@@ -153,13 +152,13 @@ static void begin(struct member *member, const struct roster *known)
 
 static void end(struct member *member, const struct roster *known)
 {
-    if (member->succession.stop_position == 0)
+    if (member->instance.stop_position == 0)
         (void)member_trail_store(member, RECORD_TRAIL);
     member_renew_core(member, false);
     member_seat_by_state(member);
     member_store_role(member, RECORD_LEARN);
     if (node_lacks(member->node, SUCCESSION_FILES_DROPPED))
-        wal_release(member->node->wal, member->spec->group, member->succession.begin_position);
+        wal_release(member->node->wal, member->spec->group, member->instance.begin_position);
     if (member->spec->instance == known->instance)
         member_view_changed(member, known->instance, known->first);
 }
@@ -172,8 +171,8 @@ void member_hears_stopped(struct member *member, uint32_t from, const struct say
     if (place < 0 || place >= ROSTER_MEMBERS_MAX || member_learns(member) ||
         stopped->instance != member->spec->instance || stopped->signature.size != PROOF_SIGNATURE_SIZE)
         return;
-    member->succession.votes[place].given = true;
-    memcpy(member->succession.votes[place].signature, stopped->signature.data, PROOF_SIGNATURE_SIZE);
+    succession_of(member)->votes[place].given = true;
+    memcpy(succession_of(member)->votes[place].signature, stopped->signature.data, PROOF_SIGNATURE_SIZE);
 }
 
 static void say_stopped(struct member *member, struct span roster)
@@ -187,22 +186,22 @@ static void say_stopped(struct member *member, struct span roster)
     for (uint32_t i = 0; i < spec->member_count; i++)
         if (spec->members[i] != spec->self)
             succession_send(member->node, spec->group, spec->members[i], SAY_STOPPED, &said);
-    member->succession.say_ns = member->node->now_ns + spec->tuning.heartbeat_ns;
+    succession_of(member)->say_ns = member->node->now_ns + spec->tuning.heartbeat_ns;
 }
 
 static void stop_turn(struct member *member)
 {
     struct node *node = member->node;
     const struct group_spec *spec = member->spec;
-    struct succession *state = &member->succession;
-    if (state->stop_position == 0) {
-        state->stop_position = member_trail_store(member, RECORD_STOPPED);
+    struct succession *state = succession_of(member);
+    if (member->instance.stop_position == 0) {
+        member->instance.stop_position = member_trail_store(member, RECORD_STOPPED);
         if (member->orderer == spec->self) /* followers hear of a commit with the next entry */
             (void)member_say(member, &(struct word){.op = OP_READY}, NODE_COOKIE_OWN);
     }
     uint8_t bytes[ROSTER_BYTES_MAX + 4 + ROSTER_MEMBERS_MAX * CERTIFICATE_VOTE_SIZE];
     struct span certificate = roster_encode(&state->plan.roster, bytes);
-    if (state->say_ns <= node->now_ns && wal_stored_position(node->wal, spec->group) >= state->stop_position)
+    if (state->say_ns <= node->now_ns && wal_stored_position(node->wal, spec->group) >= member->instance.stop_position)
         say_stopped(member, certificate);
     uint32_t count = 0;
     for (uint32_t i = 0; i < spec->member_count; i++) {
@@ -228,7 +227,7 @@ static bool is_outdated(const struct group_spec *spec, const struct roster *know
 
 void member_instance_turn(struct member *member, const struct roster *known)
 {
-    if (member->succession.stopped && member->started)
+    if (member->instance.stopped && member->started)
         stop_turn(member);
     bool outdated = !member_learns(member) && is_outdated(member->spec, known);
     if (outdated)
@@ -250,7 +249,7 @@ void member_instance_turn(struct member *member, const struct roster *known)
 bool member_takes_instance(struct member *member, const struct header *header, const uint8_t *bytes)
 {
     const struct group_spec *spec = member->spec;
-    struct buffer *early = &member->succession.early;
+    struct buffer *early = &succession_of(member)->early;
     /* Where no proofs are laid out by members' places, a gateway need not know the instance. */
     bool any = header->kind == HEADER_CLIENT && !spec_proven(spec);
     if (!member_learns(member) &&
@@ -262,13 +261,22 @@ bool member_takes_instance(struct member *member, const struct header *header, c
     return false;
 }
 
-bool member_refuses_state(struct member *member)
+void member_found_instance(struct member *member, const struct roster *roster)
 {
-    const struct succession *state = &member->succession;
-    if (!state->stopped && !state->checkpoint_orphaned &&
-        wal_stored_position(member->node->wal, member->spec->group) >= state->begin_position)
-        return false;
-    member_queue_state(member, &(struct event_state){.kind = STATE_FAILED, .index = member->state_index},
-                       (struct span){0});
-    return true;
+    struct plan *plan = &succession_of(member)->plan;
+    *plan = (struct plan){.roster = *roster};
+    plan->roster.instance = 1;
+    plan->roster.version = plan->roster.index = member->state_index;
+    plan->roster.time_ns = member->state_time_ns;
+}
+
+void member_go_on_from_known(struct member *member)
+{
+    if (node_known_roster(member->node, member->spec->group) == NULL)
+        return;
+    const struct known *known = node_known(member->node, member->spec->group);
+    if (known->next_position > 0)
+        wal_set_next_position(member->node->wal, known->group, known->next_position);
+    if (known->next_number > 0)
+        member->lanes[0].next_number = member->lanes[0].first_incomplete = known->next_number;
 }

@@ -24,8 +24,8 @@ static bool restore_role(struct member *member, const struct wal_found *record)
         return false;
     member_seat(member, &roster);
     member_renew_core(member, begins);
-    member->succession.begin_position = record->position;
-    member->succession.unpromised = begins;
+    member->instance.begin_position = record->position;
+    member->instance.unpromised = begins;
     if (begins && load_u64(index) == member->checkpoint_index)
         member_give_part(member);
     return true;
@@ -33,10 +33,10 @@ static bool restore_role(struct member *member, const struct wal_found *record)
 
 bool member_restore_own(struct member *member, const struct wal_found *record)
 {
-    if (!member->trail.kept || record->type > RECORD_BEGIN ||
+    if (!member->has_stream || record->type > RECORD_BEGIN ||
         (record->type >= RECORD_LEARN && !restore_role(member, record)))
         return false;
-    invariant(buffer_append(&member->succession.replay, &record->position, sizeof record->position),
+    invariant(buffer_append(&succession_of(member)->replay, &record->position, sizeof record->position),
               "positions have room in the node's heap");
     return true;
 }
@@ -62,15 +62,15 @@ static bool replay_record(struct member *member, uint64_t position)
         member_trail_replay(member, buffer_span(&copy));
         buffer_free(&copy);
     }
-    if (member->succession.stopped && member->succession.stop_position == 0)
-        member->succession.stop_position = position;
+    if (member->instance.stopped && member->instance.stop_position == 0)
+        member->instance.stop_position = position;
     return true;
 }
 
 /* Those behind `after` up to `last`; what the last of them returned. */
 static bool replay_records(struct member *member, uint64_t after, uint64_t last)
 {
-    const struct buffer *list = &member->succession.replay;
+    const struct buffer *list = &succession_of(member)->replay;
     bool fits = true;
     for (size_t at = 0; at < list->size; at += sizeof(uint64_t)) {
         uint64_t position;
@@ -83,8 +83,8 @@ static bool replay_records(struct member *member, uint64_t after, uint64_t last)
 
 bool member_replay(struct member *member)
 {
-    uint64_t begin_position = member->succession.begin_position;
-    if (member->succession.replay.size == 0)
+    uint64_t begin_position = member->instance.begin_position;
+    if (succession_of(member)->replay.size == 0)
         return true;
     void *core = member->self;
     member->self = NULL; /* up to its core's beginning it learns, from its own disk */
@@ -95,6 +95,6 @@ bool member_replay(struct member *member)
         (void)replay_records(member, begin_position, UINT64_MAX);
     else
         member_renew_core(member, false);
-    buffer_free(&member->succession.replay);
+    buffer_free(&succession_of(member)->replay);
     return whole;
 }

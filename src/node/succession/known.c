@@ -13,10 +13,10 @@ enum { STRANGER_S = 2 };
 /* Or where it would stand. */
 static uint32_t place_of(const struct node *node, uint32_t group)
 {
-    uint32_t low = 0, high = node->known_count;
+    uint32_t low = 0, high = rosters_of(node)->known_count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        if (node->known[middle]->group < group)
+        if (rosters_of(node)->known[middle]->group < group)
             low = middle + 1;
         else
             high = middle;
@@ -27,7 +27,7 @@ static uint32_t place_of(const struct node *node, uint32_t group)
 int node_known_place(const struct node *node, uint32_t group)
 {
     uint32_t place = place_of(node, group);
-    return place < node->known_count && node->known[place]->group == group ? (int)place : -1;
+    return place < rosters_of(node)->known_count && rosters_of(node)->known[place]->group == group ? (int)place : -1;
 }
 
 static bool is_dropped(const struct node *node, uint32_t group)
@@ -39,37 +39,40 @@ static bool is_dropped(const struct node *node, uint32_t group)
 static void forget_dropped(struct node *node)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < node->known_count; i++) {
-        if (!is_dropped(node, node->known[i]->group)) {
-            node->known[kept++] = node->known[i];
+    for (uint32_t i = 0; i < rosters_of(node)->known_count; i++) {
+        if (!is_dropped(node, rosters_of(node)->known[i]->group)) {
+            rosters_of(node)->known[kept++] = rosters_of(node)->known[i];
             continue;
         }
-        buffer_free(&node->known[i]->chain);
-        heap_free(node->heap, node->known[i]);
+        buffer_free(&rosters_of(node)->known[i]->chain);
+        heap_free(node->heap, rosters_of(node)->known[i]);
     }
-    node->known_count = kept;
+    rosters_of(node)->known_count = kept;
 }
 
 struct known *node_known(struct node *node, uint32_t group)
 {
     int found = node_known_place(node, group);
     if (found >= 0)
-        return node->known[found];
+        return rosters_of(node)->known[found];
     forget_dropped(node);
     uint32_t place = place_of(node, group);
     struct known *known = heap_alloc_zero(node->heap, sizeof *known + node->peer_capacity * sizeof(uint64_t));
-    invariant(known != NULL && array_reserve(node->heap, &node->known, &node->known_capacity, node->known_count + 1),
+    invariant(known != NULL && array_reserve(node->heap, &rosters_of(node)->known, &rosters_of(node)->known_capacity,
+                                             rosters_of(node)->known_count + 1),
               "the rosters of all groups have room");
     known->group = group;
     buffer_init(&known->chain, node->heap);
-    memmove(node->known + place + 1, node->known + place, (node->known_count++ - place) * sizeof(struct known *));
-    return node->known[place] = known;
+    memmove(rosters_of(node)->known + place + 1, rosters_of(node)->known + place,
+            (rosters_of(node)->known_count++ - place) * sizeof(struct known *));
+    return rosters_of(node)->known[place] = known;
 }
 
-const struct roster *node_known_roster(const struct node *node, uint32_t group)
+const struct roster *known_roster(const struct node *node, uint32_t group)
 {
     int place = node_known_place(node, group);
-    return place >= 0 && node->known[place]->roster.version > 0 ? &node->known[place]->roster : NULL;
+    return place >= 0 && rosters_of(node)->known[place]->roster.version > 0 ? &rosters_of(node)->known[place]->roster
+                                                                            : NULL;
 }
 
 void node_know(struct node *node, uint32_t group, const struct roster *roster)
@@ -78,16 +81,15 @@ void node_know(struct node *node, uint32_t group, const struct roster *roster)
         return;
     struct known *known = node_known(node, group);
     known->roster = *roster;
-    known->member_count = roster_list(roster, SEAT_MEMBER, known->members);
     known->claim_count = 0;
-    node->known_changes++;
-    node->known_next_ns = 0;
+    rosters_of(node)->known_changes++;
+    rosters_of(node)->known_next_ns = 0;
     /* The note waits for the disk: not while a successor is beginning. */
-    if (node->known_note_ns == INT64_MAX && node->options->groups[0].served_by == NULL)
-        node->known_note_ns = node->now_ns + node->options->groups[0].tuning.heartbeat_ns;
+    if (rosters_of(node)->known_note_ns == INT64_MAX && node->options->groups[0].served_by == NULL)
+        rosters_of(node)->known_note_ns = node->now_ns + node->options->groups[0].tuning.heartbeat_ns;
     struct member *member = node_member_of(node, group);
     if (member != NULL) {
-        member->succession.next_ns = 0;
+        succession_of(member)->next_ns = 0;
         member_wake(member);
     }
 }
@@ -144,14 +146,19 @@ bool node_leaves_group(const struct node *node, uint32_t group)
     return roster != NULL && roster_has(roster, node->options->id, SEAT_LEAVES);
 }
 
+bool node_knows_rosters(const struct node *node)
+{
+    return rosters_of(node)->known_count > 0;
+}
+
 uint64_t node_roster_changes(const struct node *node)
 {
-    return node->known_changes;
+    return rosters_of(node)->known_changes;
 }
 
 bool node_is_removed(const struct node *node)
 {
-    return node->removed;
+    return rosters_of(node)->removed;
 }
 
 bool node_has_seat(const struct node *node, const struct directory_group *group)
@@ -204,8 +211,8 @@ static bool note_all(const struct node *node, struct buffer *out, size_t room)
     uint32_t count = 0;
     if (buffer_grow(out, 12) == NULL)
         return false;
-    for (uint32_t i = 0; i < node->known_count; i++) {
-        const struct known *known = node->known[i];
+    for (uint32_t i = 0; i < rosters_of(node)->known_count; i++) {
+        const struct known *known = rosters_of(node)->known[i];
         if (known->roster.version == 0)
             continue;
         chained += known->chain.size;
@@ -242,13 +249,35 @@ bool node_known_recall(struct node *node, struct span *rest)
             return false;
         node_known(node, load_u32(head))->next_position = load_u64(head + 4);
     }
-    node->known_note_ns = INT64_MAX;
+    rosters_of(node)->known_note_ns = INT64_MAX;
     return true;
 }
 
 bool node_known_is_noted(const struct node *node)
 {
-    return node->known_note_ns == INT64_MAX || node->undecided_count > 0;
+    return rosters_of(node)->known_note_ns == INT64_MAX || node->undecided_count > 0;
+}
+
+int64_t node_known_note_ns(const struct node *node)
+{
+    return rosters_of(node)->known_note_ns;
+}
+
+void node_known_note_later(struct node *node, int64_t at_ns)
+{
+    rosters_of(node)->known_note_ns = at_ns;
+}
+
+void node_known_noted(struct node *node)
+{
+    rosters_of(node)->known_note_ns = INT64_MAX;
+    for (uint32_t i = 0; rosters_of(node)->known_count > 0 && i < node->member_count; i++) {
+        if (node->members[i]->rest.state != REST_RESTS) { /* it may have waited for it */
+            succession_of(node->members[i])->next_ns = 0;
+            member_wake(node->members[i]);
+        }
+        rosters_of(node)->known_next_ns = 0;
+    }
 }
 
 /* ---- peers ---- */
@@ -263,10 +292,10 @@ static void seat_peer(struct node *node, const struct seat *seat)
     struct peer *peer = node_peer_of(node, seat->node);
     if (peer == NULL && (peer = node_peer_add(node, seat->node)) == NULL)
         return;
-    if (peer->client) {
-        peer->client = peer->stranger = peer->enrolled = false;
-        node_lives_recall(node, peer);
-        node->known_changes++;
+    if (!peer_is_node(peer)) {
+        peer->kind = PEER_KIND_NODE;
+        node_peer_seated(node, peer);
+        rosters_of(node)->known_changes++;
         if (peer->connected)
             node_peer_greeted(node, peer);
     }
@@ -280,12 +309,12 @@ void node_seat_peers(struct node *node)
     if (cluster == NULL)
         return;
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
-        if (peer->client || !has_left(cluster, peer->id))
+        if (!peer_is_node(peer) || !has_left(cluster, peer->id))
             continue;
-        peer->client = peer->stranger = true; /* until it has heard so */
+        peer->kind = PEER_KIND_STRANGER; /* until it has heard so */
         peer->stranger_ns = node->now_ns;
         peer->since = 0;
-        node->known_changes++;
+        rosters_of(node)->known_changes++;
     }
     for (const struct seat *seat = cluster->seats; seat < cluster->seats + cluster->seat_count; seat++)
         if (seat->node != node->options->id)
@@ -297,11 +326,12 @@ static bool see_strangers_out(struct node *node)
 {
     bool some = false;
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
-        if (peer->stranger && (!peer->connected || node->now_ns - peer->stranger_ns > STRANGER_S * NS_PER_S)) {
+        if (peer->kind == PEER_KIND_STRANGER &&
+            (!peer->connected || node->now_ns - peer->stranger_ns > STRANGER_S * NS_PER_S)) {
             node_peer_remove(node, peer);
-            node->known_changes++;
+            rosters_of(node)->known_changes++;
         }
-        some |= peer->stranger;
+        some |= peer->kind == PEER_KIND_STRANGER;
     }
     return some;
 }
@@ -314,10 +344,10 @@ void node_known_turn(struct node *node)
     node_seat_peers(node);
     bool again = see_strangers_out(node);
     again |= first->served_by == NULL && node_tell_rosters(node);
-    node->known_next_ns = again ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
+    rosters_of(node)->known_next_ns = again ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
     if (cluster == NULL || first->served_by != NULL || !has_left(cluster, node->options->id) || node->failed ||
         !(node->arriving || node_known_is_noted(node)))
         return;
-    node->removed = true;
+    rosters_of(node)->removed = true;
     node_fail(node, "%s", "it was removed from its cluster, which needs its data directory no more", OK);
 }

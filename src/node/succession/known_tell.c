@@ -65,7 +65,7 @@ static bool signed_by_member(const struct node *node, const struct roster *of, u
     /* The door has the keys of peers alone, and this one may have left, or not be met yet. */
     const struct seat *seat = &of->seats[roster_place(of, signer)];
     bool lent = door->enrol != NULL && seat_has_key(seat) && signer != node->options->id &&
-                (peer == NULL || (peer->stranger && !peer->keyed));
+                (peer == NULL || (peer->kind == PEER_KIND_STRANGER && !peer->keyed));
     if (lent)
         door->enrol(door->context, signer, seat->key);
     bool good = door->signed_by(door->context, signer, label, roster, signature);
@@ -157,8 +157,8 @@ static bool lay_out(const struct node *node, const struct known *known, struct b
 bool node_tell_rosters(struct node *node)
 {
     bool some = false;
-    for (uint32_t i = 0; i < node->known_count; i++) {
-        const struct known *known = node->known[i];
+    for (uint32_t i = 0; i < rosters_of(node)->known_count; i++) {
+        const struct known *known = rosters_of(node)->known[i];
         struct buffer bytes = {.heap = node->heap};
         for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
             if (!peer->connected || peer->card.level < LEVEL_OPERATED ||
@@ -239,14 +239,14 @@ static void judge(struct node *node, uint32_t group, uint32_t from, struct span 
 void node_hears_roster(struct node *node, struct peer *from, uint32_t group, const struct say_roster *said)
 {
     const struct member *member = node_member_of(node, group);
-    if (member != NULL ? !member->trail.kept && member->spec->served_by == NULL
+    if (member != NULL ? !member->has_stream && member->spec->served_by == NULL
                        : directory_find_number(&node->directory, group) == NULL)
         return; /* it is told again */
     const struct roster *known = &node_known(node, group)->roster;
     uint64_t *theirs = &node_known(node, group)->peer_versions[from - node->peers];
     if (said->version > *theirs)
         *theirs = said->version;
-    if (said->bytes.size == 0 || (from->client && !from->stranger))
+    if (said->bytes.size == 0 || (peer_is_gateway(from)))
         return;
     if (said->version > known->version)
         judge(node, group, from->id, said->bytes);

@@ -14,8 +14,8 @@ void member_learn(struct member *member, const struct stream_delivery *delivery,
                                                     .time_ns = delivery->time_ns,
                                                     .record = position,
                                                     .bundle = delivery->bundle});
-    member->trail.stored_index = member->state_index;
-    member->succession.learnt_bytes += delivery->whole.size;
+    succession_of(member)->trail.stored_index = member->state_index;
+    succession_of(member)->learnt_bytes += delivery->whole.size;
 }
 
 /* ---- believing ---- */
@@ -64,7 +64,7 @@ static bool next_of(const struct member *member, struct fellow *fellow, struct s
 
 static bool next_believed(struct member *member, const struct roster *known, struct stream_delivery *out)
 {
-    struct fellow *fellows = member->succession.fellows, *end = fellows + ROSTER_SEATS_MAX;
+    struct fellow *fellows = succession_of(member)->fellows, *end = fellows + ROSTER_SEATS_MAX;
     struct stream_delivery other;
     for (struct fellow *first = fellows; first < end; first++) {
         if (!next_of(member, first, out))
@@ -114,7 +114,7 @@ static int64_t next_ask_ns(const struct member *member)
 
 static void take_batches(struct member *member, const struct roster *known)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     struct stream_delivery delivery;
     uint64_t before = member->state_index;
     while (takes_more(member, known) && next_believed(member, known, &delivery))
@@ -138,7 +138,7 @@ static void take_batches(struct member *member, const struct roster *known)
 void member_hears_batch(struct member *member, struct fellow *from, const struct fill_batch *batch)
 {
     const struct roster *known = node_known_roster(member->node, member->spec->group);
-    if (!member_learns(member) || member->succession.begin_position == 0)
+    if (!member_learns(member) || member->instance.begin_position == 0)
         return;
     from->batch.size = from->taken = from->offer.index = 0;
     (void)buffer_append(&from->batch, batch->bytes.data, batch->bytes.size); /* else it is asked for again */
@@ -169,7 +169,7 @@ static bool may_checkpoint(const struct member *member)
 
 static bool fetch(struct member *member, const struct roster *known, const struct checkpoint_head *offer)
 {
-    const struct fellow *fellows = member->succession.fellows;
+    const struct fellow *fellows = succession_of(member)->fellows;
     struct witnesses holders = {0};
     for (const struct fellow *at = fellows; at < fellows + ROSTER_SEATS_MAX; at++)
         if (at->offer.index == offer->index && at->offer.digest == offer->digest &&
@@ -189,7 +189,7 @@ static bool fetch(struct member *member, const struct roster *known, const struc
 /* True: there were some, and none could be taken. */
 static bool offers_fail(struct member *member, const struct roster *known)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     bool fail = false;
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX && state->asks_in_vain > 0 && may_checkpoint(member); i++) {
         /* Not always the same one first: its file may be damaged. */
@@ -214,16 +214,16 @@ static void write_checkpoint(struct member *member, uint64_t cut)
     if (known == NULL || !may_checkpoint(member) || (member->state_index <= member->checkpoint_index && !frees_log) ||
         member->spec->instance > known->instance || is_to_begin(member, known))
         return;
-    member->succession.learnt_bytes = 0;
+    succession_of(member)->learnt_bytes = 0;
     uint64_t stored = wal_stored_position(member->node->wal, member->spec->group);
     member_checkpoint_begin(member, &(struct effect_checkpoint){.keep_from = stored + 1});
 }
 
 void member_learner_turn(struct member *member, const struct roster *known)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     const struct tuning *tuning = &member->spec->tuning;
-    if (state->begin_position <= member->start.position) {
+    if (member->instance.begin_position <= member->start.position) {
         member_seat_by_state(member);
         member_store_role(member, RECORD_LEARN);
     }
@@ -273,5 +273,5 @@ void member_learner_event(struct member *member, const struct event *event)
     else if (event->kind == EVENT_STORED && event->stored.cut != 0)
         write_checkpoint(member, event->stored.cut);
     else if (event->kind == EVENT_STATE && event->state.kind == STATE_ADOPTED)
-        member->succession.ask_ns = member->succession.asks_in_vain = 0;
+        succession_of(member)->ask_ns = succession_of(member)->asks_in_vain = 0;
 }

@@ -11,7 +11,7 @@ static size_t batch_bytes(const struct tuning *tuning, const struct peer *to)
     size_t near = tuning->append_bytes_max / 2 < BATCH_BYTES_MAX ? tuning->append_bytes_max / 2 + 1 : BATCH_BYTES_MAX;
     size_t far = tuning->command_bytes_max / 4 < FAR_BATCH_BYTES_MAX ? tuning->command_bytes_max / 4
                                                                      : FAR_BATCH_BYTES_MAX;
-    return to->distance.round_trip_ns > 0 && far > near ? far : near;
+    return to->round_trip_ns > 0 && far > near ? far : near;
 }
 
 static void offer_checkpoint(struct member *member, const struct fellow *to)
@@ -57,14 +57,14 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
     if (ask->want == WANT_CHECKPOINT && !member_learns(member) && member->checkpoint_index <= member->spec->before)
         member->cutting.asked = member->touched = true;
     from->after = ask->after;
-    from->waits = member->succession.awaited = true;
+    from->waits = succession_of(member)->awaited = true;
     if (ask->want != WANT_NEXT)
         answer(member, from);
 }
 
 void member_serve_learners(struct member *member)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     state->awaited = false;
     for (struct fellow *fellow = state->fellows; fellow < state->fellows + ROSTER_SEATS_MAX; fellow++) {
         if (fellow->waits && fellow->after < member->state_index)

@@ -20,7 +20,7 @@ static bool open_roster(const struct member *member, struct roster *out, char *w
     if (member == NULL || member->spec->served_by != NULL)
         return refuse(why, "ERR this node is no member of that group; ask one that is");
     const char *name = member->spec->name;
-    if (!member->trail.kept)
+    if (!member->has_stream)
         return refuse(why, "ERR group %s agrees by %s, whose members cannot change", name, member->protocol->name);
     if (member_level(member) < LEVEL_OPERATED)
         return refuse(why, "ERR group %s is at level %u, and members change from level %u on; upgrade all nodes first",
@@ -50,7 +50,7 @@ bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, cha
         return false;
     if (roster_place(&roster, seat->node) < 0 && seat->node <= roster.highest)
         return refuse(why, "ERR no node's number is used again; take one above %u", roster.highest);
-    if (peer != NULL && peer->client && !peer->stranger)
+    if (peer != NULL && peer_is_gateway(peer))
         return refuse(why, "ERR %u is the number of a gateway; take another", seat->node);
     struct seat *given = roster_seat(&roster, seat->node);
     if (given == NULL)
@@ -150,7 +150,7 @@ static bool suits_gateways(const struct member *member, const struct roster *ros
     const struct node *node = member->node;
     uint32_t before = roster_list(roster, SEAT_MEMBER, NULL), count = roster_list(roster, SEAT_PLANNED, NULL);
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
-        if (peer->client && !peer->stranger && peer->connected && count < peer->card.vote && before >= peer->card.vote)
+        if (peer_is_gateway(peer) && peer->connected && count < peer->card.vote && before >= peer->card.vote)
             return refuse(why,
                           "ERR gateway %u compares the answers of %u members, and group %s would have %u; stop that "
                           "gateway, or lower its --vote, first",
@@ -271,11 +271,11 @@ bool node_step_down(struct node *node)
         if (!others_are_a_quorum(member)) /* they may be stopping too */
             continue;
         bool leads = member->orderer == node->options->id;
-        if (leads && !member->succession.steps_down)
-            member->succession.steps_down = plan_transfer(member);
+        if (leads && !succession_of(member)->steps_down)
+            succession_of(member)->steps_down = plan_transfer(member);
         if (!leads && member->orderer != 0)
-            member->succession.steps_down = false;
-        under_way |= member->succession.steps_down;
+            succession_of(member)->steps_down = false;
+        under_way |= succession_of(member)->steps_down;
     }
     return under_way;
 }

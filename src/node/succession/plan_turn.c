@@ -18,21 +18,21 @@ static bool is_ready(const struct member *member, uint32_t id)
     if (!node_reaches(node, id))
         return false;
     uint64_t start = id == node->options->id ? node->incarnation : node_peer_of(node, id)->incarnation;
-    return plan_ready(&member->succession.plan, id) == start;
+    return plan_ready(&succession_of(member)->plan, id) == start;
 }
 
 bool node_is_filled(const struct node *node, uint32_t group, uint32_t id)
 {
     const struct member *member = node_member_of(node, group);
-    return member != NULL && plan_ready(&member->succession.plan, id) != 0;
+    return member != NULL && plan_ready(&succession_of(member)->plan, id) != 0;
 }
 
 /* Who is to order first, once all new members are ready, and a quorum; else 0. Old ones that are up get a moment. */
 static uint32_t first_of_successor(const struct member *member)
 {
-    const struct roster *roster = &member->succession.plan.roster;
+    const struct roster *roster = &succession_of(member)->plan.roster;
     uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_PLANNED, planned), ready = 0, lowest = 0;
-    int64_t waited_ns = member->node->now_ns - member->succession.planned_ns;
+    int64_t waited_ns = member->node->now_ns - succession_of(member)->planned_ns;
     bool patient = waited_ns < 5 * member_patience_ns(member) + node_late_ns(member->node);
     if (count > 0 && node_lacks(member->node, SUCCESSION_NOT_FILLED))
         return planned[0];
@@ -77,7 +77,7 @@ static bool may_leave(const struct member *member, uint32_t id)
     if (is_needed_elsewhere(member, id))
         return false;
     if (id == node->options->id)
-        return member->succession.let_go && is_idle(&member->lanes[0]) && is_idle(&member->lanes[1]);
+        return succession_of(member)->let_go && is_idle(&member->lanes[0]) && is_idle(&member->lanes[1]);
     int64_t patience_ns = GONE_TIMEOUTS * member->spec->tuning.election_timeout_ns;
     bool gone = peer == NULL || (!node_reaches(node, id) &&
                                  node->now_ns - (peer->connected ? peer->last_heard_ns : peer->lost_ns) > patience_ns);
@@ -94,7 +94,7 @@ bool member_life_is_untold(const struct member *member)
 
 static struct word word_due(const struct member *member)
 {
-    const struct plan *plan = &member->succession.plan;
+    const struct plan *plan = &succession_of(member)->plan;
     const struct roster *roster = &plan->roster;
     uint32_t self = member->spec->self;
     if (roster_has(roster, self, SEAT_PLANNED) && !is_ready(member, self) && node_known_is_noted(member->node))
@@ -111,10 +111,10 @@ static struct word word_due(const struct member *member)
 
 void member_plan_turn(struct member *member)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     if (!roster_has(node_known_roster(member->node, member->spec->group), member->spec->self, SEAT_LEAVES))
         state->let_go = false;
-    if (state->stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
+    if (member->instance.stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return;
     struct word word = word_due(member);
     if (word.op != 0 && !member_has_said(member, &word) && member_repeats(member, &state->say_ns))
@@ -125,5 +125,5 @@ void node_let_go(struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
     if (member != NULL)
-        member->succession.let_go = true;
+        succession_of(member)->let_go = true;
 }

@@ -30,8 +30,8 @@ uint64_t plan_ready(const struct plan *plan, uint32_t node)
 
 static void changed(struct member *member)
 {
-    struct roster *roster = &member->succession.plan.roster;
-    roster->version = member->speech.delivery->index;
+    struct roster *roster = &succession_of(member)->plan.roster;
+    roster->version = member_word_delivery(member)->index;
     node_know(member->node, member->spec->group, roster);
 }
 
@@ -58,7 +58,7 @@ static bool take_over(struct roster *roster, const struct roster *wanted, bool p
 static const char *execute_plan(struct member *member, const struct word *word)
 {
     const struct group_spec *spec = member->spec;
-    struct plan *plan = &member->succession.plan;
+    struct plan *plan = &succession_of(member)->plan;
     struct roster wanted, next = plan->roster;
     struct span rest = word->bytes;
     uint8_t before[ROSTER_BYTES_MAX], after[ROSTER_BYTES_MAX];
@@ -75,41 +75,41 @@ static const char *execute_plan(struct member *member, const struct word *word)
         return malformed;
     if (!member_believes(member, word))
         return pending;
-    *plan = (struct plan){.roster = next, .index = member->speech.delivery->index};
-    member->succession.say_ns = 0;
-    member->succession.planned_ns = member->node->now_ns;
+    *plan = (struct plan){.roster = next, .index = member_word_delivery(member)->index};
+    succession_of(member)->say_ns = 0;
+    succession_of(member)->planned_ns = member->node->now_ns;
     changed(member);
     return done;
 }
 
 static void execute_ready(struct member *member, const struct word *word, uint64_t incarnation)
 {
-    struct plan *plan = &member->succession.plan;
-    uint32_t origin = member->speech.delivery->origin;
+    struct plan *plan = &succession_of(member)->plan;
+    uint32_t origin = member_word_delivery(member)->origin;
     int place = planned_place(plan, origin);
     if (place < 0 || word->number != plan->index)
         return;
     plan->ready[place] = incarnation;
     if (origin == member->spec->self)
-        member->succession.say_ns = 0;
+        succession_of(member)->say_ns = 0;
 }
 
 static void execute_stop(struct member *member, const struct word *word)
 {
-    const struct plan *plan = &member->succession.plan;
+    const struct plan *plan = &succession_of(member)->plan;
     uint32_t count = roster_list(&plan->roster, SEAT_PLANNED, NULL), ready = 0;
     for (uint32_t i = 0; i < count; i++)
         ready += plan->ready[i] != 0 || node_lacks(member->node, SUCCESSION_NOT_FILLED);
     if (word->number == plan->index && planned_place(plan, word->who) >= 0 &&
         ready >= quorum_among(member->protocol, count) && member_believes(member, word))
-        member->succession.stopping = word->who;
+        succession_of(member)->stopping = word->who;
 }
 
 static void execute_leave(struct member *member, const struct word *word)
 {
-    struct roster *roster = &member->succession.plan.roster;
+    struct roster *roster = &succession_of(member)->plan.roster;
     if (word->number != roster->instance || !roster_has(roster, word->who, SEAT_LEAVES) ||
-        (member->speech.delivery->origin != word->who && !member_believes(member, word)))
+        (member_word_delivery(member)->origin != word->who && !member_believes(member, word)))
         return;
     member_view_leave(member, word->who);
     roster_unseat(roster, word->who);
@@ -118,8 +118,8 @@ static void execute_leave(struct member *member, const struct word *word)
 
 const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation)
 {
-    member->succession.next_ns = 0;
-    if (member->succession.stopping != 0)
+    succession_of(member)->next_ns = 0;
+    if (succession_of(member)->stopping != 0)
         return outdated;
     if (word->op == OP_PLAN)
         return execute_plan(member, word);
@@ -143,7 +143,7 @@ static void succeed_seat(const struct session_table *table, struct seat *seat)
 
 void member_plan_fulfil(struct member *member, int64_t time_ns)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     struct roster next = state->plan.roster;
     next.former_count = roster_list(&next, SEAT_MEMBER, NULL);
     for (uint32_t i = 0; i < next.seat_count; i++)
@@ -159,7 +159,8 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
     state->plan = (struct plan){.roster = next};
     state->stopping = 0;
     state->say_ns = 0;
-    state->stopped = !member_learns(member);
+    member->instance.stopped = !member_learns(member);
+    member->instance.closed = member->instance.stopped && !node_lacks(member->node, SUCCESSION_BEHIND_STOP);
     if (member_learns(member))
         member_seat_by_state(member);
 }

@@ -16,24 +16,22 @@ static const struct message_type messages[SUCCESSION_MESSAGES_END] = {
 
 void member_succession_init(struct member *member)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     struct heap *heap = member->node->heap;
-    state->spec = *member->spec;
-    state->early.heap = state->part.heap = state->replay.heap = heap;
+    member->instance.roster = &state->plan.roster;
+    state->early.heap = state->replay.heap = heap;
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
         state->fellows[i].batch.heap = heap;
-    member->trail.kept = member->spec->served_by == NULL && protocol_is_consensus(member->protocol);
 }
 
 void member_succession_free(struct member *member)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     buffer_free(&state->early);
-    buffer_free(&state->part);
     buffer_free(&state->replay);
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
         buffer_free(&state->fellows[i].batch);
-    heap_free(member->node->heap, member->trail.steps);
+    heap_free(member->node->heap, succession_of(member)->trail.steps);
 }
 
 uint64_t member_store_own(struct member *member, enum own_record type, struct span bytes)
@@ -53,7 +51,7 @@ struct fellow *member_fellow(struct member *member, uint32_t node)
     if (known == NULL || roster_place(known, node) < 0)
         return NULL;
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++) {
-        struct fellow *fellow = &member->succession.fellows[i];
+        struct fellow *fellow = &succession_of(member)->fellows[i];
         if (fellow->node == node)
             return fellow;
         if (vacant == NULL && roster_place(known, fellow->node) < 0)
@@ -80,7 +78,7 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
     } said;
     const struct message_type *type = &messages[header->type];
     struct member *member = node_member_of(node, header->group);
-    bool hosted = member != NULL && member->trail.kept && member->started && !from->client;
+    bool hosted = member != NULL && member->has_stream && member->started && peer_is_node(from);
     struct fellow *fellow = hosted ? member_fellow(member, from->id) : NULL;
     struct span proof;
     if (fellow != NULL && header->type != SAY_ROSTER)
@@ -107,19 +105,19 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
 
 static bool is_at_rest(const struct member *member, const struct roster *known)
 {
-    return !member_learns(member) && !member->succession.stopped && known->instance == member->spec->instance &&
+    return !member_learns(member) && !member->instance.stopped && known->instance == member->spec->instance &&
            roster_list(known, SEAT_PLANNED | SEAT_LEAVES, NULL) == 0 && !member_life_is_untold(member);
 }
 
 void member_succession_turn(struct member *member)
 {
-    struct succession *state = &member->succession;
+    struct succession *state = succession_of(member);
     struct node *node = member->node;
     if (state->awaited)
         member_serve_learners(member);
-    if (member->trail.release_ns != 0 && member->trail.release_ns <= node->now_ns)
+    if (succession_of(member)->trail.release_ns != 0 && succession_of(member)->trail.release_ns <= node->now_ns)
         member_trail_release(member);
-    if (state->next_ns > node->now_ns && !state->stopped && !member_learns(member))
+    if (state->next_ns > node->now_ns && !member->instance.stopped && !member_learns(member))
         return;
     const struct roster *known = node_known_roster(node, member->spec->group);
     state->next_ns = INT64_MAX;
@@ -128,7 +126,7 @@ void member_succession_turn(struct member *member)
     member_instance_turn(member, known);
     if (member->started && member_learns(member))
         member_learner_turn(member, known);
-    if (member->started && member->trail.kept)
+    if (member->started && member->has_stream)
         member_plan_turn(member);
     if (state->next_ns == INT64_MAX && !is_at_rest(member, known))
         state->next_ns = node->now_ns + member->spec->tuning.heartbeat_ns;

@@ -1,5 +1,5 @@
 /* Succession: a group changes its members by ending, and a new group goes on from its state (cf. Lamport, Malkhi and
- * Zhou, "Stoppable Paxos", 2008). No protocol knows of it. Private to node/.
+ * Zhou, "Stoppable Paxos", 2008). No protocol knows of it. Private to succession/.
  *
  *   1. PLAN, in the group's log, gives the next members seats in the roster. New ones are *learners*, members without a
  *      core: they fetch the last checkpoint and what was delivered since. Each planned member says READY.
@@ -28,16 +28,15 @@
  *     learner_serve.c     filling others
  *     known.c             the rosters that a node knows, and its peers
  *     known_tell.c        telling them, and believing them
- *     succession.c        messages, and the order within a turn */
+ *     succession.c        messages, and the order within a turn
+ *     succession_part.c   where the kernel calls all this */
 #ifndef LOCKSTEP_NODE_SUCCESSION_SUCCESSION_INTERNAL_H
 #define LOCKSTEP_NODE_SUCCESSION_SUCCESSION_INTERNAL_H
 
-#include "node/node_members.h"
-#include "node/speech/speech_internal.h"
-#include "node/node_stream.h"
+#include "node/speech/speech.h"
+#include "node/succession/succession.h"
+#include "node/succession/succession_state.h"
 
-/* A core's records bear its instance, modulo this, as their slot; those of node/ itself this one. */
-enum { RECORD_SLOT_OWN = 255 };
 enum own_record {
     RECORD_LEARNT,  /* a delivery of the stream */
     RECORD_TRAIL,   /* what a core has delivered (trail.c), */
@@ -72,19 +71,6 @@ MESSAGE_STRUCT(say_roster, SAY_ROSTER_FIELDS)
 static inline bool node_lacks(const struct node *node, enum succession_ablation rule)
 {
     return (node->options->succession_ablations & rule) != 0;
-}
-static inline bool member_learns(const struct member *member)
-{
-    return member->self == NULL;
-}
-static inline uint8_t member_record_slot(const struct member *member)
-{
-    return (uint8_t)(member->spec->instance % RECORD_SLOT_OWN);
-}
-/* By the state: a member, or a learner. */
-static inline bool member_seats(const struct member *member, uint32_t node)
-{
-    return spec_member_place(member->spec, node) >= 0 || roster_place(&member->succession.plan.roster, node) >= 0;
 }
 static inline uint32_t liars_among(uint32_t count, bool proven)
 {
@@ -133,9 +119,8 @@ bool member_life_is_untold(const struct member *member);
 bool node_reaches(const struct node *node, uint32_t id);
 
 /* instance.c */
-/* The specification becomes that of a roster; of the one in the state. */
+/* The specification becomes that of the roster. */
 void member_seat(struct member *member, const struct roster *roster);
-void member_seat_by_state(struct member *member);
 /* A new core for the specification, or none. */
 void member_renew_core(struct member *member, bool with_core);
 /* Tells a new core of the checkpoint that it begins with, if that is not the state at STOP. */
@@ -145,13 +130,7 @@ void member_instance_turn(struct member *member, const struct roster *known);
 void member_hears_stopped(struct member *member, uint32_t from, const struct say_stopped *stopped);
 /* Is the message for the core that there is? One that comes too early is kept. */
 bool member_takes_instance(struct member *member, const struct header *header, const uint8_t *bytes);
-/* Of a core's CHECKPOINT or ADOPT: true when it cannot be done now, and the core will hear that it failed. */
-bool member_refuses_state(struct member *member);
 enum start_kind member_start_kind(const struct member *member);
-
-/* node_adopt.c */
-/* It fails, now or when the disk lets go of it; unless all of the checkpoint has come. */
-void member_adopt_abandon(struct member *member);
 
 /* instance_restore.c */
 /* After the checkpoint was loaded, or none. */
@@ -174,8 +153,6 @@ uint64_t member_trail_store(struct member *member, enum own_record type);
 void member_trail_replay(struct member *member, struct span record);
 
 /* learner.c */
-/* Executes the delivery that follows its state, which lies at that position of the log; 0: nowhere. */
-void member_learn(struct member *member, const struct stream_delivery *delivery, uint64_t position);
 void member_learner_event(struct member *member, const struct event *event);
 void member_learner_turn(struct member *member, const struct roster *known);
 void member_hears_batch(struct member *member, struct fellow *from, const struct fill_batch *batch);
@@ -186,8 +163,8 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
 void member_serve_learners(struct member *member);
 
 /* known.c */
-/* NULL: none but that of version 0. */
-const struct roster *node_known_roster(const struct node *node, uint32_t group);
+/* As node_known_roster. */
+const struct roster *known_roster(const struct node *node, uint32_t group);
 /* Its place in node.known, or -1; the same, but one is made. */
 int node_known_place(const struct node *node, uint32_t group);
 struct known *node_known(struct node *node, uint32_t group);
@@ -196,14 +173,6 @@ void node_know(struct node *node, uint32_t group, const struct roster *roster);
 /* The roster, and the chain behind it. */
 bool known_write(const struct known *known, struct buffer *out);
 bool node_known_read(struct node *node, uint32_t group, struct span bytes, struct roster *out);
-/* Of all groups, for the note; without a roster no bytes. */
-bool node_known_note(const struct node *node, struct buffer *out, size_t room);
-bool node_known_recall(struct node *node, struct span *rest);
-/* Would a restart know what is known now, or that it has forgotten? */
-bool node_known_is_noted(const struct node *node);
-bool node_has_seat(const struct node *node, const struct directory_group *group);
-/* Peers and keys become those of the first roster. */
-void node_seat_peers(struct node *node);
 void node_known_turn(struct node *node);
 
 /* known_tell.c */

@@ -99,7 +99,7 @@ static void what_is_held_for_a_member_takes_a_share_of_memory_at_most(void **sta
     bench_machine(bench, 2)->options.working_bytes = 16 * STEPS * sizeof(struct trail_step);
     succession_send(node_at(LIAR), BENCH_GROUP, 2, FILL_ASK, &(struct fill_ask){member_at(2)->state_index, WANT_HOLD});
     add(1, 3 * STEPS);
-    assert_in_range(member_at(2)->trail.count, 0, 2 * STEPS);
+    assert_in_range(succession_of(member_at(2))->trail.count, 0, 2 * STEPS);
 }
 
 /* Its own signature under every member's name. */

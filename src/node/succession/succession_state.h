@@ -1,16 +1,13 @@
-/* What members and nodes keep for succession_internal.h. */
+/* What members and nodes keep for changes of members. Private to succession/. */
 #ifndef LOCKSTEP_NODE_SUCCESSION_SUCCESSION_STATE_H
 #define LOCKSTEP_NODE_SUCCESSION_SUCCESSION_STATE_H
 
-#include "base/buffer.h"
-#include "node/roster.h"
-#include "storage/checkpoint.h"
+#include "node/part.h"
 
 enum { TRAIL_HOLDS_MAX = 32 };
 
 /* Where the bundles lie that were delivered since the last checkpoint. */
 struct trail {
-    bool kept; /* the group has a stream */
     struct trail_step {
         uint64_t index, position; /* 0: the bundle is empty */
         int64_t time_ns;
@@ -43,26 +40,19 @@ struct fellow {
 
 struct succession {
     struct plan plan;
-    struct group_spec spec; /* the member's, from the first roster on; the service's always */
-    uint32_t members[ROSTER_MEMBERS_MAX];
+    struct trail trail;
     int64_t next_ns; /* of its next turn */
     int64_t say_ns, planned_ns;
     bool let_go, steps_down;
 
     uint32_t stopping; /* STOP is in the bundle that executes now: who is to order first */
-    bool stopped;      /* the state is at the STOP of the core's instance */
-    uint64_t stop_position;
     struct stop_vote {
         bool given;
         uint8_t signature[PROOF_SIGNATURE_SIZE];
     } votes[ROSTER_MEMBERS_MAX];
 
-    uint64_t begin_position;  /* of the core's BEGIN, if that was met or stored in this start */
-    bool unpromised;          /* and the core had stored nothing behind it when it started */
-    bool checkpoint_orphaned; /* who asked for it is gone */
-    struct buffer early;      /* messages of an instance that has not begun here */
-    struct buffer part;       /* of the checkpoint that was loaded last */
-    struct buffer replay;     /* while it is restored: positions of node/'s own records */
+    struct buffer early;  /* messages of an instance that has not begun here */
+    struct buffer replay; /* while it is restored: positions of node/'s own records */
 
     struct fellow fellows[ROSTER_SEATS_MAX];
     bool awaited; /* by some of them */
@@ -75,8 +65,7 @@ struct succession {
 struct known {
     uint32_t group;
     struct roster roster; /* version 0: none is believed yet */
-    uint32_t members[ROSTER_MEMBERS_MAX], member_count;
-    struct buffer chain; /* the last STOPs with their signatures, where lies are masked */
+    struct buffer chain;  /* the last STOPs with their signatures, where lies are masked */
     /* Of a group that the node has left, and may join again: its records and requests go on from these. */
     uint64_t next_position, next_number;
     uint32_t claim_count;
@@ -86,5 +75,23 @@ struct known {
     } claims[2 * ROSTER_MEMBERS_MAX];
     uint64_t peer_versions[]; /* that each peer has said to know, at its place in node.peers */
 };
+
+struct rosters {
+    struct known **known; /* rosters, ascending by group */
+    uint32_t known_count, known_capacity;
+    uint64_t known_changes;
+    int64_t known_next_ns, known_note_ns; /* when they are told; when they are noted, INT64_MAX if they are */
+    bool removed;                         /* this node has no seat any more, and has stopped */
+};
+
+static inline struct succession *succession_of(const struct member *member)
+{
+    return member->parts[PART_succession];
+}
+
+static inline struct rosters *rosters_of(const struct node *node)
+{
+    return node->parts[PART_succession];
+}
 
 #endif

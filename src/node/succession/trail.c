@@ -11,7 +11,7 @@ enum { STEP_SIZE_MAX = 30, HELD_MEMORY_SHARE = 16, HELD_BYTES_MAX = 1 << 30 /* b
 
 void member_trail_add(struct member *member, const struct effect_deliver *deliver)
 {
-    struct trail *trail = &member->trail;
+    struct trail *trail = &succession_of(member)->trail;
     if (trail->count == trail->capacity)
         invariant(array_reserve(member->node->heap, &trail->steps, &trail->capacity, trail->count + 1),
                   "the trail has room in the node's heap");
@@ -37,7 +37,7 @@ static uint32_t place_after(const struct trail *trail, uint64_t index)
 /* A reader that goes on takes its hold along; one that has read nothing keeps its own. */
 static void hold(struct member *member, const struct fellow *reader, uint64_t after, uint64_t read_to)
 {
-    struct trail_hold *holds = member->trail.holds, *chosen = holds;
+    struct trail_hold *holds = succession_of(member)->trail.holds, *chosen = holds;
     for (struct trail_hold *at = holds; at < holds + TRAIL_HOLDS_MAX; at++) {
         if (read_to == 0 ? at->read_to == 0 && at->after == after : at->after <= after && after <= at->read_to) {
             chosen = at;
@@ -47,7 +47,7 @@ static void hold(struct member *member, const struct fellow *reader, uint64_t af
             chosen = at;
     }
     if (reader != NULL)
-        chosen = holds + TRAIL_HOLDS_MAX + (reader - member->succession.fellows);
+        chosen = holds + TRAIL_HOLDS_MAX + (reader - succession_of(member)->fellows);
     *chosen = (struct trail_hold){after, read_to, member->node->now_ns + STREAM_HOLD_S * NS_PER_S};
 }
 
@@ -55,19 +55,20 @@ static uint64_t held_after(const struct member *member)
 {
     const struct node *node = member->node;
     uint64_t after = member->checkpoint_index;
-    for (const struct trail_hold *at = member->trail.holds;
-         at < member->trail.holds + TRAIL_HOLDS_MAX + ROSTER_SEATS_MAX; at++)
+    for (const struct trail_hold *at = succession_of(member)->trail.holds;
+         at < succession_of(member)->trail.holds + TRAIL_HOLDS_MAX + ROSTER_SEATS_MAX; at++)
         if (at->until_ns > node->now_ns && at->after < after)
             after = at->after;
     uint64_t most = HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
     bool room = !wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, most, 0) == 0;
-    room &= member->trail.count * sizeof(struct trail_step) <= node->options->working_bytes / HELD_MEMORY_SHARE;
+    room &= succession_of(member)->trail.count * sizeof(struct trail_step) <=
+            node->options->working_bytes / HELD_MEMORY_SHARE;
     return room ? after : member->checkpoint_index;
 }
 
 void member_trail_release(struct member *member)
 {
-    struct trail *trail = &member->trail;
+    struct trail *trail = &succession_of(member)->trail;
     uint32_t gone = place_after(trail, held_after(member));
     trail->count -= gone;
     if (gone > 0)
@@ -78,6 +79,7 @@ void member_trail_release(struct member *member)
         if (trail->steps[i].position != 0 && trail->steps[i].position < keep_from)
             keep_from = trail->steps[i].position;
     trail->release_ns = held > 0 ? member->node->now_ns + NS_PER_S : 0;
+    member->log_is_held = held > 0;
     wal_release(member->node->wal, member->spec->group, keep_from);
 }
 
@@ -120,7 +122,7 @@ static int append_delivery(struct member *member, const struct trail_step *step,
 int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t bytes, struct buffer *out)
 {
     struct member *member = node_member_of(node, group);
-    if (member == NULL || !member->trail.kept)
+    if (member == NULL || !member->has_stream)
         return ERROR_NOT_FOUND;
     return member_trail_read(member, NULL, after, bytes, out);
 }
@@ -128,7 +130,7 @@ int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t b
 int member_trail_read(struct member *member, const struct fellow *reader, uint64_t after, size_t bytes,
                       struct buffer *out)
 {
-    const struct trail *trail = &member->trail;
+    const struct trail *trail = &succession_of(member)->trail;
     uint32_t first = place_after(trail, after), place = first;
     if (after < member->state_index && (place == trail->count || trail->steps[place].index != after + 1))
         return ERROR_NOT_FOUND;
@@ -169,7 +171,7 @@ static uint64_t take_change(struct span *rest)
 
 uint64_t member_trail_store(struct member *member, enum own_record type)
 {
-    struct trail *trail = &member->trail;
+    struct trail *trail = &succession_of(member)->trail;
     struct buffer record = {.heap = member->node->heap};
     struct trail_step last = {0};
     uint64_t told = trail->stored_index > member->checkpoint_index ? trail->stored_index : member->checkpoint_index;
@@ -216,5 +218,5 @@ void member_trail_replay(struct member *member, struct span record)
     while (next_step(member, &record, &step) && step.index == member->state_index + 1)
         member_deliver(member,
                        &(struct effect_deliver){.index = step.index, .time_ns = step.time_ns, .record = step.position});
-    member->trail.stored_index = member->state_index;
+    succession_of(member)->trail.stored_index = member->state_index;
 }

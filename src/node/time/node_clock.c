@@ -15,74 +15,85 @@
  * taken to agree with this one. */
 #include "base/error.h"
 #include "base/time.h"
-#include "node/identity/identity_internal.h"
-#include "node/kernel/node_internal.h"
+#include "node/time/time_internal.h"
 
 enum {
     ROUND_TRIP_MS_MAX = 250, /* an answer that took longer, beyond the peer's distance, says little */
     OWN_STEP_MS = 1,         /* by which the own wall clock must move against the monotone one to be looked at again */
-    SLOWER_BY = 10,          /* a tenth */
     CLIENT_UNSENT_MAX = 1 << 16, /* a gateway that has not taken so many bytes gets no answer */
 };
+
+enum { NODE_CLOCK_ASK = 20, NODE_CLOCK };
+
+/* Monotone time of who asks, which comes back, and wall time of who answers. */
+#define NODE_CLOCK_ASK_FIELDS(FIELD, S) FIELD(S, I64, sent_ns)
+#define NODE_CLOCK_FIELDS(FIELD, S) FIELD(S, I64, sent_ns) FIELD(S, TIME, wall_ns)
+MESSAGE_STRUCT(node_clock_ask, NODE_CLOCK_ASK_FIELDS)
+MESSAGE_STRUCT(node_clock, NODE_CLOCK_FIELDS)
+
+static const struct field clock_ask_fields[] = {MESSAGE_FIELDS(node_clock_ask, NODE_CLOCK_ASK_FIELDS)};
+static const struct field clock_fields[] = {MESSAGE_FIELDS(node_clock, NODE_CLOCK_FIELDS)};
+static const struct message_type ask_type = MESSAGE_TYPE("CLOCK-ASK", node_clock_ask, clock_ask_fields);
+static const struct message_type clock_type = MESSAGE_TYPE("CLOCK", node_clock, clock_fields);
 
 /* ---- the clocks of others ---- */
 
 static bool tells_time(const struct node *node, const struct peer *peer)
 {
-    return peer->id != 0 && !peer->client && peer->connected && node->options->groups[0].served_by == NULL;
+    return peer->id != 0 && peer_is_node(peer) && peer->connected && node->options->groups[0].served_by == NULL;
 }
 
 /* A gateway asks too, though only to learn how far away the members are. */
 static bool is_asked(const struct node *node, const struct peer *peer)
 {
     return tells_time(node, peer) ||
-           (peer->id != 0 && !peer->client && peer->connected && peer->card.level >= LEVEL_DISTANCE);
+           (peer->id != 0 && peer_is_node(peer) && peer->connected && peer->card.level >= LEVEL_DISTANCE);
 }
 
 /* Its clock is compared in the turn that follows: who has slept does not know yet how late it is. */
-void node_clock_greeted(struct node *node, struct peer *peer)
+static void node_clock_greeted(struct node *node, struct peer *peer)
 {
-    peer->clock_new = true;
-    peer->clock_ask_ns = node->clock_ask_ns = node->now_ns;
+    peer_clock_of(node, peer)->clock_new = true;
+    peer_clock_of(node, peer)->clock_ask_ns = clocks_of(node)->clock_ask_ns = node->now_ns;
 }
 
-void node_clock_turn(struct node *node)
+static void node_clock_turn(struct node *node)
 {
-    int64_t own_ns = node->wall_ns - node->now_ns, moved_ns = own_ns - node->clock_ahead_ns;
+    int64_t own_ns = node->wall_ns - node->now_ns, moved_ns = own_ns - clocks_of(node)->clock_ahead_ns;
     if (moved_ns > OWN_STEP_MS * NS_PER_MS || moved_ns < -OWN_STEP_MS * NS_PER_MS) {
-        node->clock_ahead_ns = own_ns;
+        clocks_of(node)->clock_ahead_ns = own_ns;
         node->clocks_changed++;
     }
-    if (node->clock_ask_ns > node->now_ns)
+    if (clocks_of(node)->clock_ask_ns > node->now_ns)
         return;
-    node->clock_ask_ns = INT64_MAX;
+    clocks_of(node)->clock_ask_ns = INT64_MAX;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         struct peer *peer = &node->peers[i];
         if (!is_asked(node, peer))
             continue;
-        if (peer->clock_new) {
-            peer->clock_ahead_ns = peer->card.wall_ns - node->now_ns;
-            peer->clock_new = false;
+        if (peer_clock_of(node, peer)->clock_new) {
+            peer_clock_of(node, peer)->clock_ahead_ns = peer->card.wall_ns - node->now_ns;
+            peer_clock_of(node, peer)->clock_new = false;
             node->clocks_changed++;
         }
-        if (peer->clock_ask_ns <= node->now_ns) {
+        if (peer_clock_of(node, peer)->clock_ask_ns <= node->now_ns) {
             const struct node_clock_ask ask = {.sent_ns = node->now_ns};
-            node_talk_send(node, peer, NODE_CLOCK_ASK, &ask);
-            peer->clock_ask_ns = node->now_ns + NODE_CLOCK_ASK_MS * NS_PER_MS;
+            node_talk_send(node, peer, NODE_CLOCK_ASK, &ask_type, &ask);
+            peer_clock_of(node, peer)->clock_ask_ns = node->now_ns + NODE_CLOCK_ASK_MS * NS_PER_MS;
         }
-        if (peer->clock_ask_ns < node->clock_ask_ns)
-            node->clock_ask_ns = peer->clock_ask_ns;
+        if (peer_clock_of(node, peer)->clock_ask_ns < clocks_of(node)->clock_ask_ns)
+            clocks_of(node)->clock_ask_ns = peer_clock_of(node, peer)->clock_ask_ns;
     }
 }
 
-void node_clock_asked(struct node *node, struct peer *from, const struct node_clock_ask *ask)
+static void node_clock_asked(struct node *node, struct peer *from, const struct node_clock_ask *ask)
 {
     const struct node_clock answer = {.sent_ns = ask->sent_ns, .wall_ns = node->wall_ns};
-    if (!from->client || from->out.size - from->out_sent < CLIENT_UNSENT_MAX)
-        node_talk_send(node, from, NODE_CLOCK, &answer);
+    if (peer_is_node(from) || from->out.size - from->out_sent < CLIENT_UNSENT_MAX)
+        node_talk_send(node, from, NODE_CLOCK, &clock_type, &answer);
 }
 
-void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer)
+static void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer)
 {
     int64_t took_ns = node->now_ns - answer->sent_ns;
     if (took_ns < 0)
@@ -90,36 +101,16 @@ void node_clock_told(struct node *node, struct peer *from, const struct node_clo
     if (tells_time(node, from))
         durations_note(&from->contact.round_trips, took_ns, node->now_ns);
     if (node_distance_note(node, from, took_ns))
-        from->clock_ask_ns = node->clock_ask_ns = node->now_ns;
-    int64_t late_ns = took_ns - from->distance.round_trip_ns;
+        peer_clock_of(node, from)->clock_ask_ns = clocks_of(node)->clock_ask_ns = node->now_ns;
+    int64_t late_ns = took_ns - from->round_trip_ns;
     node_late(node, false, late_ns);
     if (late_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
         return;
-    from->clock_ahead_ns = answer->wall_ns + took_ns / 2 - node->now_ns;
+    peer_clock_of(node, from)->clock_ahead_ns = answer->wall_ns + took_ns / 2 - node->now_ns;
     node->clocks_changed++;
 }
 
 /* ---- the time of a group ---- */
-
-void member_time_begin(struct member *member)
-{
-    member->agreed = (struct agreed){
-        .at_ns = member->node->now_ns, .clocks_seen = UINT64_MAX, .reached_ns = INT64_MIN, .behind_ns = INT64_MAX};
-}
-
-uint32_t member_quorum(const struct member *member)
-{
-    const struct group_spec *spec = member->spec;
-    if (spec->served_by != NULL || !protocol_is_consensus(spec->protocol))
-        return 0;
-    return spec->protocol->traits.quorum(spec->member_count, spec->k);
-}
-
-/* How many of its members' clocks it takes; 0: the own one is enough. */
-static uint32_t needed(const struct member *member)
-{
-    return (member->spec->ablations & ABLATION_OWN_CLOCK) != 0 ? 0 : member_quorum(member);
-}
 
 /* By how much a member's clock is ahead of this node's monotone one; false: it is not known. */
 static bool clock_of(const struct member *member, uint32_t place, int64_t *ahead_ns)
@@ -127,15 +118,15 @@ static bool clock_of(const struct member *member, uint32_t place, int64_t *ahead
     const struct node *node = member->node;
     uint32_t id = member->spec->members[place];
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
-    *ahead_ns = peer != NULL && peer->card.level >= LEVEL_LIVES ? peer->clock_ahead_ns : node->clock_ahead_ns;
+    *ahead_ns = peer != NULL && peer->card.level >= LEVEL_LIVES ? peer_clock_of(node, peer)->clock_ahead_ns
+                                                                : clocks_of(node)->clock_ahead_ns;
     return id == node->options->id || (peer != NULL && tells_time(node, peer));
 }
 
 static void look_at_clocks(struct member *member)
 {
     struct agreed *agreed = &member->agreed;
-    uint32_t quorum = needed(member);
-    agreed->clocks_seen = member->node->clocks_changed;
+    uint32_t quorum = member_clocks_needed(member);
     agreed->reached_ns = INT64_MIN;
     agreed->behind_ns = INT64_MAX;
     /* A gateway, or a member that decides alone, has no quorum whose clocks could bound its time. */
@@ -155,19 +146,6 @@ static void look_at_clocks(struct member *member)
     }
 }
 
-/* The clocks say that it is at least, or at most, so late. */
-static int64_t bounded(const struct agreed *agreed, int64_t now_ns, int64_t passed_ns)
-{
-    int64_t time_ns = agreed->time_ns + passed_ns;
-    if (agreed->behind_ns != INT64_MAX && time_ns > now_ns + agreed->behind_ns) {
-        int64_t slower_ns = time_ns - passed_ns / SLOWER_BY, behind_ns = now_ns + agreed->behind_ns;
-        time_ns = slower_ns > behind_ns ? slower_ns : behind_ns;
-    }
-    if (agreed->reached_ns != INT64_MIN && time_ns < now_ns + agreed->reached_ns)
-        time_ns = now_ns + agreed->reached_ns;
-    return time_ns;
-}
-
 int64_t node_clock_error_ns(const struct node *node, uint32_t id)
 {
     const struct agreed *agreed = &node->members[0]->agreed;
@@ -176,37 +154,45 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
                    agreed->behind_ns - agreed->reached_ns <= NS_PER_S;
     if (id != node->options->id && (peer == NULL || !tells_time(node, peer) || peer->card.level < LEVEL_LIVES))
         return 0;
-    if (peer != NULL && (peer->clock_new || peer->clock_ahead_ns == 0))
+    if (peer != NULL && (peer_clock_of(node, peer)->clock_new || peer_clock_of(node, peer)->clock_ahead_ns == 0))
         return 0; /* it has connected, and its clock has not been compared yet */
-    int64_t clock_ns = peer != NULL ? peer->clock_ahead_ns : node->clock_ahead_ns;
-    int64_t error_ns = clock_ns - (decided ? agreed->reached_ns : node->clock_ahead_ns);
+    int64_t clock_ns = peer != NULL ? peer_clock_of(node, peer)->clock_ahead_ns : clocks_of(node)->clock_ahead_ns;
+    int64_t error_ns = clock_ns - (decided ? agreed->reached_ns : clocks_of(node)->clock_ahead_ns);
     return error_ns > NS_PER_S || error_ns < -NS_PER_S ? error_ns : 0;
 }
 
-int64_t member_time_ns(struct member *member)
+/* ---- the part ---- */
+
+static void made(struct node *node)
 {
-    const struct node *node = member->node;
-    struct agreed *agreed = &member->agreed;
-    if (agreed->clocks_seen != node->clocks_changed)
-        look_at_clocks(member);
-    agreed->time_ns = needed(member) == 0 ? node->wall_ns : bounded(agreed, node->now_ns, node->now_ns - agreed->at_ns);
-    agreed->at_ns = node->now_ns;
-    return agreed->time_ns;
+    clocks_of(node)->clock_ahead_ns = node->wall_ns - node->now_ns;
 }
 
-void member_time_heard(struct member *member, int64_t time_ns)
+static int64_t next_ns(const struct node *node)
 {
-    /* What a liar adds, within what the members let pass, must not be the base of what he adds next. What they did not
-     * let pass here, others did. */
-    int64_t tolerated_ns = spec_proven(member->spec) ? TIME_AHEAD_S_MAX * NS_PER_S : 0;
-    if (member_time_ns(member) < time_ns - tolerated_ns)
-        member->agreed.time_ns = time_ns;
+    return clocks_of(node)->clock_ask_ns;
 }
 
-void member_time_restored(struct member *member)
+static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
-    struct member_status status;
-    member_status(member, &status);
-    if (member_time_ns(member) < status.time_ns)
-        member->agreed.time_ns = status.time_ns;
+    struct node_clock_ask ask;
+    struct node_clock answer;
+    if (header->type == NODE_CLOCK_ASK && node_talk_decode(node, &ask_type, body, &ask))
+        node_clock_asked(node, from, &ask);
+    if (header->type == NODE_CLOCK && node_talk_decode(node, &clock_type, body, &answer))
+        node_clock_told(node, from, &answer);
 }
+
+const struct node_part time_part = {
+    .name = "time",
+    .node_state_size = sizeof(struct clocks),
+    .peer_state_size = sizeof(struct peer_clock),
+    .on_node = {[NODE_MADE] = made, [TURN_BEGINS] = node_clock_turn},
+    .on_peer = {[PEER_ON_GREETING] = node_clock_greeted},
+    .next_ns = next_ns,
+    .messages = MESSAGE_BIT(NODE_CLOCK_ASK) | MESSAGE_BIT(NODE_CLOCK),
+    .messages_of_gateways = MESSAGE_BIT(NODE_CLOCK_ASK),
+    .messages_unproven = MESSAGE_BIT(NODE_CLOCK_ASK) | MESSAGE_BIT(NODE_CLOCK),
+    .receive = receive,
+    .bound_time = look_at_clocks,
+};

@@ -303,8 +303,7 @@ static const char *const ablations[] = {RPC_ABLATION_LIST(ABLATION_NAME) NULL};
 const struct protocol remote_call_protocol = {
     .name = "remote-call",
     .question = "call",
-    .summary =
-        "Remote procedure calls with maybe, at-least-once, at-most-once or exactly-once semantics.",
+    .summary = "Remote procedure calls with maybe, at-least-once, at-most-once or exactly-once semantics.",
     .order = ORDER_NONE,
     .atomic = false,
     .durable = true,

@@ -70,8 +70,8 @@ bool pbft_client_done(const struct pbft *self, const struct pbft_known *known)
     return last <= client->executed || last < client->first_incomplete;
 }
 
-/* The rule of node/kernel/session.c for a whole bundle: a number executes when it follows the last one, or when all between
- * are complete; then all after it in the bundle do. */
+/* The rule of node/kernel/session.c for a whole bundle: a number executes when it follows the last one, or when all
+ * between are complete; then all after it in the bundle do. */
 static void executed(struct pbft_client *client, struct pbft_known *known)
 {
     if (known->incarnation < client->incarnation)

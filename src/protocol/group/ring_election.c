@@ -72,8 +72,7 @@ static const struct message_type messages[RING_MESSAGES] = {
 const struct protocol ring_election_protocol = {
     HIERARCHY_PROTOCOL,
     .name = "ring-election",
-    .summary =
-        "The candidate that travels round the ring wins, and its epoch fences earlier coordinators.",
+    .summary = "The candidate that travels round the ring wins, and its epoch fences earlier coordinators.",
     .messages = {messages, RING_MESSAGES},
     .timers = hierarchy_timers,
     .create = create,

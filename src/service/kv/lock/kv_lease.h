@@ -10,10 +10,10 @@
  * and when the name has become another group's.
  *
  * A lease has no end in agreed time, which may jump although most clocks are right: who hears two clocks that
- * contradict each other must go by the earlier, until a third is heard (node/time/node_clock.c). Nothing tells the service a
- * jump from time that has passed, except that it asked for a tick in between. So a TTL is *counted down* in steps with
- * a tick at the end of each, and time that has gone by beyond that tick does not count. A jump then costs one step at
- * most. */
+ * contradict each other must go by the earlier, until a third is heard (node/time/node_clock.c). Nothing tells the
+ * service a jump from time that has passed, except that it asked for a tick in between. So a TTL is *counted down* in
+ * steps with a tick at the end of each, and time that has gone by beyond that tick does not count. A jump then costs
+ * one step at most. */
 #ifndef LOCKSTEP_SERVICE_KV_LEASE_H
 #define LOCKSTEP_SERVICE_KV_LEASE_H
 

@@ -1,0 +1,67 @@
+/* Where the kernel calls the part for backups: markers (marker_internal.h), and the checkpoint that a backup reads. */
+#include "node/backup/marker_internal.h"
+
+static void node_made(struct node *node)
+{
+    backups_of(node)->markers_next_ns = INT64_MAX;
+}
+
+static void turn(struct node *node)
+{
+    backups_of(node)->markers_next_ns = node_markers_turn(node);
+    if (backups_of(node)->lending.reader != NULL && backups_of(node)->lending.until_ns <= node->now_ns)
+        node_lending_end(node);
+}
+
+static int64_t next_ns(const struct node *node)
+{
+    return backups_of(node)->markers_next_ns;
+}
+
+static void member_made(struct member *member)
+{
+    buffer_init(&marking_of(member)->held, member->node->heap);
+    buffer_init(&marking_of(member)->ready, member->node->heap);
+}
+
+static void member_freed(struct member *member)
+{
+    buffer_free(&marking_of(member)->held);
+    buffer_free(&marking_of(member)->ready);
+}
+
+static bool execute(struct member *member, const struct delivery *delivery)
+{
+    if (delivery->read || !member_takes_words(member) || delivery->level < LEVEL_OPERATED)
+        return false;
+    member_marker_execute(member, delivery);
+    return true;
+}
+
+static bool before_deliver(struct member *member, const struct effect_deliver *deliver, struct span bundle)
+{
+    return marking_of(member)->last.phase == MARKER_OPEN && deliver->kind != DELIVER_LOOK &&
+           member_marker_holds(member, deliver->index, deliver->time_ns, bundle);
+}
+
+static bool blocks_ahead(const struct member *member, const struct bundle *bundle)
+{
+    return bundle == NULL && marking_of(member)->last.phase == MARKER_OPEN;
+}
+
+const struct node_part backup_part = {
+    .name = "backup",
+    .node_state_size = sizeof(struct backups),
+    .member_state_size = sizeof(struct marking),
+    .on_node = {[NODE_MADE] = node_made, [NODE_CLOSING] = node_lending_end, [TURN_DELIVERED] = turn},
+    .on_member = {[MEMBER_MADE] = member_made, [MEMBER_FREED] = member_freed},
+    .next_ns = next_ns,
+    .busy = {[NEEDS_WAKING] = member_marker_is_due},
+    .op_first = OP_MARKER,
+    .op_last = OP_MARKER,
+    .execute = execute,
+    .before_deliver = before_deliver,
+    .blocks_ahead = blocks_ahead,
+    .save = marking_write,
+    .load = marking_read,
+};

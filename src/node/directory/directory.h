@@ -1,0 +1,23 @@
+/* What other parts use of directory/, which creates and drops groups while the node runs (node_groups.c). */
+#ifndef LOCKSTEP_NODE_DIRECTORY_DIRECTORY_H
+#define LOCKSTEP_NODE_DIRECTORY_DIRECTORY_H
+
+#include "node/kernel/node_internal.h"
+
+/* The note was lost, and these groups have something on the disk; more of them may be told. */
+void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count);
+/* Does the first group's state here hold the directory? */
+bool node_has_directory(const struct node *node);
+/* Reads the note; 0, or the error of note_read. */
+int node_groups_read(struct node *node);
+/* Writes it, with another bound. */
+int node_groups_note(struct node *node, uint64_t first_from);
+/* Makes the member of a group of the directory; NULL when memory or this build lack what it needs. */
+struct member *node_host_group(struct node *node, const struct directory_group *group);
+/* Was the group created while promises of this node may have been lost? */
+bool node_group_was_lost(const struct node *node, uint32_t number);
+/* Writes the note into a new data directory, for node `id` of a cluster that begins with those groups. */
+int node_groups_found(struct disk *disk, struct heap *heap, uint64_t tag, uint32_t id,
+                      const struct directory *directory);
+
+#endif

@@ -1,0 +1,63 @@
+/* Where the kernel calls the part for the node's identity (identity_internal.h). */
+#include "node/identity/identity_internal.h"
+
+static void tell_ports_if_due(struct node *node)
+{
+    if (identity_of(node)->ports_due)
+        node_ports_tell(node);
+}
+
+static void connected(struct node *node, struct peer *peer)
+{
+    starts_of(node, peer)->told_known = false;
+    node_ports_greeted(node, peer);
+}
+
+static bool admits(struct member *member, struct peer *from, const struct header *header, const uint8_t *bytes)
+{
+    (void)bytes;
+    if (from == NULL || header->kind != HEADER_MESSAGE || member_lives_agree(member, from, header))
+        return true;
+    node_reject(member->node, REJECT_LIVES);
+    return false;
+}
+
+static void stamps(const struct member *member, struct header *header)
+{
+    header->synced = member_lives_digest(member);
+}
+
+/* The group knows a younger life of this node: its disk was lost and its clock has been set back since. The next start
+ * must count from there, or none of its requests would ever execute. */
+static void overtaken(struct member *member)
+{
+    struct node *node = member->node;
+    struct identity identity = node->identity;
+    for (uint32_t i = 0; i < member->sessions.count; i++)
+        if (member->sessions.sessions[i].node == node->options->id)
+            identity.incarnation = member->sessions.sessions[i].incarnation;
+    int error = node_identity_write(node, &identity);
+    node_fail(node,
+              "the group knows a later start of this node: its clock was set back after its disk was lost; "
+              "start it again: %s (%s)",
+              "the number of starts is corrected now", error);
+}
+
+const struct node_part identity_part = {
+    .name = "identity",
+    .node_state_size = sizeof(struct own_identity),
+    .peer_state_size = sizeof(struct peer_starts),
+    .on_node =
+        {[TURN_ARRIVING] = node_arrive_turn, [TURN_RECORDING] = node_lives_turn, [TURN_ENDS] = tell_ports_if_due},
+    .on_member = {[MEMBER_OVERTAKEN] = overtaken},
+    .on_peer =
+        {[PEER_ON_CONNECTION] = connected, [PEER_ON_GREETING] = node_lives_greeted, [PEER_ON_SEAT] = node_lives_recall},
+    .next_ns = node_arrive_next_ns,
+    .messages = MESSAGE_BIT(NODE_CARD) | MESSAGE_BIT(NODE_LIFE) | MESSAGE_BIT(NODE_KNOWN) | MESSAGE_BIT(NODE_BIRTH) |
+                MESSAGE_BIT(NODE_PORTS),
+    .messages_of_gateways = MESSAGE_BIT(NODE_PORTS),
+    .receive = identity_receive,
+    .admits = admits,
+    .stamps = stamps,
+    .open = node_open_directory,
+};

@@ -1,0 +1,38 @@
+/* The part that keeps a node within its memory.
+ *     node_grant.c    divides the memory for data among the groups
+ *     node_memory.c   starts eviction above maxmemory
+ *     node_reserve.c  keeps a share for clients' requests and answers */
+#include "node/memory/memory_internal.h"
+
+static void made(struct node *node)
+{
+    node->answer_bytes_max = (size_t)node_reserve_single_max(node_reserve_bytes(node));
+}
+
+static void stepped(struct member *member)
+{
+    struct node *node = member->node;
+    member_grant_turn(member);
+    node->memory_is_scarce = grants_of(node)->maxmemory != 0 ||
+                             grants_of(node)->heap_bytes > node_data_share(node) / 8 * 7;
+}
+
+static int64_t member_deadline_ns(const struct member *member)
+{
+    int64_t upkeep_ns = member_upkeep_next_ns(member), grant_ns = grant_of(member)->next_ns;
+    return upkeep_ns < grant_ns ? upkeep_ns : grant_ns;
+}
+
+const struct node_part memory_part = {
+    .name = "memory",
+    .node_state_size = sizeof(struct node_grants),
+    .member_state_size = sizeof(struct member_memory),
+    .on_node = {[NODE_MADE] = made},
+    .on_member = {[MEMBER_MADE] = member_grant_init,
+                  [MEMBER_FREED] = member_grant_free,
+                  [MEMBER_PROPOSES] = member_upkeep_turn,
+                  [MEMBER_STEPPED] = stepped,
+                  [MEMBER_SAVE_BEGUN] = member_grant_checkpoint_begun,
+                  [MEMBER_SAVED] = member_grant_checkpoint_durable},
+    .member_next_ns = member_deadline_ns,
+};

@@ -1,0 +1,22 @@
+/* The parts of a node (part.h). Each name is a folder of node/, which defines `const struct node_part NAME_part`.
+ *
+ * The order is that of all calls, and that of the sections in a checkpoint. So add a new part at the end. */
+#ifndef LOCKSTEP_NODE_PART_LIST_H
+#define LOCKSTEP_NODE_PART_LIST_H
+
+/* clang-format off */
+#define NODE_PARTS(PART) \
+    PART(time)       /* the clocks of other nodes, and how far away they are */ \
+    PART(level)      /* raises the cluster's feature level after an upgrade */ \
+    PART(succession) /* changes the members of a group */ \
+    PART(identity)   /* which cluster and which node this is; greetings; lost disks */ \
+    PART(directory)  /* creates and drops groups while the node runs */ \
+    PART(memory)     /* divides memory among the groups, and starts eviction */ \
+    PART(companion)  /* the node's failure detector, and topics */ \
+    PART(backup)     /* a consistent point over all groups; restore and recover */ \
+    PART(speech)     /* services that answer later, push to clients and call other groups */ \
+    PART(gateway)    /* serves gateways, and runs one */ \
+    /* end of the list */
+/* clang-format on */
+
+#endif

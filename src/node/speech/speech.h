@@ -1,0 +1,54 @@
+/* What other parts use of speech/: ordered commands that nodes give in their own name (*words*), and which the group
+ * believes only when enough members have said them. speech_internal.h describes the part itself. */
+#ifndef LOCKSTEP_NODE_SPEECH_SPEECH_H
+#define LOCKSTEP_NODE_SPEECH_SPEECH_H
+
+#include "node/kernel/node_internal.h"
+
+/* A *word* is a command of node/ itself, with two arguments: u32 who and u64 number; the bytes.
+ *     OP_FROM     a command (bytes) of a connection (number) that may be held
+ *     OP_ENDED    connections of the speaker have ended (bytes: u64 each); without any: the speaker is there
+ *     OP_GONE     a node (who) that is in the view since an index (number) is given up
+ *     OP_CALL     a group (who) asks (bytes), under its number
+ *     OP_ANSWER   a group or connector (who) answers (bytes) the call with that number
+ *     OP_DOUBT    nodes (bytes: u32 each) may be gone; the speaker, in doubt since an index (number), is not */
+struct word {
+    uint16_t op;
+    uint32_t who;
+    uint64_t number;
+    struct span bytes;
+};
+
+/* Has the group agreed on words? */
+bool member_takes_words(const struct member *member);
+/* Hands a word in. False: there is no room for it now. */
+bool member_say(struct member *member, const struct word *word, uint64_t cookie);
+/* The same, also while the requests before it are overdue. */
+bool member_say_anyway(struct member *member, const struct word *word, uint64_t cookie);
+/* While a word is executed: have enough members said it? */
+bool member_believes(struct member *member, const struct word *word);
+/* Has this node said it, and the group waits for others? */
+bool member_has_said(const struct member *member, const struct word *word);
+/* Is it for this node to say what the group as a whole must? */
+bool member_is_speaker(const struct member *member);
+/* True once in a while for each `again_ns`. */
+bool member_repeats(const struct member *member, int64_t *again_ns);
+
+/* Within member_execute: the word that is being executed, and the incarnation of the session that said it. False if the
+ * command is none, or comes from a node without a seat. */
+bool member_word_now(const struct member *member, struct word *word, uint64_t *incarnation);
+/* While a word is executed: its delivery. */
+const struct delivery *member_word_delivery(const struct member *member);
+/* Takes that node out of the service's view for good. */
+void member_view_leave(struct member *member, uint32_t node);
+
+/* node_forget.c: for a state that is to be the beginning of a new cluster. */
+/* The service hears that all connections and nodes are gone. */
+void member_speech_forget_nodes(struct member *member);
+/* The service hears that its open calls will get no answer. */
+void member_speech_give_up_calls(struct member *member);
+/* Forgets the last call of each group for which `keeps` returns false. */
+void member_speech_forget_callers(struct member *member, bool (*keeps)(const void *context, uint32_t caller),
+                                  const void *context);
+
+#endif

@@ -1,0 +1,83 @@
+/* Where the kernel calls the part for services that speak (speech_internal.h). */
+#include "node/speech/speech_internal.h"
+
+static void freed(struct member *member)
+{
+    ledger_clear(&speech_of(member)->ledger);
+    ledger_clear(&speech_of(member)->ties);
+}
+
+static void adopted(struct member *member)
+{
+    member_ties_settle(member, true);
+}
+
+static bool is_active(const struct member *member)
+{
+    return !member_speech_is_idle(member);
+}
+
+/* Plain commands of a service that has not asked for a voice pay only these comparisons. */
+static bool around_command(struct member *member, const struct delivery *delivery, uint64_t incarnation)
+{
+    if (!member_hears(member) && delivery->command.op >= OP_SERVICE_FIRST)
+        return false;
+    member_speech_execute(member, delivery, incarnation);
+    return true;
+}
+
+/* The first command of a node puts it into the service's view. */
+static bool blocks_ahead(const struct member *member, const struct bundle *bundle)
+{
+    if (!member_hears(member))
+        return false;
+    if (bundle == NULL)
+        return !member_takes_words(member);
+    return member_seats(member, bundle->node) && !member_view_has(member, bundle->node, bundle->incarnation);
+}
+
+static bool save(const struct member *member, struct buffer *out)
+{
+    return ledger_write(&speech_of(member)->ledger, out);
+}
+
+static bool load(struct member *member, struct span *rest)
+{
+    return ledger_read(&speech_of(member)->ledger, rest);
+}
+
+static uint64_t digest(const struct member *member, uint64_t so_far)
+{
+    return ledger_digest(&speech_of(member)->ledger, so_far);
+}
+
+static uint64_t tie_cookie(const struct member *member, uint64_t connection)
+{
+    return ledger_find(&speech_of(member)->ties, 0, 0, connection)->value;
+}
+
+const struct node_part speech_part = {
+    .name = "speech",
+    .member_state_size = sizeof(struct speech),
+    .on_member = {[MEMBER_MADE] = member_speech_init,
+                  [MEMBER_DROPPED] = member_ties_drop,
+                  [MEMBER_FREED] = freed,
+                  [MEMBER_PROPOSES] = member_speech_turn,
+                  [MEMBER_PEER_CHANGED] = member_warn_again,
+                  [MEMBER_BATCH_CLOSED] = member_warn_again,
+                  [MEMBER_PREFACE] = member_warn,
+                  [MEMBER_NEEDS_VOICE] = member_give_voice,
+                  [MEMBER_ADOPTED] = adopted},
+    .member_poll_ns = member_speech_next_ns,
+    .busy = {[NEEDS_NO_REST] = is_active},
+    .messages = MESSAGE_BIT(NODE_WORD),
+    .receive = node_word_receive,
+    .around_command = around_command,
+    .blocks_ahead = blocks_ahead,
+    .save = save,
+    .load = load,
+    .digest = digest,
+    .has_voice = member_hears,
+    .tie_answered = member_tie_answered,
+    .tie_cookie = tie_cookie,
+};

@@ -1,0 +1,35 @@
+/* What other parts use of succession/, which changes the members of groups. succession_internal.h says how. */
+#ifndef LOCKSTEP_NODE_SUCCESSION_SUCCESSION_H
+#define LOCKSTEP_NODE_SUCCESSION_SUCCESSION_H
+
+#include "node/kernel/node_internal.h"
+#include "node/node_members.h"
+#include "node/node_stream.h"
+
+/* The specification becomes that of the roster in the state. */
+void member_seat_by_state(struct member *member);
+/* Executes the delivery that follows its state, which lies at that position of the log; 0: nowhere. */
+void member_learn(struct member *member, const struct stream_delivery *delivery, uint64_t position);
+/* Makes the present state the beginning of a first instance with those members. */
+void member_found_instance(struct member *member, const struct roster *roster);
+/* For a new member of a group in which this node may have been before: it uses no position or number again. */
+void member_go_on_from_known(struct member *member);
+
+/* Has this node heard of any change of members? */
+bool node_knows_rosters(const struct node *node);
+bool node_has_seat(const struct node *node, const struct directory_group *group);
+/* Peers and keys become those of the first roster. */
+void node_seat_peers(struct node *node);
+
+/* The known rosters are stored in the file "groups", which directory/ writes. Without a roster they take no bytes. */
+bool node_known_note(const struct node *node, struct buffer *out, size_t room);
+bool node_known_recall(struct node *node, struct span *rest);
+/* Would a restart know what is known now, or that it has forgotten? */
+bool node_known_is_noted(const struct node *node);
+/* When that is due; INT64_MAX: they are stored. */
+int64_t node_known_note_ns(const struct node *node);
+void node_known_note_later(struct node *node, int64_t at_ns);
+/* They are durable now. */
+void node_known_noted(struct node *node);
+
+#endif

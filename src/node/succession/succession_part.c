@@ -1,0 +1,188 @@
+/* Where the kernel calls the part that changes members (succession_internal.h). */
+#include <string.h>
+
+#include "base/panic.h"
+#include "node/kernel/node_start.h"
+#include "node/succession/succession_internal.h"
+
+/* ---- the node ---- */
+
+static void node_made(struct node *node)
+{
+    rosters_of(node)->known_note_ns = INT64_MAX;
+}
+
+static void node_turn_if_due(struct node *node)
+{
+    if (rosters_of(node)->known_next_ns <= node->now_ns)
+        node_known_turn(node);
+}
+
+static int64_t not_past(const struct node *node, int64_t at_ns)
+{
+    return at_ns > node->now_ns ? at_ns : node->now_ns;
+}
+
+static int64_t next_ns(const struct node *node)
+{
+    return not_past(node, rosters_of(node)->known_next_ns);
+}
+
+static bool wants_turn(const struct node *node)
+{
+    return rosters_of(node)->known_next_ns == 0;
+}
+
+/* What it knew of the rosters may be gone with its connection. */
+static void connected(struct node *node, struct peer *peer)
+{
+    for (uint32_t i = 0; i < rosters_of(node)->known_count; i++)
+        rosters_of(node)->known[i]->peer_versions[peer - node->peers] = 0;
+    if (rosters_of(node)->known_count > 0 || peer->kind == PEER_KIND_STRANGER)
+        rosters_of(node)->known_next_ns = 0;
+}
+
+/* ---- a member ---- */
+
+static void starts(struct member *member)
+{
+    member->start.kind = member_start_kind(member);
+}
+
+static void loaded(struct member *member)
+{
+    succession_of(member)->trail.count = 0;
+    succession_of(member)->next_ns = 0;
+    node_know(member->node, member->spec->group, &succession_of(member)->plan.roster);
+    if (member_learns(member))
+        member_seat_by_state(member);
+}
+
+/* Its instance may have ended, which is to be seen before the core begins to fetch another checkpoint. */
+static void adopt_failed(struct member *member)
+{
+    succession_of(member)->next_ns = 0;
+}
+
+/* The node may join the group again. */
+static void dropped(struct member *member)
+{
+    struct node *node = member->node;
+    if (node_known_roster(node, member->spec->group) == NULL)
+        return;
+    struct known *known = node_known(node, member->spec->group);
+    known->next_position = wal_next_position(node->wal, known->group);
+    known->next_number = member->lanes[0].next_number;
+    node_keep_hosted(node);
+}
+
+static int64_t member_deadline_ns(const struct member *member)
+{
+    int64_t turn_ns = member->started ? not_past(member->node, succession_of(member)->next_ns) : INT64_MAX;
+    int64_t release_ns = succession_of(member)->trail.release_ns;
+    return release_ns != 0 && release_ns < turn_ns ? release_ns : turn_ns;
+}
+
+static bool is_due_now(const struct member *member)
+{
+    return succession_of(member)->next_ns == 0;
+}
+
+static bool is_awaited(const struct member *member)
+{
+    return succession_of(member)->awaited;
+}
+
+static bool admits(struct member *member, struct peer *from, const struct header *header, const uint8_t *bytes)
+{
+    (void)from;
+    return member_takes_instance(member, header, bytes);
+}
+
+/* ---- ordered commands ---- */
+
+static bool execute(struct member *member, const struct delivery *delivery)
+{
+    struct word word;
+    uint64_t incarnation;
+    (void)delivery;
+    if (!member_word_now(member, &word, &incarnation))
+        return false;
+    const char *answer = member_plan_word(member, &word, incarnation);
+    buffer_clear(&member->reply);
+    invariant(buffer_append(&member->reply, answer, strlen(answer)), "an answer has room in the node's heap");
+    return true;
+}
+
+static void after_bundle(struct member *member, const struct effect_deliver *deliver)
+{
+    if (member->has_stream && !member->releasing) /* else it was added when it was held back */
+        member_trail_add(member, deliver);
+    if (succession_of(member)->stopping != 0)
+        member_plan_fulfil(member, deliver->time_ns);
+}
+
+static bool blocks_ahead(const struct member *member, const struct bundle *bundle)
+{
+    return bundle == NULL && succession_of(member)->stopping != 0;
+}
+
+/* ---- the data directory ---- */
+
+static bool save(const struct member *member, struct buffer *out)
+{
+    return plan_write(&succession_of(member)->plan, out);
+}
+
+static bool load(struct member *member, struct span *rest)
+{
+    return plan_read(&succession_of(member)->plan, rest);
+}
+
+static void restore_begin(struct restoring *restoring, bool has_checkpoint)
+{
+    struct member *member = restoring->member;
+    member_restore_instance(member);
+    if (!has_checkpoint && node_known_roster(member->node, member->spec->group) != NULL) /* it may have been there
+                                                                                            before */
+        restoring->keep_from = node_known(member->node, member->spec->group)->next_position;
+}
+
+#define MESSAGES (MESSAGE_BIT(SUCCESSION_MESSAGES_END) - MESSAGE_BIT(FILL_ASK))
+
+const struct node_part succession_part = {
+    .name = "succession",
+    .node_state_size = sizeof(struct rosters),
+    .member_state_size = sizeof(struct succession),
+    .on_node = {[NODE_MADE] = node_made, [TURN_ARRIVING] = node_turn_if_due, [TURN_ENDS] = node_turn_if_due},
+    .on_member = {[MEMBER_MADE] = member_succession_init,
+                  [MEMBER_DROPPED] = dropped,
+                  [MEMBER_FREED] = member_succession_free,
+                  [MEMBER_UNSTARTED] = member_succession_turn,
+                  [MEMBER_STEPPED] = member_succession_turn,
+                  [MEMBER_STARTS] = starts,
+                  [MEMBER_SAVED] = member_trail_release,
+                  [MEMBER_LOADED] = loaded,
+                  [MEMBER_ADOPT_FAILED] = adopt_failed},
+    .on_peer = {[PEER_ON_CONNECTION] = connected},
+    .next_ns = next_ns,
+    .member_next_ns = member_deadline_ns,
+    .wants_turn = wants_turn,
+    .busy = {[NEEDS_TURN_NOW] = is_due_now, [NEEDS_EVERY_TURN] = is_awaited},
+    .messages = MESSAGES,
+    .messages_of_gateways = MESSAGES,
+    .receive = succession_receive,
+    .admits = admits,
+    .op_first = OP_PLAN,
+    .op_last = OP_LEAVE,
+    .execute = execute,
+    .after_bundle = after_bundle,
+    .blocks_ahead = blocks_ahead,
+    .save = save,
+    .load = load,
+    .restore_begin = restore_begin,
+    .restore_record = member_restore_own,
+    .restore_end = member_replay,
+    .roster = known_roster,
+    .step_learner = member_learner_event,
+};

@@ -1,0 +1,36 @@
+/* The state of the part that asks other nodes for the time. Private to time/. */
+#ifndef LOCKSTEP_NODE_TIME_TIME_INTERNAL_H
+#define LOCKSTEP_NODE_TIME_TIME_INTERNAL_H
+
+#include "node/part.h"
+
+enum { DISTANCE_SAMPLES = 4 };
+
+struct peer_clock {
+    int64_t clock_ahead_ns;               /* its wall clock, less the monotone one here */
+    bool clock_new;                       /* it has greeted since the last turn */
+    int64_t clock_ask_ns;                 /* when it is asked again */
+    int64_t samples_ns[DISTANCE_SAMPLES]; /* the latest round trips */
+    uint64_t count;                       /* of all that were measured */
+};
+
+struct clocks {
+    int64_t clock_ahead_ns; /* wall time less monotone time */
+    int64_t clock_ask_ns;   /* when another's clock is to be asked for */
+};
+
+static inline struct clocks *clocks_of(const struct node *node)
+{
+    return node->parts[PART_time];
+}
+
+static inline struct peer_clock *peer_clock_of(const struct node *node, const struct peer *peer)
+{
+    return peer_part_state(node, peer, PART_time, sizeof(struct peer_clock));
+}
+
+/* round_trip.c */
+/* The peer has answered after that time. True: it seems far, and should be asked again at once to make sure. */
+bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns);
+
+#endif
