@@ -1,5 +1,9 @@
 # test: long needs=lockstep_postgresql
-"""A row and a key stay together when PostgreSQL's synchronous standby is away, takes over, or is switched to."""
+"""A row and a key stay together when PostgreSQL's synchronous standby is away, takes over, or is switched to.
+
+usage: postgres_failover_test.py [--protocol raft|paxos|pbft]
+"""
+import argparse
 import os
 import sys
 import tempfile
@@ -98,7 +102,7 @@ def demote_database(postgres):
         "SELECT pid FROM pg_stat_activity WHERE usename = 'app' AND backend_start > now() - interval '1.1 s'"))
 
 
-def run(folder, servers):
+def run(folder, servers, protocol):
     def server(primary=None):
         servers.append(Postgres(f"{folder}/postgres-{len(servers)}", primary))
         return servers[-1]
@@ -113,7 +117,7 @@ def run(folder, servers):
     add_standby(first, second)
     relay = Relay(folder, first)
     hosts = ",".join([folder] + [f"{folder}/postgres-{number}" for number in (1, 2, 3)])
-    cluster = Cluster(folder, "raft", "--request-timeout", "2s",
+    cluster = Cluster(folder, protocol, "--request-timeout", "2s",
                       "--participant", f"shop {first.conninfo(folder=hosts)} target_session_attrs=read-write")
     try:
         cluster.start()
@@ -132,11 +136,14 @@ def run(folder, servers):
 
 
 def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--protocol", default="raft")
+    protocol = parser.parse_args().protocol
     with tempfile.TemporaryDirectory(prefix="lockstep-failover-") as folder:
         os.chmod(folder, 0o711)
         servers = []
         try:
-            run(folder, servers)
+            run(folder, servers, protocol)
         finally:
             for postgres in servers:
                 postgres.end()
