@@ -105,7 +105,7 @@ EXCEPTIONS = {
     "raft": {"protocol": Verdict("raft", refused="paxos")},
     "paxos": {},
     "pbft": {
-        "keys": Verdict("{root}/machine-{id}/keys", apart="{root}/other-keys", refused="{root}/missing"),
+        "keys": Verdict("{root}/keys-{id}", REFUSED, apart="{root}/other-keys", refused="{root}/missing"),
         "signatures": Verdict(apart="yes"),
         "gateways": Verdict(refused="102"),
         "detector": Verdict(refused="phi-accrual"),
@@ -158,12 +158,14 @@ class Trial:
         self.cluster.processes.pop()
         if self.cluster.protocol == "pbft":
             self.cluster.make_keys()
+            for node in self.ids:  # away from their usual place, so that --keys is needed
+                os.rename(f"{self.cluster.nodes[node].data}/keys", f"{root}/keys-{node}")
 
     def make_other_keys(self):
         folder = f"{self.cluster.root}/other-keys"
         run("keys", "new", "--dir", folder, "--id", str(self.victim))
         for node in set(self.ids) - {self.victim} if self.cluster.protocol == "pbft" else []:
-            shutil.copy(f"{self.cluster.nodes[node].data}/keys/node-{node}", folder)
+            shutil.copy(f"{self.cluster.root}/keys-{node}/node-{node}", folder)
 
     def fields(self, node):
         first = self.cluster.first_port

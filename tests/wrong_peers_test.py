@@ -85,6 +85,30 @@ def changed_members(cluster):
         until("it is a member of three", lambda: ask(first.port, "GET", "counter") == str(count))
 
 
+def a_lost_file_of_groups(cluster):
+    """The log, and later the checkpoint, still tell whether the members have changed."""
+    def lose_file():
+        first.kill()
+        os.remove(os.path.join(data, "groups"))
+
+    cluster.found(3)
+    first, data = cluster.nodes[1], cluster.nodes[1].data
+    lose_file()
+    for nodes in (1,), (1, 2), (1, 2, 4), (1, 2, 3, 4):
+        refuses(cluster, data, 1, "--peers", *peers(cluster.first_port, *nodes))
+    cluster.start(first)
+    cluster.do("member", "replace", 3, *cluster.join())
+    for count, nodes in enumerate([(1, 2, 4), (1, 2, 3), (1, 2, 4)], 1):
+        assert ask(first.port, "INCR", "counter") == count
+        if count > 1:
+            assert ask(first.port, "SAVE") == "OK"
+        until("node 1 has its file", lambda: os.path.exists(os.path.join(data, "groups")))
+        lose_file()
+        first = start(cluster, data, 1, *peers(cluster.first_port, *nodes))
+        until("it serves", lambda: first.process.poll() is not None or ask(first.port, "GET", "counter") == str(count))
+        assert first.process.poll() is None, nodes
+
+
 def an_empty_directory(cluster):
     """It has nothing to compare its list with, so the others do that."""
     cluster.found(3)
@@ -120,8 +144,8 @@ def a_higher_limit_at_one_node(cluster):
 
 
 def main():
-    tests = [stored_directories, a_lone_server, changed_members, an_empty_directory, a_gateway_with_fewer_nodes,
-             a_higher_limit_at_one_node]  # fmt: skip
+    tests = [stored_directories, a_lone_server, changed_members, a_lost_file_of_groups, an_empty_directory,
+             a_gateway_with_fewer_nodes, a_higher_limit_at_one_node]  # fmt: skip
     chosen = [test for test in tests if len(sys.argv) == 1 or test.__name__ in sys.argv]
     assert chosen, __doc__
     for test in chosen:

@@ -111,6 +111,18 @@ static int refuse(const struct opening *opening, const struct identity_nodes *st
     return ERROR_WRONG_CLUSTER;
 }
 
+static int refuse_unmet(const struct opening *opening, const struct identity_nodes *met)
+{
+    const struct identity_nodes given = given_members(opening->node);
+    char met_text[LIST_TEXT_SIZE], given_text[LIST_TEXT_SIZE];
+    snprintf(opening->why, opening->why_size,
+             "the data directory knows only the nodes %s, and --peers lists the nodes %s; list the nodes that the "
+             "cluster began with, and name those that have never come in --init-without. Only `lockstep member` "
+             "changes members",
+             set_print(met, met_text), set_print(&given, given_text));
+    return ERROR_WRONG_CLUSTER;
+}
+
 static int record(struct opening *opening, const struct identity_nodes *founders)
 {
     if (opening->identity.founders.count == 0)
@@ -151,6 +163,21 @@ static struct identity_nodes mentioned_nodes(const struct opening *opening)
     return nodes;
 }
 
+/* A cluster can begin without some of its founders, and a directory of an earlier release does not mention one that has
+ * never come. The operator can name those as at the beginning. One such node is also believed without that, if the list
+ * would mask fewer failures without it: any quorum of the longer list meets any quorum of the shorter one. */
+static bool may_have_absent_founders(const struct node *node, const struct identity_nodes *mentioned)
+{
+    const struct identity_nodes given = given_members(node);
+    struct identity_nodes named = *mentioned;
+    uint32_t members_per_failure = spec_proven(first_spec(node)) ? 3 : 2;
+    if (!set_is_within(mentioned, &given) || given.count == mentioned->count || 2 * mentioned->count <= given.count)
+        return false;
+    set_add(&named, node->options->missing, node->options->missing_count);
+    return set_is_within(&given, &named) ||
+           (given.count == mentioned->count + 1 && mentioned->count % members_per_failure == 0);
+}
+
 /* The directory is from an earlier release, or has lost its identity. */
 static int check_unrecorded(struct opening *opening)
 {
@@ -162,6 +189,10 @@ static int check_unrecorded(struct opening *opening)
     /* From the second level on, an identity lists every peer that the node has met. */
     bool lists_peers = identity->level >= LEVEL_LIVES && identity->standing == STANDING_MEMBER &&
                        (identity->initialised || identity->life_count > 0);
+    if (tagged->count == 0 && lists_peers && may_have_absent_founders(opening->node, &mentioned))
+        return 0; /* the list is recorded at a start after all of its nodes have been met */
+    if (tagged->count == 0 && lists_peers && given.count > mentioned.count && mentioned.count > 1)
+        return refuse_unmet(opening, &mentioned);
     if (tagged->count > 0 || lists_peers || !set_is_within(&mentioned, &given))
         return require(opening, &mentioned);
     if (given.count == 1) {
@@ -191,6 +222,15 @@ int node_founders_check(struct opening *opening)
         return require(opening, &identity->founders);
     bool just_restored = identity->standing == STANDING_MEMBER && identity->incarnation == 0;
     return just_restored ? 0 : check_unrecorded(opening);
+}
+
+/* A node that has met others is not taken for a cluster of one while it is restored, whatever its options say. */
+int node_founders_check_early(struct opening *opening)
+{
+    const struct identity *identity = &opening->identity;
+    bool roster_may_follow = !opening->noted && identity->level >= LEVEL_OPERATED &&
+                             identity->standing == STANDING_MEMBER && identity->life_count > 0;
+    return roster_may_follow ? 0 : node_founders_check(opening);
 }
 
 bool node_founders_are_unconfirmed(const struct node *node, const struct identity *identity)

@@ -17,6 +17,9 @@
 /* Compares the members of the options with the directory, and puts the founders into the identity that is to be
  * written. Returns 0, or ERROR_WRONG_CLUSTER with a sentence in the opening's `why`. It does not touch the disk. */
 int node_founders_check(struct opening *opening);
+/* The same before the members are restored. It leaves the judgement to the later check if the file `groups` is lost,
+ * because only the checkpoint and the log can then tell that the members have changed. */
+int node_founders_check_early(struct opening *opening);
 
 /* True if the directory is from the first release and its tag does not fit the options. Either the addresses have
  * changed, or the options are wrong, so nothing may be recorded from them yet. */

@@ -95,6 +95,30 @@ static void the_peers_that_an_earlier_release_met_decide(void **state)
     assert_int_equal(first->node->identity.founders.count, FOUNDERS);
 }
 
+static void a_founder_that_never_came_can_be_named(void **state)
+{
+    static const uint32_t absent = 4;
+    (void)state;
+    make_old(LEVEL_TRANSACTIONS);
+    refuses(4, "--init-without");
+    first->options.missing = &absent;
+    first->options.missing_count = 1;
+    assert_int_equal(start(first, 4), OK);
+    assert_int_equal(first->node->identity.founders.count, 0);
+}
+
+static void the_third_of_three_need_not_be_named(void **state)
+{
+    (void)state;
+    assert_int_equal(first->node->identity.lives[0].node, 2);
+    first->node->identity.life_count = 1;
+    make_old(LEVEL_TRANSACTIONS);
+    refuses(1, "nodes 1,2");
+    refuses(4, "knows only the nodes 1,2,");
+    assert_int_equal(start(first, FOUNDERS), OK);
+    assert_int_equal(first->node->identity.founders.count, 0);
+}
+
 static void a_directory_of_the_first_release_does_not_start_alone(void **state)
 {
     (void)state;
@@ -123,6 +147,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_recorded_members_decide),
         TEST(the_peers_that_an_earlier_release_met_decide),
+        TEST(a_founder_that_never_came_can_be_named),
+        TEST(the_third_of_three_need_not_be_named),
         TEST(a_directory_of_the_first_release_does_not_start_alone),
         TEST(nor_does_it_record_or_act_on_a_list_that_nobody_confirms),
     };

@@ -406,7 +406,7 @@ static int open_directory(struct opening *opening)
     node->incarnation = next_incarnation(opening);
     error = read_note(opening);
     if (error == 0)
-        error = node_founders_check(opening);
+        error = node_founders_check_early(opening);
     recall_peers(opening);
     opening->alone = node_is_alone(node);
     if (error == 0)
