@@ -4,22 +4,56 @@
 # test: long --protocol pbft
 """A command that crashes every node is named, and `lockstep recover --skip` goes on without it.
 
-The crash is planted by a variable that only builds for tests read (src/host/real/crash_file.c).
+The crash is planted by a variable that only builds for tests read (src/host/real/crash_file.c). The nodes run in
+a mount namespace in which the test plays the kernel: it says which boot this is, and counts kills for lack of memory.
 usage: last_resort_test.py [--protocol NAME]
 """
 import argparse
 import os
+import random
 import re
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
+import threading
 from pathlib import Path
 
 from failure_cluster import Cluster
 from gateway_cluster import PROGRAM, connect, until, works
 
 NAMED = re.compile(r"it has crashed twice in entry (\S+) \(set far:bad\); `lockstep recover --skip`")
+
+
+class Kernel:
+    """Covers two files of /proc with its own."""
+
+    def __init__(self, folder):
+        self.boots = self.oom_kills = 0
+        self.boot_file, self.vmstat_file = Path(folder, "boot_id"), Path(folder, "vmstat")
+        self.boot()
+        for own, real in (self.boot_file, "/proc/sys/kernel/random/boot_id"), (self.vmstat_file, "/proc/vmstat"):
+            subprocess.run(["mount", "--bind", own, real], check=True)
+
+    def boot(self):
+        self.boots += 1
+        self.boot_file.write_text(f"boot {self.boots}\n")
+        self.vmstat_file.write_text(f"oom_kill {self.oom_kills}\n")
+
+    def count_oom_kill(self):
+        self.oom_kills += 1
+        self.vmstat_file.write_text(f"pgfault 7\noom_kill {self.oom_kills}\n")
+
+
+def enter_mount_namespace():
+    if "LOCKSTEP_PRETENDS" in os.environ:
+        return
+    unshare = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+    if subprocess.run([*unshare, "true"], check=False).returncode != 0:
+        print("this needs a mount namespace")
+        sys.exit(77)
+    os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "LOCKSTEP_PRETENDS": "1"})
 
 
 def send(node, *lines):
@@ -46,28 +80,81 @@ def restart_until(cluster, what, condition):
     return ends
 
 
-def recover(cluster, folder, *more):
+def recover(cluster, folder, *more, survivors=None):
     nodes = ",".join(str(node.number) for node in cluster.nodes)
-    command = [PROGRAM, "recover", *(node.data for node in cluster.nodes), "--former-nodes", nodes, "--data", folder]
+    directories = [node.data for node in survivors or cluster.nodes]
+    command = [PROGRAM, "recover", *directories, "--former-nodes", nodes, "--data", folder]
     done = subprocess.run([*command, *more], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     return done.returncode, done.stdout
 
 
-def kills_do_not_count(cluster):
-    """One node is killed three times within the same entry."""
+def kill_in_entry(cluster, key, *after_each):
+    """The last node is killed in the entry that sets the key, once for each function, which is called afterwards."""
     victim = cluster.nodes[-1]
     victim.kill()
     with connect(cluster.nodes[0].port) as client:
         until("the others write", lambda: works(cluster.nodes[0].port))
-        client.set("unlucky", "killer")
-    os.environ["LOCKSTEP_PLANTED_KILL"] = "killer"
-    for _ in range(3):
+        client.set(key, f"kills-{key}")
+    os.environ["LOCKSTEP_PLANTED_KILL"] = f"kills-{key}"
+    for then in after_each:
         victim.start()
         assert victim.process.wait(60) == -signal.SIGKILL, victim.last_words()
+        then()
     del os.environ["LOCKSTEP_PLANTED_KILL"]
+    return victim
+
+
+def kills_and_power_cuts_do_not_count(cluster, kernel):
+    """Even a kill for lack of memory right before a power cut is forgotten, since the file may be stale then."""
+    def cut_power():
+        kernel.count_oom_kill()
+        kernel.boot()
+
+    victim = kill_in_entry(cluster, "unlucky", lambda: None, lambda: None, cut_power, cut_power, lambda: None)
+    status, said = recover(cluster, f"{cluster.folder}/killed", "--skip", survivors=[victim])
+    assert status == 1 and re.search(r"\(set unlucky\).*--skip-entry default:\d+ leaves it out", said), said
     victim.start()
     cluster.wait_whole("after the kills")
     assert "(set unlucky); crashes among these ends: 0" in Path(victim.log).read_text()
+
+
+def kills_for_lack_of_memory_count(cluster, kernel):
+    victim = kill_in_entry(cluster, "greedy", kernel.count_oom_kill, kernel.count_oom_kill)
+    status, said = recover(cluster, f"{cluster.folder}/starved", "--skip", survivors=[victim])
+    assert status == 0 and re.search(r"has crashed twice in entry \S+ \(set greedy\)", said), said
+    victim.start()
+    assert victim.process.wait(60) == 1, victim.last_words()
+    entry = re.search(r"it has crashed twice in entry (\S+) \(set greedy\)", Path(victim.log).read_text())[1]
+    # Once it has been executed, the entry is not blamed again, though each start executes it anew.
+    for victim.more in ["--retry-entry", entry], []:
+        victim.kill()
+        victim.start()
+        cluster.wait_whole("the entry is executed")
+
+
+def kills_at_any_moment_blame_nothing(cluster, kernel):
+    """Much of the node's time goes into scripts, so these kills and power cuts often come in the midst of an entry."""
+    victim, ending = cluster.nodes[-1], threading.Event()
+    script = "for i = 1, 20000 do end return redis.call('INCR', KEYS[1])"
+
+    def write():
+        while not ending.is_set():
+            send(cluster.nodes[0], f'EVAL "{script}" 1 busy')
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        for then in kernel.count_oom_kill, kernel.boot, kernel.boot, lambda: None, lambda: None:
+            until("it is up", lambda: victim.died() or victim.status())
+            ending.wait(random.random() / 5)
+            assert not victim.died(), victim.last_words()
+            victim.kill()
+            then()
+            victim.start()
+    finally:
+        ending.set()
+        writer.join()
+    cluster.wait_whole("after the kills")
 
 
 def a_file_that_cannot_be_written_stops_nobody(cluster):
@@ -116,7 +203,7 @@ def recovery_skips(cluster, entry):
     for node in cluster.nodes:
         until("the new cluster serves", lambda: works(node.port) and works(node.port, "far:new"))
         with connect(node.port) as client:
-            assert [client.get(key) for key in ("far:bad", "far:good", "unlucky")] == [None, b"1", b"killer"]
+            assert [client.get(key) for key in ("far:bad", "far:good", "unlucky")] == [None, b"1", b"kills-unlucky"]
     cluster.end()
     status, said = recover(cluster, f"{cluster.folder}/needless", "--skip")
     assert status == 1 and "none of these nodes has crashed twice" in said, said
@@ -126,10 +213,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--protocol", default="raft")
     protocol = parser.parse_args().protocol
+    enter_mount_namespace()
     os.environ.update(LOCKSTEP_PLANTED_CRASH="poison", LOCKSTEP_LOG_SIZE="32mb",
                       LOCKSTEP_THREADS="1" if protocol == "paxos" else "2")
     with tempfile.TemporaryDirectory() as folder:
-        cluster = Cluster(folder, protocol)
+        kernel, cluster = Kernel(folder), Cluster(folder, protocol)
         try:
             cluster.start()
             with connect(cluster.nodes[0].port) as client:
@@ -137,7 +225,10 @@ def main():
                 for node in cluster.nodes:
                     until("the group serves", lambda: works(node.port, "far:works"))
                 client.set("far:good", 1)
-            kills_do_not_count(cluster)
+            kills_and_power_cuts_do_not_count(cluster, kernel)
+            kills_for_lack_of_memory_count(cluster, kernel)
+            if protocol == "raft":
+                kills_at_any_moment_blame_nothing(cluster, kernel)
             a_file_that_cannot_be_written_stops_nobody(cluster)
             recovery_skips(cluster, crashes_are_named(cluster))
         finally:

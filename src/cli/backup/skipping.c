@@ -32,8 +32,14 @@ static void find_fatal_entries(const char *directory, bool skips)
     if (!crash_file_read(directory, &notes))
         return;
     for (const struct suspect_entry *entry = notes.suspects; entry < notes.suspects + ENTRY_MARKS; entry++) {
-        if (entry->index == 0 || entry->crashes < CRASHES_MAX || entry->name[0] == '\0')
+        if (entry->index == 0 || entry->name[0] == '\0')
             continue;
+        if (entry->crashes < CRASHES_MAX) {
+            moving_say("%s: its node has ended more than once in entry %s (%s), perhaps because it was killed; if that "
+                       "command is the cause, --skip-entry %s leaves it out",
+                       directory, entry->name, entry->command, entry->name);
+            continue;
+        }
         moving_say("%s: its node has crashed twice in entry %s (%s)%s", directory, entry->name, entry->command,
                    skips ? "" : "; --skip would leave that out");
         if (skips && !entry_list_has(text_of(&skipping.wanted), entry->name))

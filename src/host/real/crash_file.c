@@ -148,20 +148,27 @@ static void *map_file(struct crash_file *file, const char *directory)
     return page;
 }
 
+/* The kernel counts for the whole machine, so a kill from outside is taken for a crash if another process was killed
+ * for lack of memory meanwhile. That must happen twice within one entry to matter. */
+static bool lacked_memory(const struct crash_page *page)
+{
+    return page->boot == process_boot_of_machine() && oom_kills() > page->oom_kills_at_start;
+}
+
 static void count_last_death(struct crash_file *file)
 {
     struct crash_page *page = file->page;
-    uint64_t boot = process_boot_of_machine(), kills = oom_kills();
+    uint64_t boot = process_boot_of_machine();
     if (page->format != FORMAT)
         memset(page, 0, sizeof *page);
-    enum last_end end = page->boot != boot                                       ? LAST_END_UNKNOWN
-                        : page->crashed != 0 || kills > page->oom_kills_at_start ? LAST_END_CRASHED
-                                                                                 : LAST_END_KILLED;
+    enum last_end end = page->boot != boot                          ? LAST_END_UNKNOWN
+                        : page->crashed != 0 || lacked_memory(page) ? LAST_END_CRASHED
+                                                                    : LAST_END_KILLED;
     file->resort.notes = &page->notes;
     last_resort_begin(&file->resort, end);
     page->format = FORMAT;
     page->boot = boot;
-    page->oom_kills_at_start = kills;
+    page->oom_kills_at_start = oom_kills();
     page->crashed = 0;
 }
 
@@ -210,6 +217,7 @@ bool crash_file_read(const char *directory, struct crash_notes *out)
     if (!whole)
         return false;
     *out = page.notes;
-    last_resort_begin(&(struct last_resort){.notes = out}, page.crashed != 0 ? LAST_END_CRASHED : LAST_END_UNKNOWN);
+    bool crashed = page.crashed != 0 || lacked_memory(&page);
+    last_resort_begin(&(struct last_resort){.notes = out}, crashed ? LAST_END_CRASHED : LAST_END_UNKNOWN);
     return true;
 }
