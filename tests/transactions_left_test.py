@@ -3,6 +3,7 @@
 
 usage: transactions_left_test.py [CHECK...]
 """
+import re
 import shutil
 import signal
 import sys
@@ -107,8 +108,64 @@ def a_survivor_that_fell_behind(site):
     until("the home's letter is confirmed, so that it can go", lambda: again("GROUP.DROP old") == "OK")
 
 
+def halves_are_completed_or_named(site):
+    """Node 1 has `left` and node 3 has `right`. Each is recovered early, with the other one late."""
+    cluster = found(site, 3)
+    cluster.create("left", "MEMBERS", "1,2")
+    cluster.create("right", "MEMBERS", "2,3")
+    client, nodes = Client(cluster.nodes[2].port), cluster.nodes
+
+    def is_listed_at(node, state):
+        return any(entry["state"] == state for entry in Client(node.port).transactions())
+
+    def commit(key):
+        until("it commits", lambda: client.multi(f"SET left:{key} 1", f"SET right:{key} 1") == ["OK", "OK"])
+        until("both groups have it", lambda: client(f"GET left:{key}", f"GET right:{key}") == ["1", "1"])
+
+    def stopped_copy(node):
+        node.signal(signal.SIGSTOP)
+        copy = copy_of(site, node)
+        node.signal(signal.SIGCONT)
+        return copy
+
+    def report_after_a_checkpoint():
+        """It is uncertain only once the home has forgotten its decision."""
+        assert Client(nodes[3].port)("SAVE") == "OK"
+        said = run("recover", early_left, stopped_copy(nodes[3]), "--former-nodes", "1,2,3", "--data", site.folder())
+        return "0 are committed and 1 aborted" in said and said
+
+    def named(said):
+        return re.findall(r'^transaction \d+-\d+-\d+ \(key "(.*)"\) (.*)', said, re.MULTILINE)
+
+    commit("before")
+    assert client("TX.BEGIN", "SET right:doubted 1", "SET left:doubted 1") == ["OK"] * 3
+    nodes[3].signal(signal.SIGSTOP)
+    client.send("TX.COMMIT")
+    until("it waits for its home", lambda: is_listed_at(nodes[1], "in doubt"))
+    early_left, early_right = stopped_copy(nodes[1]), copy_of(site, nodes[3])
+    nodes[3].signal(signal.SIGCONT)
+    assert client.hear() == "OK"
+    commit("after")
+    time.sleep(0.6)  # two sweeps, after which the home has normally forgotten both transactions
+    late_right = stopped_copy(nodes[3])
+    said = until("the decision is gone", report_after_a_checkpoint)
+    assert ("left:doubted", "is aborted in group left and may be committed in group right") in named(said), said
+    assert "cannot be named" in said, said
+    cluster.end()
+
+    said, again = recovered(site, early_left, late_right)
+    assert again("GET left:doubted", "GET right:doubted", "GET left:after") == ["1", "1", None], said
+    assert named(said) == [("right:after", "is committed in group right and is missing in group left")], said
+    said, again = recovered(site, nodes[1].data, early_right)
+    assert named(said) == [(key, "is committed in group left and is missing in group right")
+                           for key in ("left:doubted", "left:after")], said
+    said, _ = recovered(site, nodes[1].data, late_right)
+    assert "whole" not in said and not named(said), said
+
+
 def main():
-    for check in (nodes_without_a_vote, a_gateway_before_a_restore, a_survivor_that_fell_behind):
+    for check in (nodes_without_a_vote, a_gateway_before_a_restore, a_survivor_that_fell_behind,
+                  halves_are_completed_or_named):
         if check.__name__ in sys.argv or len(sys.argv) == 1:
             with Site() as site:
                 check(site)

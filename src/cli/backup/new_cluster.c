@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "cli/backup/partial_report.h"
 #include "cli/up_data.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
@@ -160,9 +161,8 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
     (void)roster_found(&roster, group->members, group->member_count, group->k);
     moving_require_memory(revival_refound(revival, &roster, &cluster->refounding, &settled));
     if (settled.committed + settled.aborted > 0)
-        moving_say("group %s: of its transactions in doubt, %" PRIu64 " are committed and %" PRIu64 " aborted%s",
-                   group->name, settled.committed, settled.aborted,
-                   cluster->refounding.at_one_point ? "" : "; other groups may have got further, or less far");
+        moving_say("group %s: of its transactions in doubt, %" PRIu64 " are committed and %" PRIu64 " aborted",
+                   group->name, settled.committed, settled.aborted);
     for (const uint32_t *node = group->members; node < group->members + group->member_count; node++) {
         if (moving_progress_due())
             moving_say("group %s: writing node %" PRIu32, group->name, *node);
@@ -174,7 +174,8 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
 }
 
 /* A group is written once the homes of its transactions in doubt have been read. A few have a home that is younger than
- * themselves. They are put aside until all have been read, so that only one at a time takes memory. */
+ * themselves. They are put aside until all have been read, so that only one at a time takes memory. In a recovery
+ * any group may be the one that knows of a commit, and all are in memory anyway. */
 static void write_listed_groups(struct new_cluster *cluster, group_source *source, void *context)
 {
     struct directory *directory = &cluster->refounding.directory;
@@ -187,7 +188,7 @@ static void write_listed_groups(struct new_cluster *cluster, group_source *sourc
         struct directory_group *group = &directory->groups[i];
         struct revival *revival = group_has_stream(group) ? source(context, group) : NULL;
         moving_require_memory(revival == NULL || revival_note_commits(revival, &cluster->refounding));
-        if (revival == NULL || !revival_awaits_younger_group(revival)) {
+        if (revival == NULL || (cluster->refounding.at_one_point && !revival_awaits_younger_group(revival))) {
             write_group(cluster, group, revival);
             continue;
         }
@@ -209,13 +210,14 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     revival_roster(first, &former);
     cluster->former_count = former.seat_count;
     cluster->count = wish->nodes != 0 ? wish->nodes : former.seat_count;
-    cluster->refounding = (struct refounding){.cluster = host_draw_seed() | 1,
-                                              .protocol = wish->protocol != NULL ? protocol_find(wish->protocol)
-                                                                                 : status.origin->protocol,
-                                              .tag = status.origin->tag,
-                                              .birth_level = status.origin->birth_level,
-                                              .at_one_point = wish->at_one_point,
-                                              .commits.heap = moving_heap()};
+    cluster->refounding = (struct refounding){
+        .cluster = host_draw_seed() | 1,
+        .protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : status.origin->protocol,
+        .tag = status.origin->tag,
+        .birth_level = status.origin->birth_level,
+        .at_one_point = wish->at_one_point,
+        .commits.heap = moving_heap(),
+        .histories = {.clues.heap = moving_heap(), .periods.heap = moving_heap()}};
     directory_init(&cluster->refounding.directory, moving_heap());
     moving_require_memory(directory_copy(&cluster->refounding.directory, status.directory));
     if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->count, false, why, sizeof why) != OK)
@@ -259,5 +261,6 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     write_listed_groups(&cluster, source, context);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
+    partial_report(&cluster.refounding);
     finish(&cluster, wish->data);
 }

@@ -180,7 +180,7 @@ static struct revival *best_copy(const struct recovery *recovery, uint32_t group
     const char *path = "";
     for (const struct survivor *survivor = recovery->survivors; survivor < recovery->survivors + recovery->count;
          survivor++) {
-        struct revival *copy = revival_salvage(survivor->node, group);
+        struct revival *copy = revival_salvage(survivor->node, group, moving_heap());
         if (node_failure(survivor->node) != NULL)
             moving_fail("%s: %s", survivor->path, node_failure(survivor->node));
         if (copy == NULL || !is_ahead(revival_status(copy), status))

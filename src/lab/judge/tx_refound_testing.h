@@ -26,6 +26,7 @@ static struct {
         } cuts[ROUNDS_MAX];
     } groups[GROUPS];
     struct tx_settled settled; /* in all runs */
+    uint64_t named;            /* transactions that the last recovery has reported as not whole */
 } backup;
 
 static inline struct heap *backup_region(size_t size)
@@ -123,10 +124,12 @@ static inline bool backup_choose_survivors(uint64_t indices[GROUPS])
 
 /* ---- writing ---- */
 
-static inline struct revival *backup_revive(const struct followed *followed, uint64_t index)
+static inline struct revival *backup_revive(const struct followed *followed, uint64_t index, bool keeps_history)
 {
     struct revival *revival = backup_revival(followed);
     struct stream_delivery delivery;
+    if (keeps_history)
+        revival_keep_history(revival, backup.heap);
     for (struct span rest = buffer_span(&followed->stream); stream_next(&rest, &delivery) && delivery.index <= index;)
         assert_null(revival_apply(revival, &delivery));
     return revival;
@@ -163,6 +166,13 @@ static inline void backup_set_clocks(struct world *world, struct revival *const 
         world->processes[place].clock.wall_base_ns += later_ns;
 }
 
+/* The histories here reach back to the beginning, so nothing is uncertain. */
+static inline void backup_hear_partial(void *context, const struct partial_transaction *partial)
+{
+    (void)context;
+    assert_int_equal(partial->kind, PARTIAL_MISSING);
+}
+
 /* Before any node of the world has started. */
 static inline void backup_write(struct world *world, const uint64_t indices[GROUPS], bool at_one_point)
 {
@@ -173,16 +183,19 @@ static inline void backup_write(struct world *world, const uint64_t indices[GROU
                                     .birth_level = origin->birth_level,
                                     .at_one_point = at_one_point,
                                     .commits.heap = backup.heap,
+                                    .histories = {.clues.heap = backup.heap, .periods.heap = backup.heap},
                                     .safeguards_off = world->options.safeguards_off};
     struct revival *revivals[GROUPS] = {0};
     struct roster roster;
     uint32_t count = world_founders(&world->options);
     for (uint32_t group = 0; group < GROUPS; group++) {
-        revivals[group] = indices[group] != 0 ? backup_revive(&backup.groups[group], indices[group]) : NULL;
+        revivals[group] = indices[group] != 0 ? backup_revive(&backup.groups[group], indices[group], !at_one_point)
+                                              : NULL;
         assert_true(revivals[group] == NULL || revival_note_commits(revivals[group], &refounding));
     }
     directory_init(&refounding.directory, backup.heap);
     assert_true(directory_copy(&refounding.directory, revival_status(revivals[0]).directory));
+    backup.named = histories_find_partial(&refounding.histories, &refounding.directory, backup_hear_partial, NULL);
     assert_true(roster_found(&roster, world->members, count, 1));
     for (uint32_t group = 0; group < GROUPS; group++) {
         struct tx_settled settled = {0};

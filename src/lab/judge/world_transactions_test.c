@@ -218,8 +218,10 @@ static void read_key(struct world *world, struct process *const members[GROUPS],
     buffer_free(&value);
 }
 
+/* A restore leaves every transaction whole, and a recovery names each one that it does not. */
 static void check_former_deeds(struct world *world, struct process *const members[GROUPS])
 {
+    uint64_t partial = 0;
     for (const struct deed *deed = deeds.list; deed < deeds.list + anew.former_deeds; deed++) {
         uint32_t appends = 0, found = 0;
         for (const struct touch *touch = deed->touches; touch < deed->touches + deed->count; touch++) {
@@ -231,9 +233,11 @@ static void check_former_deeds(struct world *world, struct process *const member
             for (uint32_t i = 0; i < read.count; i++)
                 found += read.numbers[i] == touch->appended;
         }
-        if (found != 0 && found != appends)
-            world_fail(world, "ATOMIC", "the restore has %u of the %u appends of a transaction", found, appends);
+        partial += found != 0 && found != appends;
     }
+    if (partial > backup.named)
+        world_fail(world, "ATOMIC", "the new cluster has a part of %llu transactions, and %llu were named",
+                   (unsigned long long)partial, (unsigned long long)backup.named);
 }
 
 static void read_all(struct world *world, struct process *const members[GROUPS])
@@ -313,7 +317,7 @@ static void try_to_end(struct world *world)
         settled = (members[group] = settled_member(world, group)) != NULL;
     if (settled) {
         read_all(world, members);
-        if (anew.goes_on && anew.restores)
+        if (anew.goes_on)
             check_former_deeds(world, members);
         check_memory(world, members);
         world_stop(world);
@@ -561,7 +565,9 @@ static void a_new_cluster_must_forget_the_former(void **state)
     static const struct {
         enum safeguard safeguard;
         const char *property;
-    } rules[] = {{SAFEGUARD_FORMER_TRANSACTIONS, "FORMER"}, {SAFEGUARD_FORMER_CALLS, "LEFT"}};
+    } rules[] = {{SAFEGUARD_FORMER_TRANSACTIONS, "FORMER"},
+                 {SAFEGUARD_FORMER_CALLS, "LEFT"},
+                 {SAFEGUARD_RECOVERY_HISTORY, "ATOMIC"}};
     (void)state;
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         unsigned long long seed = 1;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "contract/safeguard.h"
 #include "node/backup/former.h"
 #include "node/node_start.h"
 #include "node/succession/succession.h"
@@ -19,6 +20,7 @@ struct revival {
     struct node_options options;
     struct buffer tables;
     uint64_t loaded;
+    struct tx_history history; /* without a heap, none is kept */
 };
 
 struct group_spec origin_spec(const struct group_origin *origin, uint32_t self)
@@ -138,7 +140,14 @@ static void execute_log(struct member *member)
     }
 }
 
-struct revival *revival_salvage(struct node *node, uint32_t group)
+void revival_keep_history(struct revival *revival, struct heap *heap)
+{
+    struct kv *kv = member_keyspace(revival->member);
+    if (kv != NULL)
+        tx_history_begin(kv, &revival->history, heap);
+}
+
+struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap)
 {
     struct backup_offer offer;
     struct revival *revival = heap_alloc_zero(node->heap, sizeof *revival);
@@ -146,6 +155,7 @@ struct revival *revival_salvage(struct node *node, uint32_t group)
         return NULL;
     revival->member = node_member_of(node, group);
     revival->base.origin = offer.origin;
+    revival_keep_history(revival, heap);
     execute_log(revival->member);
     member_marker_give_up(revival->member);
     return revival;
@@ -173,10 +183,25 @@ void revival_roster(const struct revival *revival, struct roster *out)
 
 /* ---- the new cluster ---- */
 
+static bool note_history(struct revival *revival, struct kv *kv, struct refounding *refounding)
+{
+    size_t count;
+    bool whole = tx_history_end(kv) &&
+                 histories_add(&refounding->histories, revival->member->spec->group, &revival->history);
+    const struct tx_clue *clues = tx_clues(&revival->history.clues, &count);
+    for (size_t i = 0; i < count && whole; i++)
+        whole = clues[i].kind != TX_CLUE_COMMITTED || buffer_append(&refounding->commits, clues[i].id, TX_ID_SIZE);
+    buffer_free(&revival->history.clues);
+    return whole;
+}
+
 bool revival_note_commits(struct revival *revival, struct refounding *refounding)
 {
     struct kv *kv = member_keyspace(revival->member);
-    return kv == NULL || tx_list_commits(kv, &refounding->commits);
+    const struct group_spec rules = {.safeguards_off = refounding->safeguards_off};
+    bool has_history = revival->history.clues.heap != NULL && !safeguard_is_off(&rules, SAFEGUARD_RECOVERY_HISTORY);
+    return kv == NULL ||
+           (tx_list_commits(kv, &refounding->commits) && (!has_history || note_history(revival, kv, refounding)));
 }
 
 bool revival_awaits_younger_group(struct revival *revival)

@@ -4,6 +4,7 @@
 #define LOCKSTEP_NODE_BACKUP_REVIVAL_H
 
 #include "node/backup/archive.h"
+#include "node/backup/partial.h"
 #include "node/succession/roster.h"
 #include "service/kv/tx/tx_settle.h"
 
@@ -24,8 +25,10 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
 
 /* The other way to one: from a node that was created on a copy of a data directory, and has had no turn. Executes what
  * its log has of the group, committed or not, up to the first hole. It lives as long as the node, which is of no other
- * use afterwards. NULL: no such group with a stream is there. */
-struct revival *revival_salvage(struct node *node, uint32_t group);
+ * use afterwards. Its history is kept in `heap`. NULL: no such group with a stream is there. */
+struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap);
+/* From now on it notes the transactions over groups that it commits (service/kv/tx/tx_history.h). */
+void revival_keep_history(struct revival *revival, struct heap *heap);
 /* The specification that a server has for that origin, as far as the meaning of commands depends on it. */
 struct group_spec origin_spec(const struct group_origin *origin, uint32_t self);
 
@@ -49,13 +52,15 @@ struct refounding {
     uint64_t tag;         /* the former one, from which the keys of hashes come */
     uint32_t birth_level; /* the former one, on which the meaning of some commands depends */
     struct directory directory;
-    bool at_one_point;       /* the states are those of one instant, as in a backup; those of survivors are not */
-    struct buffer commits;   /* of transactions, from revival_note_commits */
-    uint32_t safeguards_off; /* for the laboratory (contract/safeguard.h) */
+    bool at_one_point;          /* the states are those of one instant, as in a backup; those of survivors are not */
+    struct buffer commits;      /* of transactions, from revival_note_commits */
+    struct histories histories; /* of the revivals that kept one, from revival_note_commits */
+    uint32_t safeguards_off;    /* for the laboratory (contract/safeguard.h) */
 };
 
-/* Adds the transactions that this group has decided to commit. A group can be refounded once the homes of its prepared
- * transactions have been noted. Returns false when memory is lacking. */
+/* Adds the transactions that this group knows to be committed, and ends its history. A group can be refounded once the
+ * homes of its prepared transactions have been noted; after a recovery, once all groups have. Returns false when memory
+ * is lacking. */
 bool revival_note_commits(struct revival *revival, struct refounding *refounding);
 /* Whether one of those homes has a higher number than this group. */
 bool revival_awaits_younger_group(struct revival *revival);

@@ -19,6 +19,7 @@
  *     tx_part.c       parts and their locks
  *     tx_mail.c       letters; leases
  *     tx_settle.c     ending all of them for a new cluster
+ *     tx_history.c    what a recovery notes of them
  *     tx_report.c     for people */
 #ifndef LOCKSTEP_SERVICE_KV_TX_H
 #define LOCKSTEP_SERVICE_KV_TX_H

@@ -187,6 +187,13 @@ static void tell(struct kv *kv, struct span notices)
     }
 }
 
+struct span drafts_first_key(const struct kv *kv, struct tx_id id)
+{
+    struct item item;
+    bool found = kv_row_from(kv, DRAFTS, tx_key(id), &item) && tx_id_equal(tx_id_load(item.key.data), id);
+    return found ? place_in(item, TX_ID_SIZE).key : (struct span){0};
+}
+
 void drafts_end(struct kv *kv, struct tx_id id, bool commits)
 {
     struct item item;

@@ -111,6 +111,14 @@ void draft_install(struct kv *kv, uint32_t db, struct span key, const struct ent
 void drafts_add_messages(struct kv *kv, struct tx_id id, uint32_t epoch, struct span notices);
 void drafts_undo(struct kv *kv, struct tx_part *part, uint32_t from_epoch);
 void drafts_end(struct kv *kv, struct tx_id id, bool commits);
+/* Empty if the transaction has no draft. It is valid until the drafts change. */
+struct span drafts_first_key(const struct kv *kv, struct tx_id id);
+
+/* --- tx_history.c --- */
+
+/* Call these before the drafts end: the first at the home, for each other group, and the second in those groups. */
+void history_note_decision(struct kv *kv, const struct tx_step *step, uint32_t other);
+void history_note_commit(struct kv *kv, const struct tx_part *part);
 
 /* --- tx_workspace.c --- */
 

@@ -149,6 +149,8 @@ static void release(struct kv *kv, struct tx_id id)
 
 void part_end(struct kv *kv, const struct tx_part *part, bool commits)
 {
+    if (commits && part->home != kv->spec->group)
+        history_note_commit(kv, part);
     drafts_end(kv, part->id, commits);
     release(kv, part->id);
     if (part->home != kv->spec->group)

@@ -36,6 +36,7 @@ struct kv_tx {
     const struct ticket *ticket; /* of the detained command that runs */
 
     struct database *spares[KV_DATABASES]; /* empty, for workspaces; NULL before the first */
+    struct tx_history *history;            /* NULL, except in a recovery (tx_history.h) */
 };
 
 #endif

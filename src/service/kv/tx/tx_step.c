@@ -125,11 +125,15 @@ static bool has_votes(struct kv_call *call, struct tx_part *part)
     return false;
 }
 
-static void decide(struct kv *kv, const struct tx_part *part, struct span others)
+static void decide(struct kv *kv, const struct tx_part *part, const struct tx_step *step)
 {
-    for (const uint8_t *other; (other = span_take(&others, 4)) != NULL;)
-        if ((load_u32(other) & SPEECH_CONNECTOR) == 0 && !tx_lacks(kv->spec, TX_DECISION_NOT_KEPT))
-            mail_write(kv, load_u32(other), (struct tx_letter){part->id, TX_COMMIT});
+    struct span others = step->others;
+    for (const uint8_t *other; (other = span_take(&others, 4)) != NULL;) {
+        if ((load_u32(other) & SPEECH_CONNECTOR) != 0 || tx_lacks(kv->spec, TX_DECISION_NOT_KEPT))
+            continue;
+        mail_write(kv, load_u32(other), (struct tx_letter){part->id, TX_COMMIT});
+        history_note_decision(kv, step, load_u32(other));
+    }
     if (part_find(kv, part->id, &(struct tx_part){0}))
         part_end(kv, part, true);
     else
@@ -166,7 +170,7 @@ void kv_tx_step(struct kv_call *call)
     if (((step.head.flags & TX_DECIDE) != 0 && !has_votes(call, &part)) || !workspace_run(call, &step, &part))
         return;
     if ((step.head.flags & TX_DECIDE) != 0) {
-        decide(kv, &part, step.others);
+        decide(kv, &part, &step);
         return;
     }
     struct span key;
