@@ -135,6 +135,7 @@ static void say_leave(struct lockstep_group *own)
 void membership_enter(struct lockstep_group *own, struct change change, bool with_transfer)
 {
     const struct group *group = own->group;
+    multicast_drop_leftovers(own);
     own->begun = own->current = true;
     own->told = group->members;
     own->mark.view = group->number;
@@ -153,6 +154,7 @@ void membership_view(struct lockstep_group *own, uint32_t awaited)
     transfer_end(own);
     if (listens(own) || (group->holders & station->self) != 0) {
         struct change change = change_since_told(own);
+        multicast_deliver_leftovers(own);
         if (!listens(own) && group->transfer.donor == station->self)
             transfer_begin(own, change);
         else
@@ -183,6 +185,7 @@ void membership_end(struct lockstep_group *own)
     change.gone |= station->self;
     change.left |= station->self;
     transfer_end(own);
+    multicast_drop_leftovers(own);
     own->group->own = NULL;
     own->group->ending = true;
     station->own_count--;

@@ -267,7 +267,7 @@ static void hand_up_late(struct task *task)
     hand_up(&message);
 }
 
-static void keep_for_later(const struct lockstep_message *message, uint64_t number)
+static void keep_for_later(const struct lockstep_message *message, uint64_t number, bool leftover)
 {
     static const struct task_kind message_task = {.end = hand_up_late};
     struct lockstep_group *own = message->group;
@@ -279,14 +279,16 @@ static void keep_for_later(const struct lockstep_message *message, uint64_t numb
     arrived->sender = message->sender;
     if (message->size > 0)
         memcpy(arrived->bytes, message->data, message->size);
-    if (own->current)
+    if (leftover)
+        tasks_append(&own->leftovers, task);
+    else if (own->current)
         backlog_add(task);
     else
         tasks_append(&own->held, task);
 }
 
 static void arrive(struct lockstep_station *station, uint32_t place, uint64_t number, struct span name,
-                   struct span data)
+                   struct span data, bool leftover)
 {
     const struct group *group = table_find(&station->table, name);
     if (group == NULL || group->own == NULL || (group->members & station->self) == 0 ||
@@ -296,12 +298,23 @@ static void arrive(struct lockstep_station *station, uint32_t place, uint64_t nu
         return;
     struct lockstep_group *own = group->own;
     struct lockstep_message message = message_of(own, station_member(station, place), data);
+    if (leftover) {
+        if (own->current && own->options.save != NULL)
+            keep_for_later(&message, number, true);
+        return;
+    }
     if (own->current)
         take_in(&message, number);
     if (own->current && backlog_is_empty(&station->backlog))
         hand_up(&message);
     else if (own->current || (group->transfer.donor != 0 && !station_breaks(station, STATION_NOTHING_HELD_BACK)))
-        keep_for_later(&message, number);
+        keep_for_later(&message, number, false);
+}
+
+static void take_in_kept(struct task *task)
+{
+    struct lockstep_message message = message_in(task);
+    take_in(&message, ((struct arrived *)task_data(task))->number);
 }
 
 /* They go behind the task that restores the state. They are not counted as owed, so the program gets them over many
@@ -309,18 +322,31 @@ static void arrive(struct lockstep_station *station, uint32_t place, uint64_t nu
 void multicast_deliver_held(struct lockstep_group *own)
 {
     for (struct task *task; (task = tasks_take(&own->held)) != NULL;) {
-        struct lockstep_message message = message_in(task);
-        take_in(&message, ((struct arrived *)task_data(task))->number);
+        take_in_kept(task);
         tasks_append(&own->station->backlog.waiting, task);
     }
 }
 
-bool multicast_hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word)
+/* Members that were left out together may each have delivered a safe message that the others only held. So the one
+ * whose state goes on delivers what it held. If the group is not guarded, nobody has delivered a safe message. */
+void multicast_deliver_leftovers(struct lockstep_group *own)
 {
-    if (word->safe)
-        keepers_hear_safe(station, word->name);
+    for (struct task *task; own->group->guarded && (task = tasks_take(&own->leftovers)) != NULL;) {
+        take_in_kept(task);
+        backlog_add(task);
+    }
+}
+
+void multicast_drop_leftovers(struct lockstep_group *own)
+{
+    while (own->leftovers.first != NULL)
+        heap_free(own->station->heap, tasks_take(&own->leftovers));
+}
+
+static bool hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word, bool leftover)
+{
     if (word->kind == WORD_MESSAGE) {
-        arrive(station, place, number, word->name, word->data);
+        arrive(station, place, number, word->name, word->data, leftover);
         return true;
     }
     const struct word_piece *piece = &word->fields.piece;
@@ -336,10 +362,22 @@ bool multicast_hear(struct lockstep_station *station, uint32_t place, uint64_t n
         !buffer_append(pieces, word->data.data, word->data.size))
         station_out_of_memory(station);
     if (pieces->size == piece->total) {
-        arrive(station, place, number, word->name, buffer_span(pieces));
+        arrive(station, place, number, word->name, buffer_span(pieces), leftover);
         buffer_clear(pieces);
         if (pieces->capacity > PIECES_KEPT_BYTES_MAX)
             buffer_free(pieces);
     }
     return true;
+}
+
+bool multicast_hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word)
+{
+    if (word->safe)
+        keepers_hear_safe(station, word->name);
+    return hear(station, place, number, word, false);
+}
+
+bool multicast_hear_leftover(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word)
+{
+    return (word->kind != WORD_MESSAGE && word->kind != WORD_PIECE) || hear(station, place, number, word, true);
 }

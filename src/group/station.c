@@ -180,7 +180,7 @@ static bool hear(struct lockstep_station *station, uint32_t place, uint64_t numb
     return true;
 }
 
-static void deliver(struct lockstep_station *station, struct span bytes)
+static void deliver(struct lockstep_station *station, struct span bytes, bool leftover)
 {
     struct bundle bundle;
     int place = bundle_open(bytes, &bundle) ? spec_member_place(&station->spec, bundle.node) : -1;
@@ -192,7 +192,8 @@ static void deliver(struct lockstep_station *station, struct span bytes)
     struct word word;
     for (uint64_t number = bundle.first_number; station->failure == NULL && command_next(&bundle.commands, &command);
          number++)
-        if (!word_decode(&command, &word) || !hear(station, (uint32_t)place, number, &word))
+        if (!word_decode(&command, &word) ||
+            !(leftover ? multicast_hear_leftover : hear)(station, (uint32_t)place, number, &word))
             station->counts.refused_damaged++;
 }
 
@@ -206,7 +207,7 @@ static void interpret(struct lockstep_station *station, const struct effect *eff
         arm(station, &effect->arm);
         break;
     case EFFECT_DELIVER:
-        deliver(station, effect->deliver.bundle);
+        deliver(station, effect->deliver.bundle, effect->deliver.index == 0);
         break;
     case EFFECT_VIEW:
         station->sending = effect->view.orderer != 0;
@@ -321,6 +322,8 @@ void station_begin(struct lockstep_station *station, uint64_t incarnation, uint6
     struct heap *heap = heap_init(station->region, station->protocol.heap_size(&station->spec));
     station->member = station->protocol.create(heap, &station->spec, seed);
     invariant(station->member != NULL, "heap_size covers what a member takes");
+    if (!station_breaks(station, STATION_LEFTOVERS_DROPPED))
+        synchrony_want_leftovers(station->member);
     station->incarnation = station->outbox.last.incarnation = incarnation;
     begin_input(station, now_ns);
     step(station, &(struct event){.kind = EVENT_START, .start = {.kind = START_FIRST, .incarnation = incarnation}});

@@ -41,6 +41,7 @@ enum station_ablation {
     STATION_KEEPERS_FORGOTTEN = 1 << 8, /* a group goes on from an old state while the latest is only out of reach */
     STATION_SAVE_BLOCKS = 1 << 9,       /* the simulated host lets a station stand still during `save` */
     STATION_RESTORE_BLOCKS = 1 << 10,   /* the same during `restore` */
+    STATION_LEFTOVERS_DROPPED = 1 << 11, /* a member that is left out drops the safe messages that were still waiting */
 };
 
 /* What a view changed. */
@@ -79,6 +80,7 @@ struct lockstep_group {
     struct mark called_mark; /* follows the callbacks */
     uint32_t doubts_waiting; /* views with `in_doubt` that the program has yet to get */
     struct buffer early;     /* multicasts from before the first view */
+    struct tasks leftovers;  /* messages that it held, undelivered, when it was left out (synchrony.h) */
 
     /* Of the transfer that is under way. */
     uint64_t transfers_ended;    /* tells the tasks of earlier ones from its own */
@@ -260,6 +262,11 @@ void membership_end(struct lockstep_group *own);
 
 /* MESSAGE or PIECE. */
 bool multicast_hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word);
+/* Any word of a leftover. Only the program's messages are kept. */
+bool multicast_hear_leftover(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word);
+/* The group goes on from this member's state, or from another's. */
+void multicast_deliver_leftovers(struct lockstep_group *own);
+void multicast_drop_leftovers(struct lockstep_group *own);
 void multicast_send_early(struct lockstep_group *own);
 void multicast_deliver_held(struct lockstep_group *own);
 /* Takes back what is queued for groups that are in doubt. */

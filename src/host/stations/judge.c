@@ -107,7 +107,8 @@ static void delivered(void *context, const struct lockstep_message *message, uin
     struct trail *trail = trail_of(judge, message->group);
     uint32_t place = place_of(message->group), sender = message->sender.id - 1;
     struct seat *seat = &trail->seats[place];
-    uint32_t id = map_get(&judge->message_numbers, message_key(sender, judge->lives[place][sender], number));
+    const uint64_t *lives = message->group->current ? judge->lives[place] : seat->lives;
+    uint32_t id = map_get(&judge->message_numbers, message_key(sender, lives[sender], number));
     if (id == MAP_NONE) {
         story_fail(judge->story, "invented", "%s: process %u delivered what nobody had sent", trail->name, place + 1);
         return;
@@ -122,7 +123,7 @@ static void delivered(void *context, const struct lockstep_message *message, uin
     if (manner_has(sent_one->manner, MANNER_FIFO))
         seat->last_fifo[sender] = id;
     sent_one->delivered |= set_of(place);
-    trail->may_forget |= !manner_has(sent_one->manner, MANNER_TOTAL);
+    sent_one->left_over |= message->group->current ? 0 : set_of(place);
     if (manner_has(sent_one->manner, MANNER_SAFE)) {
         struct safe_link *link = heap_alloc(judge->heap, sizeof *link);
         need(link != NULL);
@@ -252,6 +253,7 @@ static uint32_t viewed(void *context, const struct lockstep_view *view)
     judged->installed |= set_of(place);
     seat->own = view->group;
     seat->view = id;
+    memcpy(seat->lives, judge->lives[place], sizeof seat->lives);
     note(judge, trail, OBSERVED_VIEW, place, id);
     /* The first to install a view has its own state, and all that need one get the same. */
     if (!judged->has_history)

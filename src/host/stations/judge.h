@@ -15,6 +15,7 @@ struct judged_message {
     unsigned manner;
     uint32_t view;      /* in which it was first delivered; 0: nowhere */
     uint32_t delivered; /* by whom */
+    uint32_t left_over; /* those of them that were left out first, and delivered it when their state was chosen */
     bool in_final_state;
 };
 
@@ -44,12 +45,13 @@ struct seat {
     const struct safe_link *history;           /* of its state; it outlasts a tenure */
     uint32_t unanswered;                       /* own messages of this tenure that it has not delivered */
     uint32_t last_fifo[LOCKSTEP_STATIONS_MAX]; /* by sender: the last message in FIFO order that it delivered */
+    uint64_t lives[LOCKSTEP_STATIONS_MAX];     /* by sender: as of that view, to which its leftovers belong */
 };
 
 struct trail {
     char name[LOCKSTEP_GROUP_NAME_BYTES_MAX + 1];
     struct observations seen; /* SEND, DELIVER, VIEW, and CRASH at the end of a tenure; processes are ids */
-    bool may_forget;          /* a member has left, or keeps no state, or messages had no total order */
+    bool may_forget;          /* a member has left, or keeps no state */
     struct seat seats[];      /* by place */
 };
 

@@ -57,6 +57,10 @@ static void check(struct judge *judge, const struct trail *trail, const char *pr
             (one->kind != OBSERVED_DELIVER || (selection.deliverers & set_of(one->process - 1)) == 0))
             continue;
         const struct judged_message *message = &judge->messages[one->first - 1];
+        /* A leftover reaches those who go on with its deliverer as a part of the state, which judge.c checks. */
+        if (selection.manner == MANNER_SAFE && one->kind == OBSERVED_DELIVER &&
+            (message->left_over & set_of(one->process - 1)) != 0)
+            continue;
         if (message->view == selection.view && manner_has(message->manner, selection.manner))
             observe(&seen, one->kind, one->process, one->first, 0, one->time_ns);
     }

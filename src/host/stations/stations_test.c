@@ -327,6 +327,35 @@ static void safe_messages_outlast_pauses_in_turn(void **unused)
     expect(simulation, STATION_KEEPERS_FORGOTTEN, LOCKSTEP_FOUND, "it was forgotten");
 }
 
+static void start_pair(struct lockstep_process *process)
+{
+    if (process->id <= 2)
+        join(process, SUM);
+}
+
+static void act_without_order(struct lockstep_process *process, uint64_t seed)
+{
+    struct member *member = (struct member *)process->memory + SUM;
+    if (member->group != NULL)
+        lockstep_group_multicast(member->group, (enum lockstep_order)(LOCKSTEP_CAUSAL + seed % 3), seed % 8 > 2, &seed,
+                                 sizeof seed);
+}
+
+static void safe_messages_without_total_order_outlast_the_exclusion_of_all_members(void **unused)
+{
+    (void)unused;
+    const char *seeds = getenv("STATIONS_SEEDS");
+    struct program program = {0};
+    struct lockstep_simulation simulation = without_crashes(&program, 5, seeds != NULL ? (uint32_t)atoi(seeds) : 20);
+    simulation.start = start_pair;
+    simulation.act = act_without_order;
+    simulation.acts = 600;
+    expect(simulation, 0, LOCKSTEP_OK, "pass");
+    simulation.replay = "382:1,3,6,255,328"; /* each member delivers another message, and both are cut off */
+    expect(simulation, STATION_LEFTOVERS_DROPPED, LOCKSTEP_FOUND, "it was forgotten");
+    expect(simulation, 0, LOCKSTEP_OK, "passes");
+}
+
 static void every_detector_serves(void **unused)
 {
     (void)unused;
@@ -394,6 +423,7 @@ int main(void)
         cmocka_unit_test(promises_hold_under_all_faults),
         cmocka_unit_test(every_broken_rule_is_found),
         cmocka_unit_test(safe_messages_outlast_pauses_in_turn),
+        cmocka_unit_test(safe_messages_without_total_order_outlast_the_exclusion_of_all_members),
         cmocka_unit_test(a_report_is_short_and_replays),
         cmocka_unit_test(spared_faults_do_not_happen),
         cmocka_unit_test(bad_options_are_named),

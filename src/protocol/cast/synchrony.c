@@ -130,6 +130,11 @@ bool synchrony_can_do_without(const void *state, uint8_t slot, uint16_t type)
     return slot == 0 && type == SYNCHRONY_DATA && !is_flushing(state);
 }
 
+void synchrony_want_leftovers(void *state)
+{
+    ((struct synchrony *)state)->wants_leftovers = true;
+}
+
 static void multicast(struct synchrony *self, const struct event_request *request, struct effects *out)
 {
     uint8_t manner = request->manner != MANNER_USUAL ? request->manner & MANNER_ALL : self->version.manner;

@@ -43,4 +43,9 @@ bool synchrony_has_room(const void *self, size_t size);
  * down? The member asks for it again later, and views still change meanwhile. */
 bool synchrony_can_do_without(const void *self, uint8_t slot, uint16_t type);
 
+/* A member that was left out may hold *leftovers*: messages that had their place in the order and were not delivered,
+ * because a safe one was waiting. They include every safe message that another member delivered before the flush. From
+ * this call on they are handed up, as DELIVER with index 0, right before the view in which the member joins anew. */
+void synchrony_want_leftovers(void *self);
+
 #endif

@@ -172,6 +172,8 @@ void synchrony_install(struct synchrony *self, struct effects *out)
     bool goes_on = self->view.number != 0 && self->prepared.next.pasts[self->place] != 0;
     if (goes_on)
         synchrony_order_finish(self, self->prepared.cut, out);
+    else if (self->wants_leftovers)
+        synchrony_order_abandon(self, out);
     self->former.name = goes_on ? self->view.name : 0;
     self->former.tally = self->tally;
     synchrony_streams_clear(self);

@@ -214,6 +214,7 @@ struct synchrony {
 
     uint64_t next_request;
     bool takes; /* requests, as last told */
+    bool wants_leftovers;
     uint64_t delivered;
     int64_t time_ns;
 
@@ -348,6 +349,8 @@ void synchrony_streams_clear(struct synchrony *self);
 void synchrony_order_turn(struct synchrony *self, struct effects *out);
 /* Delivers the rest of the cut, all of which is held. */
 void synchrony_order_finish(struct synchrony *self, const struct number_set *cut, struct effects *out);
+/* Hands up the leftovers (synchrony.h), as far as the last safe one. */
+void synchrony_order_abandon(const struct synchrony *self, struct effects *out);
 
 /* ---- synchrony_trust.c ---- */
 

@@ -244,16 +244,25 @@ static bool is_stable(const struct synchrony *self, uint32_t origin, uint64_t nu
     return true;
 }
 
+static const struct synchrony_cast *queued(const struct synchrony *self, uint32_t at)
+{
+    return cast_of(self, *queue_at(self, at) % PLACES, *queue_at(self, at) / PLACES);
+}
+
+static struct span request_in(const struct synchrony *self, const struct synchrony_cast *cast)
+{
+    size_t vector = manner_has(cast->manner, MANNER_CAUSAL) ? 8 * self->count : 0;
+    return span_of(cast->bytes + vector, cast->size - vector);
+}
+
 static void deliver(struct synchrony *self, bool all, struct effects *out)
 {
     for (; self->queue_count > 0; self->queue_count--) {
         uint32_t origin = *queue_at(self, 0) % PLACES;
-        const struct synchrony_cast *cast = cast_of(self, origin, *queue_at(self, 0) / PLACES);
+        const struct synchrony_cast *cast = queued(self, 0);
         if (!all && manner_has(cast->manner, MANNER_SAFE) && !is_stable(self, origin, cast->number))
             return;
-        size_t vector = manner_has(cast->manner, MANNER_CAUSAL) ? 8 * self->count : 0;
-        effect_deliver_bytes(out, DELIVER_UPDATE, ++self->delivered, self->time_ns,
-                             span_of(cast->bytes + vector, cast->size - vector));
+        effect_deliver_bytes(out, DELIVER_UPDATE, ++self->delivered, self->time_ns, request_in(self, cast));
         number_set_add(&self->streams[origin].done, cast->number);
         self->queue_first = (self->queue_first + 1) % (self->count * self->window);
     }
@@ -277,4 +286,13 @@ void synchrony_order_finish(struct synchrony *self, const struct number_set *cut
         place_free(self, cut, true);
     while (place_earliest(self, cut, UINT64_MAX));
     deliver(self, true, out);
+}
+
+void synchrony_order_abandon(const struct synchrony *self, struct effects *out)
+{
+    uint32_t count = self->queue_count;
+    while (count > 0 && !manner_has(queued(self, count - 1)->manner, MANNER_SAFE))
+        count--;
+    for (uint32_t at = 0; at < count; at++)
+        effect_deliver_bytes(out, DELIVER_UPDATE, 0, self->time_ns, request_in(self, queued(self, at)));
 }
