@@ -289,6 +289,13 @@ static void scratches_shrink(struct front *front)
     scratch_shrink(&front->other);
 }
 
+/* Its input may hold a subscription, for which publishers must wait (listen/listen_order.c). */
+static void note_stalled(struct connection *connection)
+{
+    connection_list_add(connection, LIST_STALLED);
+    connection->front->listening.order.keyspace = true;
+}
+
 static uint32_t receive(struct front *front, struct connection *connection, struct span bytes,
                         const struct preview *previews, uint32_t count)
 {
@@ -301,7 +308,7 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
         connection->told_full = true; /* with these bytes the host may stop reading */
-        connection_list_add(connection, LIST_STALLED);
+        note_stalled(connection);
         limits_check_input(connection);
         reserve_check_input(connection);
         return 0;
@@ -338,7 +345,7 @@ enum front_outcome front_stall(struct connection *connection, enum stall stall)
 {
     connection->stall = (uint8_t)stall;
     connection->told_full = true;
-    connection_list_add(connection, LIST_STALLED);
+    note_stalled(connection);
     if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE)
         connection_list_add(connection, LIST_ROOM);
     return FRONT_STALL;

@@ -199,14 +199,14 @@ static enum front_outcome submit(struct front_call *call)
         return tx_is_spanning_script(call) ? tx_script(call) : reject(call, error);
     if (call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, group))
         return tx_ack(call, group);
-    if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))
-        return front_block(call, group);
     if (front_op_subscribes(call->spec->op))
         return front_subscribe(call);
     struct topic topic;
     bool to_topic = topic_of_call(call, &topic);
     if (front_may_publish(call) && listen_order_holds(connection, group == 0 && !read && !to_topic))
         return FRONT_STALL;
+    if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, group))
+        return front_block(call, group);
     if (to_topic)
         return topic_publish(call, &topic);
     if (read && connection->readonly && read_here(call, group))

@@ -390,7 +390,8 @@ static enum front_outcome exec(struct front_call *call)
         connection_answer_new(connection, finish_locals(connection, (struct span){0}));
         return FRONT_DONE;
     }
-    if (transaction->publishes && listen_order_holds(connection, group_of(transaction) == 0))
+    bool notifies = call->front->listening.order.keyspace && listen_order_notifies(call->front, true);
+    if ((transaction->publishes || notifies) && listen_order_holds(connection, group_of(transaction) == 0))
         return FRONT_STALL;
     if (transaction->group == GROUP_SEVERAL)
         return tx_exec(call);

@@ -10,13 +10,18 @@
  * waits for a subscriber that itself waits for a key, a lock, a time or its own client: Redis would not have come to
  * its SUBSCRIBE either.
  *
+ * While keyspace notifications are switched on, every write counts as a PUBLISH.
+ *
  * Positions count the bytes that a connection has received. Input is searched only when somebody publishes, and each
  * byte once. The search does not parse, so a value that reads "subscribe" can make a publisher wait needlessly. */
+#include "base/time.h"
 #include "contract/safeguard.h"
+#include "front/front_config.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 
 enum { NAME_SIZE_MAX = sizeof "punsubscribe" - 1 };
+static const int64_t SETTING_AGE_NS_MAX = 100 * NS_PER_MS;
 
 static bool is_off(const struct front *front)
 {
@@ -58,11 +63,8 @@ void listen_order_expect(const struct front_call *call)
 {
     if (has_order(call->connection))
         connection_list_add(call->connection, LIST_SUBSCRIBING);
-    for (uint32_t place = 1; place < call->words.count; place++) {
-        struct span name = call_argument(call, place);
-        if (name.size > 0 && (name.data[0] == '*' || (name.size > 5 && memcmp(name.data, "__key", 5) == 0)))
-            call->front->listening.order.keyspace = true;
-    }
+    call->front->listening.order.keyspace = true;
+    call->front->listening.order.setting_due_ns = 0;
 }
 
 static bool begins_with_subscription(struct span line)
@@ -106,8 +108,9 @@ static bool is_held_up_before(const struct connection *connection, int64_t posit
     enum stall stall = connection->stall;
     bool reads_slowly = stall == STALL_OUTPUT && connection->pending == 0 &&
                         !connection_is_in(connection, LIST_RUNNABLE);
-    return stall != STALL_NONE && stall != STALL_TIME && stall != STALL_HANDOVER && stall != STALL_SUBSCRIBERS &&
-           !reads_slowly && position_of(connection) < position;
+    bool publishes = stall == STALL_SUBSCRIBERS && connection_is_in(connection, LIST_PUBLISHING);
+    return stall != STALL_NONE && stall != STALL_TIME && stall != STALL_HANDOVER && !publishes && !reads_slowly &&
+           position_of(connection) < position;
 }
 
 static bool has_subscription_in_input(const struct connection *connection)
@@ -129,6 +132,19 @@ static void search_stalled(struct front *front)
 }
 
 /* ---- publishers ---- */
+
+/* Busy pipelines stop all the time, so the setting is not read anew for each stop. */
+bool listen_order_notifies(struct front *front, bool writes)
+{
+    struct publish_order *order = &front->listening.order;
+    if (front->now_ns >= order->setting_due_ns) {
+        order->setting_due_ns = front->now_ns + SETTING_AGE_NS_MAX;
+        (void)front_settings_now(front);
+    }
+    int64_t events = front->heard.chosen[KV_EVENTS] ? front->heard.values[KV_EVENTS] : 0;
+    order->keyspace = (events & (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)) != 0;
+    return order->keyspace && (writes || (events & NOTIFY_MISS) != 0);
+}
 
 bool listen_order_holds(struct connection *connection, bool through_default_log)
 {
@@ -165,18 +181,37 @@ static void begin_round(struct front *front)
     front->listening.order.round_end_ns = front->now_ns + node_request_timeout_ns(front->node);
 }
 
+static bool is_in_round(const struct connection *publisher)
+{
+    return !publisher->ending && position_of(publisher) < publisher->order->publishes_before;
+}
+
+static bool subscribes_later(const struct connection *publisher)
+{
+    return position_of(publisher) < publisher->order->subscribes_before;
+}
+
+/* A publisher may have a subscription behind its own message. Such ones go on first, and the others wait one more
+ * round for them, but not two. */
 static void end_round(struct front *front)
 {
+    struct publish_order *order = &front->listening.order;
+    bool extends = false;
     LIST_FOREACH (subscriber, front, LIST_SUBSCRIBING)
         subscriber->order->awaited = AWAITED_NOT;
+    LIST_FOREACH (publisher, front, LIST_PUBLISHING)
+        extends |= is_in_round(publisher) && subscribes_later(publisher) && !order->extended;
     LIST_FOREACH (publisher, front, LIST_PUBLISHING) {
-        if (!publisher->ending && position_of(publisher) >= publisher->order->publishes_before)
+        if (!publisher->ending && (!is_in_round(publisher) || (extends && !subscribes_later(publisher))))
             continue;
         connection_list_remove(publisher, LIST_PUBLISHING);
-        if (!publisher->ending)
-            connection_list_add(publisher, LIST_RUNNABLE);
+        if (publisher->ending)
+            continue;
+        connection_list_add(publisher, LIST_RUNNABLE);
+        connection_list_add(publisher, LIST_STALLED);
     }
-    front->listening.order.round_end_ns = 0;
+    order->extended = extends && front->queues[LIST_PUBLISHING].first != NULL;
+    order->round_end_ns = 0;
 }
 
 static bool is_still_awaited(struct connection *connection)
@@ -207,7 +242,6 @@ static bool follow_subscribers(struct front *front)
         if (!in_input && !has_changes_under_way(subscriber))
             connection_list_remove(subscriber, LIST_SUBSCRIBING);
     }
-    order->keyspace &= front->queues[LIST_SUBSCRIBING].first != NULL;
     return awaits;
 }
 

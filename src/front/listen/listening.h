@@ -71,7 +71,9 @@ enum { LIMIT_NORMAL, LIMIT_REPLICA, LIMIT_PUBSUB, LIMIT_CLASSES };
 
 struct publish_order {
     bool in_input;        /* some connection has a subscription that it has not handed in yet */
-    bool keyspace;        /* one that has not taken effect may be to keyspace events, so any write may publish */
+    bool keyspace;        /* false: notifications were off when a connection last stopped or subscribed */
+    bool extended; /* the publishers of the present round have waited through the last one too */
+    int64_t setting_due_ns; /* from then on notify-keyspace-events must be read again */
     int64_t round_end_ns; /* when the publishers of the present round go on at the latest; 0: there is no round */
 };
 
@@ -172,6 +174,8 @@ bool listen_allows(const struct front_call *call, struct buffer *reply);
 bool listen_may_follow(struct connection *connection, const struct command_spec *spec);
 /* The command subscribes or unsubscribes, now or once it can. */
 void listen_order_expect(const struct front_call *call);
+/* Can a write, or else a read, cause a keyspace notification? Ask only while `order.keyspace` is set. */
+bool listen_order_notifies(struct front *front, bool writes);
 /* Before a command that may publish, or counts subscribers. True: it has to wait, and `stall` is set. */
 bool listen_order_holds(struct connection *connection, bool through_default_log);
 void listen_order_turn(struct front *front);

@@ -71,7 +71,7 @@ static struct coordinator *begin_whole(const struct front_call *call)
 
 enum front_outcome tx_script(struct front_call *call)
 {
-    if (waits_for_answers(call->connection))
+    if (waits_for_answers(call->connection) || listen_order_holds(call->connection, false))
         return FRONT_STALL;
     struct coordinator *coordinator = begin_whole(call);
     struct front_call script = without_once(call);
@@ -167,6 +167,8 @@ enum front_outcome front_tx_commit(struct front_call *call)
         return front_group_error(call, "ERR TX.COMMIT without TX.BEGIN");
     const char *error = refusal(coordinator);
     if (error == NULL && coordinator->depth == 1 && coordinator->id.node != 0) {
+        if (listen_order_holds(call->connection, false))
+            return FRONT_STALL;
         plan_commit(coordinator);
         return coordinator_start(coordinator, JOB_COMMIT);
     }

@@ -1,9 +1,9 @@
 /* A PUBLISH reaches the subscriptions that its node had received before it (front/listen/listen_order.c).
  *
  * At each node one client subscribes to a fresh channel, behind other commands and without waiting for an answer. As
- * soon as the node has those bytes, another client publishes there.
+ * soon as the node has those bytes, another client publishes there, or causes a keyspace notification.
  *
- *     ORDER  the PUBLISH counts the subscriber */
+ *     ORDER  the subscriber gets the message */
 #include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
 
@@ -16,64 +16,97 @@ static const char *const around[][2] = {
     {"SET key 1\n", ""},
     {"GET key\nSET key 1\nGET key\n", ""},
     {"SUBSCRIBE other\nPING\n", ""},
+    {"GET key\nPUBLISH nobody text\nGET key\n", ""},
     {"GET key\nMULTI\n", "EXEC\n"},
 };
 
-static const char *const publications[][2] = {
-    {"PUBLISH c", " text\n"},
-    {"EVAL \"return redis.call('PUBLISH', ARGV[1], 'text')\" 0 c", "\n"},
-    {"MULTI\nPUBLISH c", " text\nEXEC\n"},
+/* A subscription and what must reach it, around the number of the channel. The last four need notifications. */
+static const struct way {
+    const char *subscription, *before, *behind;
+} ways[] = {
+    {"SUBSCRIBE c", "PUBLISH c", " text\n"},
+    {"SUBSCRIBE c", "EVAL \"return redis.call('PUBLISH', ARGV[1], 'text')\" 0 c", "\n"},
+    {"SUBSCRIBE c", "MULTI\nPUBLISH c", " text\nEXEC\n"},
+    {"PSUBSCRIBE ?", "PUBLISH c", " text\n"},
+    {"SSUBSCRIBE c", "SPUBLISH c", " text\n"},
+    {"SUBSCRIBE __keyspace@0__:c", "SET c", " text\n"},
+    {"PSUBSCRIBE __*:c", "MULTI\nSET c", " text\nEXEC\n"},
+    {"SUBSCRIBE __keyspace@0__:c", "TX.BEGIN\nSET c", " text\nTX.COMMIT\n"},
+    {"SUBSCRIBE __keyspace@0__:c", "GET c", "\n"},
 };
 
 static struct {
-    enum { IDLE, SUBSCRIBED, PUBLISHED } steps[SITES_MAX];
-    unsigned channels[SITES_MAX], channel_count, reached;
+    const char *events; /* notify-keyspace-events */
+    struct round {
+        enum { IDLE, SUBSCRIBED, PUBLISHED } step;
+        const struct way *way;
+        unsigned channel;
+        int64_t published_ns;
+    } rounds[SITES_MAX];
+    unsigned channel_count, reached;
+    bool configured;
 } run;
 
-static void subscribe(struct line *line, uint32_t place)
+static const struct way *draw_way(void)
+{
+    size_t count = sizeof ways / sizeof *ways;
+    size_t usable = run.events == NULL ? count - 4 : strchr(run.events, 'm') == NULL ? count - 1 : count;
+    return &ways[random_below(&sites.random, usable)];
+}
+
+static void subscribe(struct line *line, struct round *round)
 {
     const char *const *words = around[random_below(&sites.random, sizeof around / sizeof *around)];
     line_close(line);
     (void)line_connects(line);
-    run.channels[place] = ++run.channel_count;
+    *round = (struct round){.step = SUBSCRIBED, .way = draw_way(), .channel = ++run.channel_count};
     line_say(line, "%s", words[0]);
-    line_say(line, "SUBSCRIBE c%u\n%s", run.channels[place], words[1]);
+    line_say(line, "%s%u\n%s", round->way->subscription, round->channel, words[1]);
     assert_int_equal(line->sent.size, 0);
-    run.steps[place] = SUBSCRIBED;
 }
 
-static void hear_count(struct world *world, struct line *line, uint32_t place)
+static void serve_subscriber(struct world *world, struct line *line, struct round *round)
 {
     for (char text[SITE_ANSWER_SIZE]; line_hear(line, text);) {
-        if (text[0] == '+')
+        if (strstr(text, "message\r\n") == NULL)
             continue;
-        if (strstr(text, ":1\r\n") == NULL)
-            world_fail(world, "ORDER", "a PUBLISH at node %u has overtaken a SUBSCRIBE: %s", place + 1, text);
         run.reached++;
-        run.steps[place] = IDLE;
+        round->step = IDLE;
+    }
+    if (round->step == PUBLISHED && world->now_ns > round->published_ns + 4 * NS_PER_S)
+        world_fail(world, "ORDER", "\"%s\" has overtaken \"%s\"", round->way->before, round->way->subscription);
+    if (round->step == IDLE && world->now_ns > 6 * NS_PER_S)
+        subscribe(line, round);
+}
+
+static void serve_publisher(struct world *world, struct line *line, struct round *round)
+{
+    for (char text[SITE_ANSWER_SIZE]; line_hear(line, text);)
+        assert_true(text[0] != '-');
+    (void)line_connects(line);
+    if (run.events != NULL && !run.configured) {
+        line_say(line, "CONFIG SET notify-keyspace-events %s\n", run.events);
+        run.configured = true;
+    }
+    if (round->step == SUBSCRIBED) {
+        line_say(line, "%s%u%s", round->way->before, round->channel, round->way->behind);
+        round->step = PUBLISHED;
+        round->published_ns = world->now_ns;
     }
 }
 
 static void serve(struct world *world, struct line *line)
 {
-    uint32_t place = line->site->process->place;
+    struct round *round = &run.rounds[line->site->process->place];
     if (world->now_ns < 4 * NS_PER_S) /* until there is a leader */
         return;
-    if (line->number == SUBSCRIBER && run.steps[place] == IDLE)
-        subscribe(line, place);
-    if (line->number != PUBLISHER)
-        return;
-    hear_count(world, line, place);
-    (void)line_connects(line);
-    if (run.steps[place] == SUBSCRIBED) {
-        const char *const *words =
-            publications[random_below(&sites.random, sizeof publications / sizeof *publications)];
-        line_say(line, "%s%u%s", words[0], run.channels[place], words[1]);
-        run.steps[place] = PUBLISHED;
-    }
+    if (line->number == SUBSCRIBER)
+        serve_subscriber(world, line, round);
+    else if (line->number == PUBLISHER)
+        serve_publisher(world, line, round);
 }
 
-static struct world_result run_with(const char *protocol, int64_t latency_ms, uint32_t safeguards_off)
+static struct world_result run_with(const char *protocol, int64_t latency_ms, const char *events, uint32_t safeguards_off)
 {
     struct world_options options = sites_calm();
     options.protocol = protocol_find(protocol);
@@ -81,17 +114,21 @@ static struct world_result run_with(const char *protocol, int64_t latency_ms, ui
     options.time_ns = 20 * NS_PER_S;
     options.safeguards_off = safeguards_off;
     memset(&run, 0, sizeof run);
+    run.events = events;
     return sites_run(options, (struct sites_plot){.serve = serve, .whole = true});
 }
 
 static void no_publish_overtakes(void **state)
 {
     static const char *const protocols[] = {"raft", "paxos", "pbft"};
+    static const char *const events[] = {NULL, "KA", "KAm"};
     (void)state;
     for (size_t i = 0; i < sizeof protocols / sizeof *protocols; i++) {
         for (int64_t latency_ms = 1; latency_ms < 100; latency_ms += 60) {
-            assert_string_equal(run_with(protocols[i], latency_ms, 0).sentence, "");
-            assert_true(run.reached > 20);
+            for (size_t j = 0; j < sizeof events / sizeof *events; j++) {
+                assert_string_equal(run_with(protocols[i], latency_ms, events[j], 0).sentence, "");
+                assert_true(run.reached > 20);
+            }
         }
     }
 }
@@ -99,7 +136,7 @@ static void no_publish_overtakes(void **state)
 static void a_publish_that_does_not_wait_is_found(void **state)
 {
     (void)state;
-    assert_string_equal(run_with("raft", 1, 1 << SAFEGUARD_SUBSCRIBE_FIRST).property, "ORDER");
+    assert_string_equal(run_with("raft", 1, NULL, 1 << SAFEGUARD_SUBSCRIBE_FIRST).property, "ORDER");
 }
 
 int main(void)
