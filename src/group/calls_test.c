@@ -227,6 +227,28 @@ static void calls_need_no_majority_and_take_no_memory_for_good(void **state)
     assert_int_equal(heap_used(trio.heap), used);
 }
 
+/* Requests are repeated before the first answer can come. That must neither end a call nor execute it twice. */
+static void calls_work_over_round_trips_of_300_ms(void **state)
+{
+    (void)state;
+    trio.delay_ns = 150 * NS_PER_MS;
+    for (int semantics = LOCKSTEP_AT_MOST_ONCE; semantics <= LOCKSTEP_EXACTLY_ONCE; semantics++) {
+        for (int orphans = LOCKSTEP_RUN_ON; orphans <= LOCKSTEP_EXPIRATION; orphans++) {
+            const struct lockstep_call_options *how = HOW(.station = 2, .semantics = (enum lockstep_semantics)semantics,
+                                                          .orphans = (enum lockstep_orphans)orphans);
+            programs[2].total = 0;
+            uint64_t quick = begin("add", how), slow = begin("hold", how);
+            trio_run(&trio, 10000);
+            assert_int_equal(outcome(quick), 1);
+            assert_true(programs[2].total == 1 || semantics == LOCKSTEP_AT_LEAST_ONCE);
+            assert_int_equal(lockstep_reply(programs[2].calls, programs[2].held, "x", 1, NULL, 0), LOCKSTEP_OK);
+            trio_run(&trio, 200);
+            assert_int_equal(outcome(slow), 'x');
+        }
+    }
+    assert_int_equal(programs[2].aborted, 0);
+}
+
 static void a_reference_names_an_object_of_one_life(void **state)
 {
     (void)state;
@@ -422,6 +444,7 @@ int main(void)
         ON_TRIO(a_deferred_call_is_polled),
         ON_TRIO(a_callback_makes_the_next_call),
         ON_TRIO(calls_need_no_majority_and_take_no_memory_for_good),
+        ON_TRIO(calls_work_over_round_trips_of_300_ms),
         ON_TRIO(a_reference_names_an_object_of_one_life),
         ON_TRIO(a_call_that_is_given_up_is_killed),
         ON_TRIO(an_owner_is_asked_for_by_its_number),

@@ -18,6 +18,7 @@ struct arrived {
 };
 
 enum { PIECES_KEPT_BYTES_MAX = 2 << 20 }; /* of memory, for the next large message of the same sender */
+enum { MERGING_QUEUE_PARTS = 32 };        /* one such part of queue_bytes_max is used while circles merge */
 
 /* ---- parts ---- */
 
@@ -129,13 +130,21 @@ static size_t transfer_allowance(const struct lockstep_group *own)
            (size_t)__builtin_popcount(group->members | own->station->self);
 }
 
+/* To take a station in, the others send three things in turn: their claims, the wish for a view, and a state. Each
+ * waits behind all that is queued, which takes many seconds over long round trips. So queues stay short meanwhile. */
+static size_t queue_bytes_now(const struct lockstep_station *station)
+{
+    bool merges = station->epoch != 0 && !station_breaks(station, STATION_QUEUES_REFILLED);
+    return merges ? 1 + station->queue_bytes_max / MERGING_QUEUE_PARTS : station->queue_bytes_max;
+}
+
 /* A multicast from before a view with `in_doubt` must never be delivered behind it. */
 static bool has_room(const struct lockstep_group *own)
 {
     const struct lockstep_station *station = own->station;
     if (!own->begun)
         return station->early_bytes < station->queue_bytes_max;
-    return own->current && own->doubts_waiting == 0 && outbox_bytes(&station->outbox) < station->queue_bytes_max &&
+    return own->current && own->doubts_waiting == 0 && outbox_bytes(&station->outbox) < queue_bytes_now(station) &&
            (own->group->transfer.donor == 0 || own->sent_meanwhile < transfer_allowance(own));
 }
 
@@ -343,7 +352,8 @@ void multicast_drop_leftovers(struct lockstep_group *own)
         heap_free(own->station->heap, tasks_take(&own->leftovers));
 }
 
-static bool hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word, bool leftover)
+static bool hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word,
+                 bool leftover)
 {
     if (word->kind == WORD_MESSAGE) {
         arrive(station, place, number, word->name, word->data, leftover);

@@ -42,6 +42,7 @@ enum station_ablation {
     STATION_SAVE_BLOCKS = 1 << 9,       /* the simulated host lets a station stand still during `save` */
     STATION_RESTORE_BLOCKS = 1 << 10,   /* the same during `restore` */
     STATION_LEFTOVERS_DROPPED = 1 << 11, /* a member that is left out drops the safe messages that were still waiting */
+    STATION_QUEUES_REFILLED = 1 << 12,   /* programs fill their queues again while a station is being taken in */
 };
 
 /* What a view changed. */
@@ -263,7 +264,8 @@ void membership_end(struct lockstep_group *own);
 /* MESSAGE or PIECE. */
 bool multicast_hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word);
 /* Any word of a leftover. Only the program's messages are kept. */
-bool multicast_hear_leftover(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word);
+bool multicast_hear_leftover(struct lockstep_station *station, uint32_t place, uint64_t number,
+                             const struct word *word);
 /* The group goes on from this member's state, or from another's. */
 void multicast_deliver_leftovers(struct lockstep_group *own);
 void multicast_drop_leftovers(struct lockstep_group *own);

@@ -245,6 +245,38 @@ static void a_large_state_comes_while_others_send(void **unused)
     assert_in_range(held, MIB, station_of(3)->backlog.bytes_max + 20 * MIB);
 }
 
+/* Round trips take 300 ms, and two members send all that they can. Returns how many of their messages are delivered
+ * between the end of the third member's pause and its view. */
+static uint64_t messages_before_return(uint32_t ablations)
+{
+    begin((struct station_options){.datagram_bytes_max = 1400, .ablations = ablations}, 3);
+    trio.delay_ns = 150 * NS_PER_MS;
+    struct lockstep_station *paused = station_of(3);
+    cast_until_busy(1);
+    cast_until_busy(2);
+    crash(3);
+    trio_run(&trio, 1000);
+    expect_told(1, "=1=2!3; ");
+    trio.seats[2].station = paused;
+    uint64_t before = members[1].messages;
+    for (int round = 0; members[3].told[0] == '\0'; round++) {
+        assert_in_range(round, 0, 20000);
+        cast_until_busy(1);
+        cast_until_busy(2);
+        trio_run(&trio, 10);
+    }
+    expect_told(1, "=1=2+3; ");
+    return members[1].messages - before;
+}
+
+static void a_far_member_waits_for_full_queues_only_once(void **unused)
+{
+    (void)unused;
+    enum { BOTH_QUEUES = 2 * MIB / 1024 };
+    assert_in_range(messages_before_return(0), BOTH_QUEUES / 2, 3 * BOTH_QUEUES / 2);
+    assert_true(messages_before_return(STATION_QUEUES_REFILLED) > 2 * BOTH_QUEUES);
+}
+
 static void stay_away(void *context, enum slow_call which)
 {
     (void)context, (void)which;
@@ -480,6 +512,7 @@ int main(void)
         cmocka_unit_test(the_largest_message_passes_the_smallest_datagrams),
         cmocka_unit_test(a_full_queue_is_busy_until_there_is_room),
         cmocka_unit_test(a_large_state_comes_while_others_send),
+        cmocka_unit_test(a_far_member_waits_for_full_queues_only_once),
         cmocka_unit_test(a_restore_that_lasts_slows_the_senders_only_when_the_backlog_is_full),
         cmocka_unit_test(a_group_with_safe_messages_waits_for_a_silent_member_that_has_its_state),
         cmocka_unit_test(after_all_were_down_the_last_to_fail_is_awaited),

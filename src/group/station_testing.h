@@ -1,4 +1,5 @@
-/* For tests and the fuzz target: three stations on a network that loses nothing and takes no time. */
+/* For tests and the fuzz target: three stations on a network that loses nothing, and takes no time unless it is
+ * given a delay. */
 #ifndef LOCKSTEP_GROUP_STATION_TESTING_H
 #define LOCKSTEP_GROUP_STATION_TESTING_H
 
@@ -18,11 +19,13 @@ struct trio {
         struct lockstep_station *station; /* NULL: down */
         struct heap *heap;                /* NULL: the trio's */
         struct buffer inbox;              /* datagrams, each behind its u32 size */
+        struct buffer delayed;            /* those on their way, each behind its u64 time of arrival too */
         int64_t turn_ns;
         int locks, wakes;
     } seats[TRIO];
     struct buffer reading;
     int64_t now_ns;
+    int64_t delay_ns; /* half a round trip */
     uint64_t datagrams, bytes;
 };
 
@@ -32,8 +35,11 @@ static inline void trio_send(void *context, const uint32_t *to, uint32_t count,
     struct trio *trio = ((struct seat *)context)->trio;
     size_t size = parts[0].size + parts[1].size + parts[2].size;
     for (uint32_t i = 0; i < count; i++) {
-        struct buffer *inbox = &trio->seats[to[i] - 1].inbox;
-        invariant(buffer_reserve(inbox, 5 + size), "a test has room");
+        struct seat *seat = &trio->seats[to[i] - 1];
+        struct buffer *inbox = trio->delay_ns > 0 ? &seat->delayed : &seat->inbox;
+        invariant(buffer_reserve(inbox, 13 + size), "a test has room");
+        if (trio->delay_ns > 0)
+            store_u64(buffer_grow(inbox, 8), (uint64_t)(trio->now_ns + trio->delay_ns));
         store_u32(buffer_grow(inbox, 4), (uint32_t)size);
         for (int part = 0; part < STATION_DATAGRAM_PARTS; part++)
             buffer_append(inbox, parts[part].data, parts[part].size);
@@ -91,13 +97,29 @@ static inline void trio_init(struct trio *trio, struct heap *heap, struct statio
     for (int i = 0; i < TRIO; i++) {
         trio->seats[i].trio = trio;
         buffer_init(&trio->seats[i].inbox, heap);
+        buffer_init(&trio->seats[i].delayed, heap);
     }
+}
+
+/* Moves the delayed datagrams that are due into the inbox. */
+static inline void trio_arrive(struct seat *seat)
+{
+    struct buffer *delayed = &seat->delayed;
+    size_t at = 0;
+    for (size_t size; at < delayed->size && (int64_t)load_u64(delayed->data + at) <= seat->trio->now_ns;
+         at += 8 + size) {
+        size = 4 + load_u32(delayed->data + at + 8);
+        invariant(buffer_append(&seat->inbox, delayed->data + at + 8, size), "a test has room");
+    }
+    if (at > 0)
+        memmove(delayed->data, delayed->data + at, delayed->size -= at);
 }
 
 /* Each reads what has come, and has a turn if one is due. Returns when the next round is. */
 static inline int64_t trio_round(struct trio *trio)
 {
     for (struct seat *seat = trio->seats; seat < trio->seats + TRIO; seat++) {
+        trio_arrive(seat);
         struct buffer inbox = seat->inbox;
         seat->inbox = trio->reading;
         for (size_t at = 0; seat->station != NULL && at < inbox.size; at += 4 + load_u32(inbox.data + at))
@@ -110,6 +132,8 @@ static inline int64_t trio_round(struct trio *trio)
     int64_t next_ns = INT64_MAX;
     for (struct seat *seat = trio->seats; seat < trio->seats + TRIO; seat++) {
         int64_t due_ns = seat->inbox.size > 0 ? trio->now_ns : seat->turn_ns;
+        if (seat->delayed.size > 0 && (int64_t)load_u64(seat->delayed.data) < due_ns)
+            due_ns = (int64_t)load_u64(seat->delayed.data);
         next_ns = seat->station != NULL && due_ns < next_ns ? due_ns : next_ns;
     }
     return next_ns;
