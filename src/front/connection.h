@@ -101,6 +101,7 @@ struct input_order {
     int64_t searched;          /* for subscriptions, up to here */
     int64_t subscribes_before; /* the last one that was found begins before this */
     int64_t publishes_before;  /* what begins before this has had its wait */
+    bool gave_way;             /* it waits a second round, for publishers that subscribe behind their message */
     enum awaited awaited;      /* by the present round: until it has executed, then until it has answered, */
     uint32_t awaited_tail;     /* … up to this slot, */
     int64_t awaited_position;  /* what begins before this */

@@ -465,7 +465,8 @@ static inline bool front_may_publish(const struct front_call *call)
     if ((spec->flags & CMD_PUBSUB) != 0)
         return !front_op_subscribes(spec->op);
     return spec->group == GROUP_SCRIPTING || command_wraps(spec->op) ||
-           (call->front->listening.order.keyspace && listen_order_notifies(call->front, (spec->flags & CMD_WRITE) != 0));
+           (call->front->listening.order.keyspace &&
+            listen_order_notifies(call->front, (spec->flags & CMD_WRITE) != 0));
 }
 /* Such a request goes alone, or behind others of its kind. False: `stall` is set. */
 bool front_may_subscribe(const struct front_call *call);

@@ -195,14 +195,17 @@ static bool subscribes_later(const struct connection *publisher)
  * round for them, but not two. */
 static void end_round(struct front *front)
 {
-    struct publish_order *order = &front->listening.order;
-    bool extends = false;
+    bool some_subscribe = false;
     LIST_FOREACH (subscriber, front, LIST_SUBSCRIBING)
         subscriber->order->awaited = AWAITED_NOT;
     LIST_FOREACH (publisher, front, LIST_PUBLISHING)
-        extends |= is_in_round(publisher) && subscribes_later(publisher) && !order->extended;
+        some_subscribe |= is_in_round(publisher) && subscribes_later(publisher);
     LIST_FOREACH (publisher, front, LIST_PUBLISHING) {
-        if (!publisher->ending && (!is_in_round(publisher) || (extends && !subscribes_later(publisher))))
+        if (!publisher->ending && !is_in_round(publisher))
+            continue;
+        struct input_order *own = publisher->order;
+        own->gave_way = some_subscribe && !own->gave_way && !publisher->ending && !subscribes_later(publisher);
+        if (own->gave_way)
             continue;
         connection_list_remove(publisher, LIST_PUBLISHING);
         if (publisher->ending)
@@ -210,8 +213,7 @@ static void end_round(struct front *front)
         connection_list_add(publisher, LIST_RUNNABLE);
         connection_list_add(publisher, LIST_STALLED);
     }
-    order->extended = extends && front->queues[LIST_PUBLISHING].first != NULL;
-    order->round_end_ns = 0;
+    front->listening.order.round_end_ns = 0;
 }
 
 static bool is_still_awaited(struct connection *connection)

@@ -70,11 +70,10 @@ struct push_limit {
 enum { LIMIT_NORMAL, LIMIT_REPLICA, LIMIT_PUBSUB, LIMIT_CLASSES };
 
 struct publish_order {
-    bool in_input;        /* some connection has a subscription that it has not handed in yet */
-    bool keyspace;        /* false: notifications were off when a connection last stopped or subscribed */
-    bool extended; /* the publishers of the present round have waited through the last one too */
+    bool in_input;          /* some connection has a subscription that it has not handed in yet */
+    bool keyspace;          /* false: notifications were off when a connection last stopped or subscribed */
     int64_t setting_due_ns; /* from then on notify-keyspace-events must be read again */
-    int64_t round_end_ns; /* when the publishers of the present round go on at the latest; 0: there is no round */
+    int64_t round_end_ns;   /* when the publishers of the present round go on at the latest; 0: there is no round */
 };
 
 /* Of a front. */

@@ -106,7 +106,8 @@ static void serve(struct world *world, struct line *line)
         serve_publisher(world, line, round);
 }
 
-static struct world_result run_with(const char *protocol, int64_t latency_ms, const char *events, uint32_t safeguards_off)
+static struct world_result run_with(const char *protocol, int64_t latency_ms, const char *events,
+                                    uint32_t safeguards_off)
 {
     struct world_options options = sites_calm();
     options.protocol = protocol_find(protocol);
