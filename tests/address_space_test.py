@@ -69,6 +69,22 @@ def tools_of_a_node():
     expect(f"diagram {glob.glob('recordings/*.rec')[0]} -o recorded.svg")
 
 
+def backup_of_a_full_node():
+    port, keys = free_ports(1), 0
+    command = [PROGRAM, "server", "--data", "full", "--listen", f"127.0.0.1:{port}"]
+    with subprocess.Popen(command, preexec_fn=limit, stderr=subprocess.DEVNULL) as node:
+        try:
+            client = until("the node listens", lambda: connect(port))
+            until("it takes a write", lambda: client("SET key 1") == "OK")
+            while client(f"SETRANGE key:{keys} 999999 x") == 1000000:
+                keys += 1
+            assert keys > 300, keys
+            expect(f"backup save full.backup -p {port}")
+        finally:
+            node.terminate()
+    expect("restore full.backup --data full-restored")
+
+
 def libraries():
     expect("embedded", "run number", program=f"{BUILD}/examples/embed")
     expect("", "is no member", status=1, program=f"{BUILD}/examples/find_a_bug")
@@ -88,6 +104,7 @@ def main():
         os.chdir(folder)
         laboratory()
         tools_of_a_node()
+        backup_of_a_full_node()
         libraries()
     print("address_space_test: well")
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
+#include "base/address_space.h"
 #include "base/array.h"
 #include "base/heap_system.h"
 #include "base/time.h"
@@ -12,7 +13,14 @@
 
 static const int64_t STALE_NS_MAX = MARKER_INTERVAL_MS * NS_PER_MS; /* behind a round that is no point */
 
+/* Where address space is limited, most of it is left for the data. */
+static struct heap *make_region(size_t size)
+{
+    return host_make_heap(size <= REVIVAL_WORKING_BYTES ? address_space_share(size, 10) : size);
+}
+
 const struct revival_memory backup_memory = {host_make_heap, heap_destroy_system};
+static const struct revival_memory reading_memory = {make_region, heap_destroy_system};
 
 /* ---- one group's way through a chapter ---- */
 
@@ -40,7 +48,7 @@ static void take_record(struct reading *reading, const struct archive_record *re
 {
     struct archive_base base;
     if (record->kind == ARCHIVE_GROUP && archive_base_decode(record->body, &base))
-        moving_require_memory((reading->revival = revival_create(&base, &backup_memory)) != NULL);
+        moving_require_memory((reading->revival = revival_create(&base, &reading_memory)) != NULL);
     else if (record->kind == ARCHIVE_STATE)
         require(reading, revival_load(reading->revival, span_of(record->body.data + 8, record->body.size - 8)));
     else if (record->kind == ARCHIVE_DELIVERIES)

@@ -9,7 +9,6 @@
 #include "node/succession/succession.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
-static const size_t WORKING_BYTES = (size_t)8 << 30;
 static const uint64_t DATA_SPACE = UINT64_C(3) << 40;
 
 struct revival {
@@ -63,7 +62,7 @@ static bool make_learner(struct revival *revival)
 
 struct revival *revival_create(const struct archive_base *base, const struct revival_memory *memory)
 {
-    struct heap *heap = memory->region_make(WORKING_BYTES);
+    struct heap *heap = memory->region_make(REVIVAL_WORKING_BYTES);
     struct revival *revival = heap != NULL ? heap_alloc(heap, sizeof *revival) : NULL;
     if (revival != NULL) {
         *revival = (struct revival){.base = *base, .heap = heap, .tables.heap = heap};
