@@ -536,48 +536,43 @@ static void seal_of(struct machine *machine, struct sha256_seal *out)
     for (int i = 0; i < 4; i++) out->digest[i] = load_u64(digest + 8 * i);
 }
 
-/* A message about state transfer that the sender was not asked for: u64 index, and what follows. */
-static void says_unasked(struct bench *bench, uint32_t from, uint16_t type, size_t size)
+static bool loses_chunks_of_2(struct bench *bench, const struct header *header)
 {
-    static uint8_t messages[2][HEADER_SIZE + 64];
-    uint8_t *message = messages[type == 3];
-    struct node *node = bench_machine(bench, 1)->node;
-    uint8_t body[64] = {0};
-    struct header header = {.magic = HEADER_MAGIC,
-                            .version = HEADER_VERSION,
-                            .type = type,
-                            .kind = HEADER_NODE,
-                            .length = (uint32_t)size,
-                            .group = BENCH_GROUP,
-                            .sender = from};
-    assert_true(size <= sizeof body);
-    store_u64(body, adopt_index);
-    if (type == 3) { /* a chunk of another state: its offset is 0, its size 1 */
-        store_u64(body + 16, 1);
-        store_u32(body + 48, 1);
-    }
-    header_seal(0, &header, span_of(body, size), (struct span){0}, message);
-    memcpy(message + HEADER_SIZE, body, size);
-    assert_int_equal(node_receive(node, from, message, HEADER_SIZE + size), HEADER_SIZE + size);
+    (void)bench;
+    return header->kind == HEADER_NODE && header->type == 3 && header->sender == 2;
 }
 
-/* One that lies sends chunks, or that it has none, while another is asked. */
+/* Node 1 gets a chunk (type 3) of a state of another size, or the word that the sender has none (type 4). Returns
+ * whether node 1 still fetches from its first holder afterwards. */
+static bool goes_on_after(struct bench *bench, uint32_t from, uint16_t type)
+{
+    struct node *node = bench_machine(bench, 1)->node;
+    struct member *member = node_member_of(node, BENCH_GROUP);
+    uint8_t body[53] = {0};
+    store_u64(body, adopt_index);
+    store_u64(body + 16, 1);
+    store_u32(body + 48, 1);
+    assert_int_equal(member->adopting.phase, ADOPT_FETCH);
+    member_adopt_message(member, node_peer_of(node, from), type, span_of(body, type == 3 ? sizeof body : 8));
+    return member->adopting.phase == ADOPT_FETCH && member->adopting.holder == 0;
+}
+
+/* One that lies sends chunks, or that it has none, while another is asked. The same messages end the fetch when they
+ * come from the one that was asked. */
 static void who_was_not_asked_is_not_heard(void **state)
 {
     struct bench *bench = *state;
     holders(bench, false);
     seal_of(bench_machine(bench, 2), &adopt_seal);
-    give_order(bench_machine(bench, 1), ADOPT_FROM_2);
-    says_unasked(bench, 3, 3, 53);
-    says_unasked(bench, 3, 4, 8);
-    bench_advance(bench, NS_PER_S);
-    has_adopted(bench);
-}
-
-static bool loses_chunks_of_2(struct bench *bench, const struct header *header)
-{
-    (void)bench;
-    return header->kind == HEADER_NODE && header->type == 3 && header->sender == 2;
+    bench->lose = loses_chunks_of_2;
+    for (uint16_t type = 3; type <= 4; type++) {
+        give_order(bench_machine(bench, 1), ADOPT_FROM_2);
+        bench_settle(bench);
+        assert_true(goes_on_after(bench, 3, type));
+        assert_false(goes_on_after(bench, 2, type));
+        bench_advance(bench, NS_PER_S);
+        assert_int_equal(last_state(bench_machine(bench, 1))->a, STATE_FAILED);
+    }
 }
 
 /* Node 2 sends node 1 a chunk of the wanted state that holds a single byte. */
