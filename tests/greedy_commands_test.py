@@ -59,8 +59,14 @@ def groups_share_the_memory(port, node, protocol):
         until(f"the group of '{prefix}' serves", lambda: works(port, prefix + "works"))
     # Each can have most of it, when the others have given it back.
     for prefix in prefixes:
-        until("the memory is free", lambda: ask(port, "SETRANGE", prefix + "big", 100 * MIB, "x") == 100 * MIB + 1)
+        got = ask(port, "SETRANGE", prefix + "big", 100 * MIB, "x")
+        assert got == 100 * MIB + 1, got
         assert ask(port, "DEL", prefix + "big") == 1
+    # A refusal ends as soon as another group has freed memory.
+    line, wish = Line(port), ("SETRANGE", "b:big", 80 * MIB, "x")
+    assert line.ask("SETRANGE", "a:big", 80 * MIB, "x") == 80 * MIB + 1
+    assert is_refused(answers(line, [wish])[0])
+    assert (line.ask("DEL", "a:big"), line.ask(*wish), line.ask("DEL", "b:big")) == (1, 80 * MIB + 1, 1)
     lines = [Line(port) for _ in range(30)]
     for number, line in enumerate(lines):
         line.send("SETRANGE", f"{prefixes[number % 3]}big:{number}", 30 * MIB, "x")
@@ -86,7 +92,7 @@ def large_values_come_at_all_nodes_at_once(ports):
 def others_get_between_endless_scripts(port):
     """Whoever waits behind a pipeline of them is served long before its end."""
     greedy, modest, count = Line(port), connect(port, 40), 8
-    until("other groups have given memory back", lambda: ask(port, "SETRANGE", "bits", MIB, "x") == MIB + 1)
+    assert ask(port, "SETRANGE", "bits", MIB, "x") == MIB + 1
     for _ in range(count):
         greedy.send("EVAL", ENDLESS, 0)
     first = answer(greedy)

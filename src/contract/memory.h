@@ -13,7 +13,7 @@ struct memory_grant {
     uint64_t bytes;   /* that the node has set aside for this group's data */
     uint64_t share;   /* the most that it could ever grant to this group */
     uint64_t scratch; /* what one command may take beside the data, for a script or for temporary results */
-    uint64_t answers; /* the `wanted_index` that the node had seen */
+    uint64_t answers; /* the `wanted_index` that the node had seen; 0 withdraws a refusal */
     /* The node's options that decide what commands do. They too reach the service through the log. */
     uint64_t data_max;    /* tuning.service_bytes_max */
     uint64_t command_max; /* tuning.command_bytes_max */
@@ -25,6 +25,7 @@ struct service_memory {
     uint64_t bound, share, scratch;
     uint64_t wanted_bytes, wanted_index; /* the bound that a command needed last, and the index of that command */
     uint32_t instance;                   /* of the group when the bound was computed */
+    bool want_answered;                  /* by a quorum */
     struct memory_grant own;             /* the last grant of this node */
 
     /* These are local to the member, and change no answer. */

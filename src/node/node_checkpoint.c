@@ -388,8 +388,8 @@ static bool is_behind(const struct member *member)
     uint64_t eighth = member->spec->tuning.log_entries_max / 16;
     uint64_t done = state->added_bytes < state->data_bytes ? 6 * eighth * state->added_bytes / state->data_bytes
                                                            : 6 * eighth;
-    return (records > eighth + done || keeps_much(member)) && !state->finishing; /* reading back is fast, and is done on
-                                                                                    the loop */
+    bool hurries = records > eighth + done || keeps_much(member) || member->grant.peak_awaited;
+    return hurries && !state->finishing; /* reading back is fast, and is done on the loop */
 }
 
 /* Hands the writer what is laid out, in bounded pieces; true when nothing is left. */

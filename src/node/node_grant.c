@@ -5,7 +5,8 @@
  * again. Only the small first grant of each group is given without asking whether there is room.
  *
  * A node with one group grants everything, once. With several, a grant grows ahead of the data, out of what is free.
- * When a group wants more than is free, the node first lowers the grants that other groups do not use.
+ * When a group wants more than is free, the node first lowers the grants that other groups do not use. If that is not
+ * enough, the group refuses commands for a while without asking again, unless another group frees memory meanwhile.
  *
  * The bound is what a quorum has granted. So if groups compete for the last room at the same moment, a node that is
  * outvoted can end up above its share; the memory that it keeps beside the data takes that. */
@@ -22,7 +23,7 @@ enum {
     FIRST_GRANT_PARTS = 8192, /* of the share: a thousand idle groups hold an eighth of it */
     AGAIN_MS = 100,           /* after a proposal that has not taken effect */
     LOOK_MS = 2,              /* while other groups are being lowered, */
-    LOWERING_MS = 1000,       /* which is waited for this long */
+    LOWERING_MS = 1000,       /* which is waited for this long, unless it is sure to make enough room */
 };
 static const uint64_t MIB = UINT64_C(1) << 20, GIB = UINT64_C(1) << 30;
 
@@ -111,21 +112,47 @@ static bool grants(const struct member *member)
            member->protocol->order == ORDER_TOTAL && member_level(member) >= LEVEL_BOUNDS;
 }
 
+/* What a group keeps when another one is short of room. */
+static uint64_t needed_by(const struct member *member)
+{
+    return data_of(member) + data_of(member) / 32 + first_grant(member->node);
+}
+
+static bool is_wanting(const struct member *member)
+{
+    return member->grant.memory->own.answers < member->grant.memory->wanted_index;
+}
+
+/* The most that this group could be granted once the others are lowered. Those that want more themselves keep what they
+ * have, so that no two groups wait for each other. */
+static uint64_t attainable(const struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t others = 0;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *other = node->members[i];
+        if (other != member)
+            others += grants(other) && !is_wanting(other) ? smaller(held(other), needed_by(other)) : held(other);
+    }
+    return smaller(beyond(node_data_share(node), others), share_of(member));
+}
+
 /* Has the other groups give up what they do not use: all of it if `urgent`, else only where that is a lot. True while
  * some are still to do so. */
 static bool lower_others(const struct member *member, bool urgent)
 {
     struct node *node = member->node;
     uint64_t first = first_grant(node);
-    bool lowering = false;
+    /* A node that comes after the quorum would take memory that the others have granted to another group since. */
+    bool lowering = false, too_late = urgent && member->grant.memory->want_answered;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *other = node->members[i];
         if (other == member || !grants(other))
             continue;
-        uint64_t data = data_of(other), enough = urgent ? data + data / 32 + first : 2 * data + first;
+        uint64_t data = data_of(other), enough = urgent ? needed_by(other) : 2 * data + first;
         bool has_spare = granted(other) > (urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16);
         bool was_larger = urgent && other->grant.peak_bytes > enough + data / 32;
-        if (has_spare && other->grant.lower_to == 0 && !is_proposing(other)) {
+        if (has_spare && !too_late && other->grant.lower_to == 0 && !is_proposing(other)) {
             other->grant.lower_to = enough;
             other->grant.next_ns = node->now_ns;
             member_wake(other);
@@ -133,14 +160,15 @@ static bool lower_others(const struct member *member, bool urgent)
         }
         if (was_larger && other->checkpointing.writer == NULL && !other->saving.asked)
             node_checkpoint_ask(node, other->spec->group);
+        other->grant.peak_awaited |= was_larger;
         lowering |= has_spare || was_larger;
     }
-    return lowering;
+    return lowering && !too_late;
 }
 
 /* ---- proposing ---- */
 
-static void propose(struct member *member, uint64_t bytes)
+static void propose_answering(struct member *member, uint64_t bytes, uint64_t wanted_index)
 {
     struct node *node = member->node;
     struct member_grant *state = &member->grant;
@@ -148,7 +176,7 @@ static void propose(struct member *member, uint64_t bytes)
     const struct memory_grant grant = {.bytes = smaller(bytes, share_of(member)),
                                        .share = share_of(member),
                                        .scratch = scratch_of(node),
-                                       .answers = state->memory->wanted_index,
+                                       .answers = wanted_index,
                                        .data_max = member->spec->tuning.service_bytes_max,
                                        .command_max = member->spec->tuning.command_bytes_max};
     state->proposed = grant;
@@ -165,6 +193,25 @@ static void propose(struct member *member, uint64_t bytes)
     state->grows_at = 0;
 }
 
+static void propose(struct member *member, uint64_t bytes)
+{
+    propose_answering(member, bytes, member->grant.memory->wanted_index);
+}
+
+/* This group has freed memory, so the other groups' refusals are withdrawn, by grants that answer no want. They
+ * are proposed in the turn that answers the command which has freed it, and so before its client's next command. */
+static void withdraw_refusals(struct member *member)
+{
+    struct node *node = member->node;
+    member->grant.frees_below = 0;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *other = node->members[i];
+        const struct service_memory *memory = other->grant.memory;
+        if (other != member && grants(other) && memory->wanted_bytes > memory->bound)
+            propose_answering(other, is_proposing(other) ? other->grant.proposed.bytes : memory->own.bytes, 0);
+    }
+}
+
 /* Twice the data, or a good part of what is free if that is more; but never more than half of what is free. */
 static uint64_t ample(const struct member *member, uint64_t most)
 {
@@ -174,16 +221,27 @@ static uint64_t ample(const struct member *member, uint64_t most)
     return data + larger(smaller(larger(data, free / 64), free / 2), first_grant(member->node));
 }
 
+static void note_want(struct member *member)
+{
+    struct node *node = member->node;
+    member->grant.wanted_index = member->grant.memory->wanted_index;
+    member->grant.wanted_ns = node->now_ns;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *other = node->members[i];
+        if (other != member && grants(other))
+            other->grant.frees_below = data_of(other) - data_of(other) / 16;
+    }
+}
+
 static void answer_want(struct member *member)
 {
     struct member_grant *state = &member->grant;
     int64_t now_ns = member->node->now_ns;
     uint64_t wanted = state->memory->wanted_bytes, most = available(member);
-    if (state->wanted_index != state->memory->wanted_index) {
-        state->wanted_index = state->memory->wanted_index;
-        state->wanted_ns = now_ns;
-    }
-    int64_t patience_ns = LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
+    /* A checkpoint may be needed first, which takes as long as the disk does. */
+    int64_t patience_ns = most < wanted && attainable(member) >= wanted
+                              ? node_request_timeout_ns(member->node)
+                              : LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
     if (most < wanted && lower_others(member, true) && now_ns - state->wanted_ns < patience_ns) {
         state->next_ns = now_ns + LOOK_MS * NS_PER_MS;
         return;
@@ -219,9 +277,11 @@ static void decide(struct member *member)
 {
     struct member_grant *state = &member->grant;
     const struct service_memory *memory = state->memory;
-    bool outdated = is_outdated(member), wanted = memory->own.answers < memory->wanted_index;
+    bool outdated = is_outdated(member), wanted = is_wanting(member);
     uint64_t data = data_of(member), own = memory->own.bytes;
     bool grows = data >= state->grows_at && data > own / 4 * 3 && own + share_of(member) / 64 < share_of(member);
+    if (wanted && state->wanted_index != memory->wanted_index)
+        note_want(member);
     if (!outdated && !wanted && !grows && state->lower_to == 0) {
         state->next_ns = INT64_MAX;
         return;
@@ -237,10 +297,10 @@ static void decide(struct member *member)
     if (state->next_ns != INT64_MAX && state->next_ns > member->node->now_ns)
         return;
     state->next_ns = INT64_MAX;
-    if (state->lower_to != 0)
-        propose(member, smaller(state->lower_to, own));
-    else if (wanted)
+    if (wanted)
         answer_want(member);
+    else if (state->lower_to != 0)
+        propose(member, smaller(state->lower_to, own));
     else if (outdated)
         propose(member, larger(ample(member, available(member)), smaller(own, available(member))));
     else
@@ -287,6 +347,8 @@ void member_grant_turn(struct member *member)
     state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
     state->peak_bytes = larger(state->peak_bytes, state->next_peak_bytes);
     watch_heap(member);
+    if (state->frees_below != 0 && data_of(member) < state->frees_below)
+        withdraw_refusals(member);
     if (grants(member))
         decide(member);
     else
@@ -314,4 +376,5 @@ void member_grant_checkpoint_begun(struct member *member)
 void member_grant_checkpoint_durable(struct member *member)
 {
     member->grant.peak_bytes = member->grant.next_peak_bytes;
+    member->grant.peak_awaited = false;
 }

@@ -75,6 +75,7 @@ void kv_bound_load(struct kv *kv)
     memory->instance = (uint32_t)bound.instance;
     memory->wanted_bytes = bound.wanted_bytes;
     memory->wanted_index = bound.wanted_index;
+    memory->want_answered = bound.answered_ms != 0;
     kv->pool.usage = usage;
     /* Before the first grant, and so below LEVEL_BOUNDS, each member goes by its own options. */
     kv->bytes_max = bound.share == 0                    ? kv->option_bytes_max
@@ -159,9 +160,12 @@ static void compute(struct kv *kv, uint64_t bytes_max)
         rank(&command_limits, or_unlimited(grant.command_max));
         answered += grant.answers >= bound.wanted_index;
     }
+    bool was_granted = bound.answered_ms != 0 && bound.bytes >= bound.wanted_bytes;
     bound.share = least_but(&shares, liars);
     bound.scratch = least_but(&scratches, liars);
     bound.bytes = reached_by(&bytes, quorum) < bound.share ? reached_by(&bytes, quorum) : bound.share;
+    if (was_granted && bound.bytes < bound.wanted_bytes)
+        bound.wanted_bytes = 0; /* memory that was granted and then taken back is no refusal */
     bound.data_max = least_but(&data_limits, liars);
     bound.command_max = least_but(&command_limits, liars);
     bound.instance = spec->instance;
@@ -177,6 +181,16 @@ static bool is_sound(const struct memory_grant *grant)
            grant->scratch >= SCRATCH_MIN && grant->scratch <= BYTES_MAX;
 }
 
+/* The next command that lacks memory then asks the nodes again. */
+static void forget_answered_want(struct kv *kv)
+{
+    struct bound bound;
+    if (!get(kv, 0, &bound, BOUND_WORDS) || bound.answered_ms == 0)
+        return;
+    bound.wanted_bytes = bound.wanted_index = 0;
+    put(kv, 0, &bound, BOUND_WORDS);
+}
+
 void kv_grant(struct kv_call *call)
 {
     struct kv *kv = call->kv;
@@ -189,8 +203,12 @@ void kv_grant(struct kv_call *call)
                !words_load(kv_call_next(call), &grant, GRANT_WORDS) || !is_sound(&grant)) {
         kv_call_error(call, "ERR malformed grant");
     } else {
-        bool lowers = get(kv, node, &before, GRANT_WORDS) && grant.bytes < before.bytes && !masks_lies(kv->spec);
+        /* A grant that was proposed before its node knew of the last want takes nothing from the others' answers. */
+        bool lowers = get(kv, node, &before, GRANT_WORDS) && grant.bytes < before.bytes && !masks_lies(kv->spec) &&
+                      grant.answers >= kv->memory.wanted_index;
         put(kv, node, &grant, GRANT_WORDS);
+        if (grant.answers == 0)
+            forget_answered_want(kv);
         compute(kv, lowers ? grant.bytes : UINT64_MAX);
         kv_call_ok(call);
     }

@@ -112,6 +112,29 @@ static void a_command_waits_while_a_quorum_can_grant_more(void **state)
     kv_test_free(t);
 }
 
+static void a_node_withdraws_a_refusal(void **state)
+{
+    (void)state;
+    struct kv_test *t = start(MIB, 64 * MIB);
+    expect(t, "SETRANGE big 5000000 x", SERVICE_DEFERRED);
+    grant(t, 1, MIB, 64 * MIB);
+    grant(t, 2, MIB, 64 * MIB);
+    expect_beginning(kv_test_run(t, "SETRANGE big 5000000 x"), "-OOM ");
+    buffer_clear(&t->command);
+    assert_true(kv_grant_propose(&(struct memory_grant){MIB, 64 * MIB, 8 * MIB, .answers = 0}, &t->command));
+    kv_test_deliver(t, false);
+    expect(t, "SETRANGE big 5000000 x", SERVICE_DEFERRED);
+    grant(t, 1, 8 * MIB, 64 * MIB);
+    grant(t, 2, 8 * MIB, 64 * MIB);
+    expect(t, "SETRANGE big 5000000 x", ":5000001|");
+
+    /* Memory that is taken back is asked for again at once. */
+    expect(t, "DEL big", ":1|");
+    grant(t, 1, MIB, 64 * MIB);
+    expect(t, "SETRANGE big 5000000 x", SERVICE_DEFERRED);
+    kv_test_free(t);
+}
+
 static void a_checkpoint_is_given_up_rather_than_take_too_much(void **state)
 {
     (void)state;
@@ -298,6 +321,7 @@ int main(void)
         cmocka_unit_test(what_would_pass_the_bound_fails_whole),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),
+        cmocka_unit_test(a_node_withdraws_a_refusal),
         cmocka_unit_test(a_checkpoint_is_given_up_rather_than_take_too_much),
         cmocka_unit_test(a_transaction_has_one_budget_and_small_commands_are_free),
         cmocka_unit_test(scripts_pay_for_what_their_commands_look_through),
