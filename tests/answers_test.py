@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
@@ -18,6 +19,7 @@ from members_cluster import OPTIONS, Cluster
 
 MIB = 1 << 20
 CONTAINER = 512 * MIB
+LIMIT_OF_SMALL = 256 * MIB
 SLACK = 24 * MIB  # the images of ordinary segments of the log, and buffers
 # On a busy machine a large value would cause elections, and each of them can add a copy of it to the log.
 OPTIONS += ["--election-timeout", "3s"]
@@ -126,21 +128,12 @@ def answers_are_built_at_one_node(first, others):
     call(client, "FLUSHALL")
 
 
-def a_large_value_costs_three_times_its_size(members, gateway, port):
-    nodes, size = [*members, gateway], 60 * MIB
-    value = bytes(size)
-
-    def settle():
-        for node in nodes:
-            until("only the value stays", lambda: memory(node, "VmRSS") < size + 2 * SLACK)
-
-    with growth_within("writing 60 MiB", 3 * size + SLACK, nodes):
-        assert call(Client(port), "SET", "large", value) == "OK"
-    settle()  # else the log's copy from the write could add to those of the read
-    with growth_within("reading 60 MiB", 2 * size + SLACK, members), \
-            growth_within("passing on 60 MiB", 3 * size + SLACK, [gateway]):
-        assert call(Client(port), "GET", "large") == value
-    settle()
+def a_large_value_costs_three_times_its_size(nodes, port):
+    value = bytes(60 * MIB)
+    with growth_within("a value of 60 MiB", 3 * len(value) + SLACK, nodes):
+        assert pipeline(Client(port), [("SET", "large", value), ("GET", "large")]) == ["OK", value]
+    for node in nodes:
+        until("only the value stays", lambda: memory(node, "VmRSS") < len(value) + 2 * SLACK)
     call(Client(port), "FLUSHALL")
     for node in nodes:
         until("that goes too", lambda: memory(node, "VmRSS") < 2 * SLACK)
@@ -171,6 +164,37 @@ def subscribers_that_do_not_read_are_closed(node):
     until("most are closed", lambda: call(client, "PUBSUB", "NUMSUB", "news")[1] < 100)
 
 
+def a_large_request_gets_a_large_answer(port):
+    """Together they are more than the reserve."""
+    client, value = Client(port), bytes(36 * MIB)
+    assert call(client, "SET", "swapped", value) == "OK"
+    assert call(Client(port), "SET", "swapped", value, "GET") == value
+    call(client, "DEL", "swapped")
+
+
+def takers_that_do_not_read_are_closed(node, other):
+    """The elements come through another node, so this one cannot hold them back."""
+    client, producer, takers = Client(node.port), Client(other.port), [Client(node.port) for _ in range(36)]
+    for taker in takers:
+        taker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        taker.send(words("BLPOP", "unread", 0))
+    until("all wait", lambda: b"blocked_clients:36" in call(client, "INFO", "clients"))
+    with growth_within("36 takers that do not read", LIMIT_OF_SMALL * 15 // 16, [node]):
+        for _ in takers:
+            assert call(producer, "RPUSH", "unread", bytes(8 * MIB)) == 1
+
+
+def a_gateway_takes_no_more_than_its_members(gateway):
+    try:
+        answer = call(Client(gateway.port), "SET", "large", bytes(60 * MIB))
+    except ConnectionError:  # a request that is refused while it arrives ends its connection
+        answer = None
+    assert answer is None or is_refusal(answer), answer
+    assert b"limit_refused_memory:1\r" in call(Client(gateway.port), "INFO", "stats")
+    assert call(Client(gateway.port), "SET", "large", bytes(10 * MIB)) == "OK"
+    call(Client(gateway.port), "DEL", "large")
+
+
 @contextlib.contextmanager
 def running(protocol, *options):
     with tempfile.TemporaryDirectory() as root, unittest.mock.patch("members_cluster.OPTIONS", [*OPTIONS, *options]):
@@ -190,7 +214,7 @@ def main():
     # In 512 MiB such a value is refused, because every member could bring one at the same time.
     with running(protocol, "--memory-limit", "1gb") as (cluster, nodes):
         for port in nodes[0].port, cluster.gateway.port:
-            a_large_value_costs_three_times_its_size(nodes, cluster.gateway, port)
+            a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
     with running(protocol) as (cluster, nodes):
         first, *others = nodes
         for port in first.port, cluster.gateway.port:
@@ -199,7 +223,14 @@ def main():
         subscribers_that_do_not_read_are_closed(first)
         many_clients_share_the_reserve(nodes)
         nothing_is_taken_over_the_limit(first.port)
+        a_large_request_gets_a_large_answer(first.port)
         waiters_and_steps_ask_for_room(cluster, first.port)
+    with running(protocol, "--memory-limit", str(LIMIT_OF_SMALL)) as (cluster, nodes):
+        cluster.gateway.kill()
+        cluster.gateway.arguments = [word.replace(str(LIMIT_OF_SMALL), "8gb") for word in cluster.gateway.arguments]
+        cluster.start(cluster.gateway)
+        a_gateway_takes_no_more_than_its_members(cluster.gateway)
+        takers_that_do_not_read_are_closed(*nodes[:2])
 
 
 if __name__ == "__main__":

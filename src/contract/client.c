@@ -25,19 +25,25 @@ const struct message_type *client_or_member_type(const struct protocol *protocol
     return header->kind == HEADER_MESSAGE ? protocol_message(protocol, header->slot, header->type) : NULL;
 }
 
-bool client_answer_append(struct buffer *out, const struct client_answer *answer)
+uint8_t *client_answer_add(struct buffer *out, const struct client_answer *answer)
 {
     size_t size = answer->lost ? 0 : answer->bytes.size;
     uint8_t *head = buffer_grow(out, ANSWER_HEAD_SIZE + size);
     if (head == NULL)
-        return false;
+        return NULL;
     invariant(size < CLIENT_ANSWER_LOST, "an answer's size fits its field");
     store_u64(head, answer->number);
     store_u64(head + 8, answer->index);
     store_u32(head + 16, answer->lost ? CLIENT_ANSWER_LOST : (uint32_t)size);
-    if (size > 0)
-        memcpy(head + ANSWER_HEAD_SIZE, answer->bytes.data, size);
-    return true;
+    return head + ANSWER_HEAD_SIZE;
+}
+
+bool client_answer_append(struct buffer *out, const struct client_answer *answer)
+{
+    uint8_t *bytes = client_answer_add(out, answer);
+    if (bytes != NULL && !answer->lost && answer->bytes.size > 0)
+        memcpy(bytes, answer->bytes.data, answer->bytes.size);
+    return bytes != NULL;
 }
 
 bool client_answer_next(struct span *rest, struct client_answer *out)

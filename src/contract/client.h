@@ -54,6 +54,8 @@ struct client_answer {
 
 /* Appends one answer; false when the buffer's heap is full. */
 bool client_answer_append(struct buffer *out, const struct client_answer *answer);
+/* The same without copying the answer's bytes. Returns where they belong, or NULL when there is no memory. */
+uint8_t *client_answer_add(struct buffer *out, const struct client_answer *answer);
 /* Next one; advances `rest`. False at the end, and where what is left is malformed. */
 bool client_answer_next(struct span *rest, struct client_answer *out);
 

@@ -3,10 +3,12 @@
 
 #include <stdio.h>
 
+#include "base/heap_move.h"
 #include "base/panic.h"
 #include "front/front_errand.h"
 #include "front/resp_writer.h"
 #include "front/tx/tx.h"
+#include "service/kv/kv_room.h"
 
 enum {
     SLOTS_MIN = 8,
@@ -169,7 +171,10 @@ static bool is_owed(const struct slot *slot, struct span value)
     if (slot == NULL || (slot->meaning != MEANING_WRITE && (slot->meaning != MEANING_EXEC || slot->only_reads)))
         return false;
     uint8_t type = value.size > 0 ? value.data[0] : '_';
-    return type != '+' && type != ':' && type != '-' && type != '_' && is_provided_for(slot, value.size);
+    if (type == '+' || type == ':' || type == '-' || type == '_')
+        return false;
+    /* The group takes whatever fits the room, also where less than the whole room could be set aside. */
+    return is_provided_for(slot, value.size) || value.size <= kv_room_bytes(slot->room);
 }
 
 /* The answer, or the error that stands for it. */
@@ -195,7 +200,9 @@ static bool append_output(struct connection *connection, struct span value, bool
     /* A long answer is written in pieces, and the buffer would be copied each time it doubles. */
     if (capacity == 0 || value.size > OUTPUT_KEPT_MAX)
         (void)buffer_reserve(output, value.size + OUTPUT_FIRST_SIZE);
-    bool written = write_value(output, value, resp3, null_array);
+    bool moves = value.size > HEAP_MOVE_PIECE_BYTES && (resp3 || value.data[0] == '$'); /* it needs no translation */
+    bool written = moves ? node_answer_append(connection->front->node, output, value)
+                         : write_value(output, value, resp3, null_array);
     if (output->capacity != capacity)
         reserve_recount(connection);
     return written;
@@ -208,12 +215,13 @@ static void write_output(struct connection *connection, const struct slot *slot,
     char text[ANSWER_SMALL];
     size_t before = connection->output.size;
     value = answer_to_send(connection, slot, value, text);
+    bool owed = is_owed(slot, value);
     if (!append_output(connection, value, resp3, slot != NULL && slot->meaning == MEANING_EXEC) &&
         !append_output(connection, dropped_answer(connection, text), true, false)) {
         connection_break_slow(connection);
         return;
     }
-    if (is_owed(slot, value))
+    if (owed)
         connection->share.owed += connection->output.size - before;
     output_changed(connection);
 }

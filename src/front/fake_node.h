@@ -511,6 +511,18 @@ bool node_waits(const struct node *node, char *out, size_t size)
     return false;
 }
 
+bool node_answer_append(struct node *node, struct buffer *out, struct span bytes)
+{
+    (void)node;
+    return buffer_append(out, bytes.data, bytes.size);
+}
+
+uint64_t node_reserve_bytes(const struct node *node)
+{
+    (void)node;
+    return NODE_RESERVE_UNLIMITED;
+}
+
 uint64_t node_request_bytes_max(const struct node *node)
 {
     (void)node;

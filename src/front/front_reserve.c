@@ -5,6 +5,7 @@
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
+#include "node/node_members.h"
 #include "service/kv/kv_room.h"
 
 enum {
@@ -42,20 +43,25 @@ static uint64_t unsent_bytes(const struct connection *connection)
 /* Members send a gateway no answer that is larger than a command may be, and they hold its answers in their own
  * memory until those are sent. So a gateway asks for little more than one such answer at a time, however much memory it
  * has. */
-void reserve_init(struct front *front)
+static void set_limits(struct front *front, uint64_t node_bytes)
 {
     enum { GATEWAY_PROMISED_BYTES = 32 << 20 };
     struct reserve *reserve = &front->reserve;
-    uint64_t limit = front->options.reserve_bytes != 0 ? front->options.reserve_bytes : NODE_RESERVE_UNLIMITED;
-    *reserve = (struct reserve){.limit = limit,
-                                .single_max = node_reserve_single_max(limit),
-                                .answer_max = smaller(node_reserve_single_max(limit), UINT64_C(1) << 30),
-                                .promised_max = limit,
-                                .ahead_max = FRONT_AHEAD_MAX};
-    if (front_is_gateway(front)) {
+    uint64_t limit = front->options.reserve_bytes != 0 ? smaller(front->options.reserve_bytes, node_bytes)
+                                                       : NODE_RESERVE_UNLIMITED;
+    reserve->limit = reserve->promised_max = limit;
+    reserve->single_max = node_reserve_single_max(limit);
+    reserve->answer_max = smaller(reserve->single_max, UINT64_C(1) << 30);
+    if (reserve->of_gateway) {
         reserve->answer_max = smaller(reserve->answer_max, front->command_bytes_max);
         reserve->promised_max = GATEWAY_PROMISED_BYTES + reserve->answer_max;
     }
+}
+
+void reserve_init(struct front *front)
+{
+    front->reserve = (struct reserve){.ahead_max = FRONT_AHEAD_MAX, .of_gateway = front_is_gateway(front)};
+    set_limits(front, NODE_RESERVE_UNLIMITED);
 }
 
 /* ---- errors ---- */
@@ -100,7 +106,7 @@ const char *reserve_error_request(struct front *front, uint64_t size)
 const char *reserve_error_answer(struct connection *connection, uint64_t size)
 {
     struct front *front = connection->front;
-    uint64_t limit = reserve_answer_max(connection);
+    uint64_t limit = size > reserve_answer_max(connection) ? reserve_answer_max(connection) : front->command_bytes_max;
     const char *name = limit == connection->output_bytes_max ? limits_output_name(connection)
                        : limit == front->reserve.single_max  ? "an eighth of this node's memory,"
                                                              : "the limit of one answer here,";
@@ -176,22 +182,36 @@ static uint64_t idle_bytes(const struct connection *connection)
     return idle ? connection->share.held + connection->share.claimed : 0;
 }
 
-/* Closing a connection must not lose what its commands have taken from the data, or are about to. */
-static bool may_close(const struct connection *connection)
+/* The output of a connection whose client has not read all that its commands have taken from the data. */
+static uint64_t untaken_bytes(const struct connection *connection)
 {
-    return connection != NULL && !connection->broken && !connection->shared && connection->share.owed == 0 &&
-           connection->updates == 0;
+    return connection->share.owed > 0 ? output_held(connection) : 0;
+}
+
+/* The same, if the client has neither sent nor read for a long time. */
+static uint64_t abandoned_bytes(const struct connection *connection)
+{
+    return connection->active_ns <= connection->front->now_ns - PATIENCE_NS ? untaken_bytes(connection) : 0;
+}
+
+enum closing { CLOSE_WITHOUT_LOSS, CLOSE_ANY };
+
+/* Closing a connection loses what its commands have taken from the data, or are about to. */
+static bool may_close(const struct connection *connection, enum closing closing)
+{
+    return connection != NULL && !connection->broken && !connection->shared &&
+           (closing == CLOSE_ANY || (connection->share.owed == 0 && connection->updates == 0));
 }
 
 /* Closes connections for which `measure` is above `spared`, the largest first, until they have given up `bytes`. Each
  * round takes those that are more than half as large as the largest. */
-static void close_largest(struct front *front, uint64_t (*measure)(const struct connection *), uint64_t spared,
-                          uint64_t bytes)
+static void close_largest(struct front *front, enum closing closing, uint64_t (*measure)(const struct connection *),
+                          uint64_t spared, uint64_t bytes)
 {
     for (uint64_t above = UINT64_MAX, largest = 0; bytes > 0; largest = 0) {
         for (uint32_t place = 0; bytes > 0 && place < front->place_count; place++) {
             struct connection *connection = front->places[place].connection;
-            uint64_t size = may_close(connection) ? measure(connection) : 0;
+            uint64_t size = may_close(connection, closing) ? measure(connection) : 0;
             if (size <= above) {
                 largest = size > largest ? size : largest;
                 continue;
@@ -206,14 +226,40 @@ static void close_largest(struct front *front, uint64_t (*measure)(const struct 
     }
 }
 
+/* Unread answers that must not be dropped can be more than the reserve. They count for at most half of it here, or
+ * every other connection with some input or output would be closed in their place. */
+static uint64_t limit_for_unforeseen(const struct front *front)
+{
+    uint64_t untaken = 0;
+    for (uint32_t place = 0; place < front->place_count; place++)
+        untaken += front->places[place].connection != NULL ? untaken_bytes(front->places[place].connection) : 0;
+    return front->reserve.limit + left_of(untaken, front->reserve.limit / 2);
+}
+
 /* An eighth more is freed than is missing, so that the next message does not look at all connections again. */
 static bool make_space(struct front *front, uint64_t size, uint64_t spared)
 {
     const struct reserve *reserve = &front->reserve;
-    if (reserve->held + size > reserve->limit)
-        close_largest(front, unforeseen_bytes, spared > SPARED_BYTES ? spared : SPARED_BYTES,
-                      reserve->held + size - reserve->limit + reserve->limit / 8);
-    return reserve->held + size <= reserve->limit;
+    if (reserve->held + size <= reserve->limit)
+        return true;
+    uint64_t limit = limit_for_unforeseen(front);
+    if (reserve->held + size > limit)
+        close_largest(front, CLOSE_WITHOUT_LOSS, unforeseen_bytes, spared > SPARED_BYTES ? spared : SPARED_BYTES,
+                      reserve->held + size - limit + reserve->limit / 8);
+    return reserve->held + size <= limit;
+}
+
+/* What blocking commands take moves from the data to the output, so the output may use the memory that the data leaves
+ * free. But other nodes go on adding data, and clients that never read would take that too. */
+static void close_before_memory_ends(struct front *front)
+{
+    const struct reserve *reserve = &front->reserve;
+    uint64_t data_share = 2 * reserve->limit;
+    uint64_t most = reserve->limit + reserve->limit / 8 + left_of(data_share, node_data_bytes(front->node));
+    if (reserve->held > most)
+        close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, reserve->held - most);
+    if (reserve->held > most)
+        close_largest(front, CLOSE_ANY, untaken_bytes, SPARED_BYTES, reserve->held - most);
 }
 
 bool reserve_allows_output(struct connection *connection, size_t size)
@@ -309,6 +355,10 @@ void reserve_turn(struct front *front)
 {
     struct reserve *reserve = &front->reserve;
     struct connection *first;
+    if (reserve->of_gateway)
+        set_limits(front, node_reserve_bytes(front->node));
+    else if (reserve->held > reserve->limit)
+        close_before_memory_ends(front);
     if (may_read_again(reserve))
         read_again(front);
     while ((first = front->queues[LIST_MEMORY].first) != NULL && has_space_for(first)) {
@@ -318,10 +368,14 @@ void reserve_turn(struct front *front)
     if (first == NULL || front->now_ns < reserve->look_ns)
         return;
     reserve->look_ns = front->now_ns + LOOK_NS;
-    if (front->now_ns - reserve->moved_ns >= PATIENCE_NS + node_request_timeout_ns(front->node))
+    int64_t stuck_ns = front->now_ns - reserve->moved_ns;
+    uint64_t missing = first->share.wanted - free_bytes(reserve), held = reserve->held;
+    if (stuck_ns >= PATIENCE_NS + node_request_timeout_ns(front->node))
         refuse_all(front);
-    else if (front->now_ns - reserve->moved_ns >= IDLE_NS)
-        close_largest(front, idle_bytes, 2 * SMALL_BYTES, first->share.wanted - free_bytes(reserve));
+    else if (stuck_ns >= IDLE_NS)
+        close_largest(front, CLOSE_WITHOUT_LOSS, idle_bytes, 2 * SMALL_BYTES, missing);
+    if (stuck_ns >= PATIENCE_NS && reserve->held == held)
+        close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, missing + left_of(held, reserve->limit));
 }
 
 int64_t reserve_next_ns(const struct front *front)
@@ -515,6 +569,13 @@ static struct answer_promise widening(const struct connection *connection, const
     return (struct answer_promise){left_of(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
 }
 
+/* The group cuts the room of a node that is no member to the size of a command (kv_answer_take_room). */
+bool reserve_never_fits(const struct connection *connection, const struct slot *slot, uint64_t needed)
+{
+    return needed > reserve_answer_max(connection) ||
+           (needed > connection->front->command_bytes_max && needed <= kv_room_bytes(slot->room));
+}
+
 bool reserve_awaits_reader(const struct connection *connection, const struct slot *slot)
 {
     struct answer_promise more = widening(connection, slot);
@@ -523,13 +584,19 @@ bool reserve_awaits_reader(const struct connection *connection, const struct slo
            (unsent > connection->front->reserve.ahead_max || kv_room_bytes(more.room) > output_left(connection));
 }
 
+/* What must be free for it. A large request and its large answer together can be more than the reserve ever has. */
+static uint64_t space_to_widen(const struct reserve *reserve, const struct slot *slot, struct answer_promise more)
+{
+    return smaller(more.bytes, left_of(smaller(reserve->limit, reserve->promised_max), slot->promised) / 4 * 3);
+}
+
 bool reserve_widen(struct connection *connection, struct slot *slot)
 {
     struct answer_promise more = widening(connection, slot);
     if (more.room == 0)
         return true;
     uint64_t ahead = (uint64_t)(connection->pending + 1) * kv_room_bytes(more.room);
-    if (more.bytes > free_bytes(&connection->front->reserve) ||
+    if (space_to_widen(&connection->front->reserve, slot, more) > free_bytes(&connection->front->reserve) ||
         (slot->deferred && connection->pending > 0 && ahead > smaller(FRONT_AHEAD_MAX, output_left(connection))))
         return false;
     reserve_promise(connection, slot, more);
@@ -543,7 +610,7 @@ enum reserve_verdict reserve_widen_or_wait(struct connection *connection, struct
         (void)reserve_widen(connection, slot); /* nobody waits for a guess */
         return RESERVE_GRANTED;
     }
-    enum reserve_verdict verdict = ask(connection, more.bytes, false);
+    enum reserve_verdict verdict = ask(connection, space_to_widen(&connection->front->reserve, slot, more), false);
     if (verdict == RESERVE_GRANTED)
         reserve_promise(connection, slot, more);
     return verdict;

@@ -7,7 +7,10 @@
  * much (tx/defer.c). A connection that finds no space waits in a queue, and is refused if the queue stops moving.
  *
  * Two things cannot be foreseen: messages for subscribers, and input from a client that sends without reading. When
- * they take the reserve over its limit, the connections that hold most of them are closed. */
+ * they take the reserve over its limit, the connections that hold most of them are closed.
+ *
+ * Closing a connection whose output holds data that its commands have removed loses that data. So it is the last
+ * resort: when others would have to be refused, or when the node would run out of memory. */
 #ifndef LOCKSTEP_FRONT_FRONT_RESERVE_H
 #define LOCKSTEP_FRONT_FRONT_RESERVE_H
 
@@ -30,6 +33,7 @@ struct reserve {
     uint64_t claimed;      /* for the copies of large requests that are still arriving */
     uint32_t promises;     /* how many requests have bytes promised */
     uint64_t ahead_max;    /* a connection whose output is, or will be, longer than this executes nothing more */
+    bool of_gateway;       /* its limits follow the memory of its members */
     bool some_unread;      /* a connection is not read because the reserve was full */
     /* One large request at a time may claim more than is free. Else several that have half arrived could all wait for
      * each other. NULL: none does. */
@@ -87,6 +91,8 @@ void reserve_release_all(struct connection *connection);
 
 /* The size of the largest answer that this connection can ever get. */
 uint64_t reserve_answer_max(const struct connection *connection);
+/* A request was deferred because its answer needs that many bytes. Is it futile to hand it in again? */
+bool reserve_never_fits(const struct connection *connection, const struct slot *slot, uint64_t needed);
 /* Must the client read some of its output before the slot's request is handed in again? */
 bool reserve_awaits_reader(const struct connection *connection, const struct slot *slot);
 /* Gives a request that is to be handed in again the room that it needs, or probably will. False: there is no space. */

@@ -16,7 +16,7 @@
 #include "base/array.h"
 #include "base/number.h"
 
-enum { REST_KEPT_MAX = 16384 };
+enum { REST_KEPT_MAX = 16384, LARGE_COMMAND_BYTES = 1 << 20 };
 
 void resp_scratch_init(struct resp_scratch *scratch, struct heap *heap)
 {
@@ -433,6 +433,18 @@ bool resp_parse_whole(struct span bytes, struct resp_piece *pieces, uint32_t cap
     return true;
 }
 
+/* What follows a large command may have to wait for its answer, and is not to hold its memory for that long. */
+static void keep_only_the_rest(struct resp_parser *parser)
+{
+    struct buffer rest;
+    buffer_init(&rest, parser->rest.heap);
+    if (!buffer_append(&rest, parser->rest.data + parser->rest_at, resp_parser_kept(parser)))
+        return;
+    buffer_free(&parser->rest);
+    parser->rest = rest;
+    parser->rest_at = 0;
+}
+
 void resp_parser_advance(struct resp_parser *parser, struct span *input, size_t command_size)
 {
     if (resp_parser_kept(parser) > 0) {
@@ -442,6 +454,8 @@ void resp_parser_advance(struct resp_parser *parser, struct span *input, size_t 
             buffer_clear(&parser->rest);
             if (parser->rest.capacity > REST_KEPT_MAX)
                 buffer_free(&parser->rest);
+        } else if (command_size > LARGE_COMMAND_BYTES && resp_parser_kept(parser) < command_size) {
+            keep_only_the_rest(parser);
         }
     } else {
         input->data += command_size;

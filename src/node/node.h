@@ -317,6 +317,7 @@ struct node_card {
     uint32_t vote;                        /* of a gateway: answers that it compares; 0: not told */
     uint32_t founders;                    /* a hash of the members that it counts votes among; 0: not told */
     uint32_t command_mib;                 /* the largest command that it takes, in MiB; 0: not told */
+    uint32_t memory_kib;                  /* that it may use, at most UINT32_MAX; 0: not told, or no limit */
     uint64_t cluster;                     /* its number; 0: not known yet */
     uint64_t tag;                         /* of its files */
     uint64_t name;                        /* hash of the cluster's name; 0: not told */
@@ -394,7 +395,11 @@ bool node_request_listening(struct node *node, uint32_t group, uint64_t connecti
                             uint64_t cookie);
 /* NULL, or why the services of two groups cannot call each other. */
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other);
-/* The memory that clients' input, requests and answers may take together: a quarter of options.memory_bytes. */
+/* Appends the bytes of the answer that a door is being given. A large answer is moved if the node does not need it any
+ * more, so `bytes` must not be read afterwards. False: there is no memory, and nothing has changed. */
+bool node_answer_append(struct node *node, struct buffer *out, struct span bytes);
+/* The memory that clients' input, requests and answers may take together: a quarter of options.memory_bytes. At a
+ * gateway it is at most what its members keep, and so it changes when they connect. */
 uint64_t node_reserve_bytes(const struct node *node);
 /* The size of the largest request for whose copies the members have memory beside their present data. */
 uint64_t node_request_bytes_max(const struct node *node);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/heap_move.h"
 #include "base/panic.h"
 #include "node/node_internal.h"
 #include "node/succession/succession.h"
@@ -83,7 +84,13 @@ void member_tell_client(struct member *member, const struct peer *client, bool l
     /* A small bundle can ask for more than there is memory: what would not leave for its size is not even kept. */
     bool leaves = told != NULL && (told->answers.size == 0 || told->answers.size + fits.bytes.size <=
                                                                  member->node->options->peer_output_bytes_max);
-    if (leaves) (void)client_answer_append(&told->answers, &fits); /* no room: it is lost, and asked for again */
+    uint8_t *to = leaves ? client_answer_add(&told->answers, &fits) : NULL;
+    if (to == NULL || fits.lost || fits.bytes.size == 0)
+        return; /* without room it is lost, and asked for again */
+    if (fits.bytes.data == member->reply.data)
+        heap_move(member->reply.heap, to, fits.bytes); /* nothing reads the reply after this */
+    else
+        memcpy(to, fits.bytes.data, fits.bytes.size);
 }
 
 static void send_answers(struct member *member, const struct told *told, struct span answers)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/heap_move.h"
 #include "base/panic.h"
 #include "contract/reply.h"
 #include "node/last_resort.h"
@@ -151,6 +152,19 @@ static void answer_own(struct member *member, uint64_t number, uint64_t index, s
 {
     struct answer answer = {.kind = ANSWER_VALUE, .bytes = bytes, .index = index};
     lane_answer(member, &member->lanes[0], number, &answer);
+}
+
+bool node_answer_append(struct node *node, struct buffer *out, struct span bytes)
+{
+    bool is_reply = false;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        is_reply |= node->answering.lane != NULL && bytes.data == node->members[i]->reply.data;
+    if (!is_reply)
+        return buffer_append(out, bytes.data, bytes.size);
+    uint8_t *to = buffer_grow(out, bytes.size);
+    if (to != NULL)
+        heap_move(node->heap, to, bytes);
+    return to != NULL;
 }
 
 static void execute_update(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,

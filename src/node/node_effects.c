@@ -4,6 +4,7 @@
  * sealed, until it is; so is a REPLY. */
 #include <string.h>
 
+#include "base/heap_move.h"
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/companion/companion.h"
@@ -78,7 +79,10 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
     uint8_t *at = out + HEADER_SIZE;
     memcpy(at, send->head.data, send->head.size);
     at += send->head.size;
-    if (send->tail.size > 0) memcpy(at, send->tail.data, send->tail.size);
+    if (to_whom == HEADER_CLIENT && send->type == CLIENT_ANSWERS)
+        heap_move(node->heap, at, send->tail); /* answers are sealed once, for their one client */
+    else if (send->tail.size > 0)
+        memcpy(at, send->tail.data, send->tail.size);
     at += send->tail.size;
     if (!copy_records(member, send, at, records)) return (struct span){0};
     const struct node_tamper *tamper = &node->tamper;

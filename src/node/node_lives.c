@@ -31,7 +31,7 @@
 enum { AGAIN_S = 1, DIFFER_MS = 5 };
 /* Where the later additions to a card stand in its field `starts`. */
 enum { AT_HOLDS_LEVEL = IDENTITY_STARTS_MAX * 8, AT_VOTE, AT_FOUNDERS, AT_COMMAND_MIB = AT_FOUNDERS + 4 };
-enum { STARTS_FIELD_SIZE = AT_COMMAND_MIB + 2 };
+enum { AT_MEMORY_KIB = AT_COMMAND_MIB + 2, STARTS_FIELD_SIZE = AT_MEMORY_KIB + 4 };
 
 #define CARD_FIELDS(FIELD, S)                                                                                    \
     FIELD(S, U8, level) FIELD(S, U8, birth_level) FIELD(S, U8, standing) FIELD(S, U8, founds) FIELD(S, U64, cluster) \
@@ -78,6 +78,7 @@ void node_greeting_of(const struct node *node, struct greeting *out)
 {
     const struct node_options *options = node->options;
     const struct identity *identity = &node->identity;
+    uint64_t memory_kib = options->memory_bytes >> 10;
     *out = (struct greeting){
         .node = options->id,
         .incarnation = node->incarnation,
@@ -90,6 +91,7 @@ void node_greeting_of(const struct node *node, struct greeting *out)
                  .vote = options->groups[0].vote,
                  .founders = node_founders_hash(node),
                  .command_mib = (uint32_t)(options->groups[0].tuning.command_bytes_max >> 20),
+                 .memory_kib = memory_kib < UINT32_MAX ? (uint32_t)memory_kib : UINT32_MAX,
                  .cluster = identity->cluster,
                  .tag = options->cluster,
                  .name = name_hash(options->cluster_name),
@@ -105,6 +107,7 @@ size_t node_card_encode(const struct node_card *card, uint8_t out[NODE_CARD_SIZE
     uint8_t starts[STARTS_FIELD_SIZE] = {[AT_HOLDS_LEVEL] = card->holds_level, [AT_VOTE] = (uint8_t)card->vote};
     store_u32(starts + AT_FOUNDERS, card->founders);
     store_u16(starts + AT_COMMAND_MIB, (uint16_t)card->command_mib);
+    store_u32(starts + AT_MEMORY_KIB, card->memory_kib);
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         store_u64(starts + i * 8, card->starts[i]);
     const struct talk_card body = {.level = (uint8_t)card->level,
@@ -143,6 +146,7 @@ static struct node_card card_of(const struct talk_card *body)
     if (body->starts.size >= STARTS_FIELD_SIZE) {
         card.founders = load_u32(body->starts.data + AT_FOUNDERS);
         card.command_mib = load_u16(body->starts.data + AT_COMMAND_MIB);
+        card.memory_kib = load_u32(body->starts.data + AT_MEMORY_KIB);
     }
     return card;
 }

@@ -2,23 +2,59 @@
 #include "contract/safeguard.h"
 #include "node/node_internal.h"
 
+static bool is_gateway(const struct node *node)
+{
+    return node->options->groups[0].served_by != NULL;
+}
+
+/* The memory that a member has told of in its greeting; UINT64_MAX: none. */
+static uint64_t memory_of(const struct peer *peer)
+{
+    return peer->id != 0 && !peer->client && peer->card.memory_kib != 0 ? (uint64_t)peer->card.memory_kib << 10
+                                                                        : UINT64_MAX;
+}
+
+/* The least memory among a gateway's members. Where members may lie, the k smallest are ignored. */
+static uint64_t memory_of_members(const struct node *node)
+{
+    const struct group_spec *spec = &node->options->groups[0];
+    uint32_t ignored = spec_proven(spec) ? spec->k : 0;
+    uint64_t least = UINT64_MAX;
+    for (uint32_t i = 0; i < node->peer_count; i++) {
+        uint64_t bytes = memory_of(&node->peers[i]);
+        uint32_t at_most = 0;
+        for (uint32_t other = 0; bytes < least && other < node->peer_count; other++)
+            at_most += memory_of(&node->peers[other]) <= bytes;
+        least = at_most > ignored ? bytes : least;
+    }
+    return least;
+}
+
+/* A gateway's requests and answers pass through its members, so it takes no more than one of them would. */
+static uint64_t memory_for_clients(const struct node *node)
+{
+    uint64_t own = node->options->memory_bytes, members = is_gateway(node) ? memory_of_members(node) : UINT64_MAX;
+    return own < members ? own : members;
+}
+
 uint64_t node_reserve_bytes(const struct node *node)
 {
     const struct node_options *options = node->options;
     if (options->memory_bytes == 0 || safeguard_is_off(&options->groups[0], SAFEGUARD_CLIENT_RESERVE))
         return NODE_RESERVE_UNLIMITED;
     /* Where address space is limited, the node's heap for bundles and answers can be the tighter limit. */
-    return options->memory_bytes / 4 < options->working_bytes ? options->memory_bytes / 4 : options->working_bytes;
+    uint64_t quarter = memory_for_clients(node) / 4;
+    return quarter < options->working_bytes ? quarter : options->working_bytes;
 }
 
 /* Every member may take such a request at the same moment. The leader then holds one that is arriving from each of the
  * others, its own in the client's input and in a bundle, two in its log, two on their way out, and one as data. Members
- * are taken to be alike. A gateway has no data, and knows nothing of its members' memory. */
+ * are taken to be alike. A gateway does not know how much data they have. */
 uint64_t node_request_bytes_max(const struct node *node)
 {
     enum { COPIES_ALONE = 4, COPIES_BESIDE_MEMBERS = 6 };
     const struct group_spec *spec = node->member_count > 0 ? node->members[0]->spec : NULL;
-    uint64_t usable = node->options->memory_bytes / 8 * 7;
+    uint64_t usable = memory_for_clients(node) / 8 * 7;
     if (node_reserve_bytes(node) == NODE_RESERVE_UNLIMITED || spec == NULL)
         return UINT64_MAX;
     uint64_t data = node->grants.heap_bytes < usable / 4 * 3 ? node->grants.heap_bytes : usable / 4 * 3;

@@ -282,7 +282,7 @@ static void widen(struct coordinator *coordinator, uint64_t needed)
 {
     struct connection *connection = coordinator->connection;
     slot_of(coordinator)->room_needed = (uint8_t)kv_room_holding(needed);
-    if (needed > reserve_answer_max(connection))
+    if (reserve_never_fits(connection, slot_of(coordinator), needed))
         fail(coordinator, span_string(reserve_error_answer(connection, needed)));
     else if (!reserve_widen(connection, slot_of(coordinator)) &&
              await_left_ms(coordinator->front, &coordinator->patience) == 0)

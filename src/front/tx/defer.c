@@ -76,7 +76,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
         return false;
     }
     uint64_t needed = await_room_needed(answer->bytes);
-    if (needed > reserve_answer_max(connection)) {
+    if (reserve_never_fits(connection, slot, needed)) {
         forget_command(connection, slot);
         refuse(connection, sequence, reserve_error_answer(connection, needed));
         return true;

@@ -160,6 +160,24 @@ static void test_nothing_is_taken_without_room(void **state)
     kv_test_free(t);
 }
 
+static void test_nothing_is_taken_that_cannot_be_sent_to_a_gateway(void **state)
+{
+    (void)state;
+    static const uint32_t members[] = {1};
+    struct kv_test *t = kv_test_start();
+    t->spec.members = members;
+    t->spec.member_count = 1;
+    order(t, with_large_words("RPUSH list a@ b@"));
+    t->kv->command_max = 2 * LARGE;
+    t->origin = 2;
+    take(t, "LPOP list 2", kv_room_holding(3 * LARGE));
+    assert_true(size_needed(t) > 2 * LARGE);
+    t->origin = 1;
+    take(t, "LPOP list 2", kv_room_holding(3 * LARGE));
+    assert_true(t->reply.size > 2 * LARGE);
+    kv_test_free(t);
+}
+
 static void test_below_the_level_a_room_means_nothing(void **state)
 {
     (void)state;
@@ -193,6 +211,7 @@ int main(void)
         cmocka_unit_test(test_rooms_are_ordered_and_fit_their_flags),
         cmocka_unit_test(test_members_agree_whether_or_not_they_build),
         cmocka_unit_test(test_nothing_is_taken_without_room),
+        cmocka_unit_test(test_nothing_is_taken_that_cannot_be_sent_to_a_gateway),
         cmocka_unit_test(test_below_the_level_a_room_means_nothing),
         cmocka_unit_test(test_a_waiter_without_room_leaves_the_element),
     };
