@@ -50,7 +50,7 @@ static const struct explore_property property = {
 static const struct exhibit_spare spares[] = {
     {"former-life-counts",
      "takes a promise whose node loses the disk, to a candidate that nobody else hears: paxos_recover_test.c plays it"},
-    {"vote-comes-first", "takes a second group: succession_groups_test.c plays it"},
+    {"vote-comes-first", "takes a second group: world_replace_test.c finds it"},
     {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "reads through gateways get places in the order, as all else"},
     {0},
@@ -78,6 +78,8 @@ static const struct exhibit_need needs[] = {
     {"ack-before-sync", "PAX-[2-5D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"sessions-not-kept", "DIGEST|MPX-4", MISSED_IN_RUNS},
     {"own-clock", "TIME", MISSED_IN_RUNS},
+    {"data-unbounded", "MEMORY", MISSED_IN_RUNS},
+    {"not-counted", "TIME|PROGRESS", MISSED_IN_RUNS},
     {0},
 };
 

@@ -58,7 +58,7 @@ static const struct exhibit_spare spares[] = {
     {"former-life-counts",
      "takes a vote that is on its way while its node loses the disk, to a candidate that nobody else hears: "
      "raft_recover_test.c plays it"},
-    {"vote-comes-first", "takes a second group: succession_groups_test.c plays it"},
+    {"vote-comes-first", "takes a second group: world_replace_test.c finds it"},
     {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
     {"looks-by-k+1", "reads through gateways get places in the order, as all else"},
     {0},
@@ -84,6 +84,8 @@ static const struct exhibit_need needs[] = {
     {"ack-before-sync", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"sessions-not-kept", "DIGEST|RAFT-8", MISSED_IN_RUNS},
     {"own-clock", "TIME", MISSED_IN_RUNS},
+    {"data-unbounded", "MEMORY", MISSED_IN_RUNS},
+    {"not-counted", "TIME|PROGRESS", MISSED_IN_RUNS},
     {"reply-not-kept", "TICKET", MISSED_IN_RUNS},
     {"end-untold", "TICKET|PUSH", MISSED_IN_RUNS},
     {"former-start-stays", "TICKET|PUSH", MISSED_IN_RUNS},
