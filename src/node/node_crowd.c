@@ -1,12 +1,15 @@
 /* When a node dies, all PBFT groups that it led change their view at the same moment. No group knows of the others, so
- * the node limits what they cost together, in two ways.
+ * the node limits what they cost together, in three ways.
  *
  * A view change carries every sequence number since the group's checkpoint. When all groups together have too many of
  * those, the ones that have more than the average are asked for a checkpoint. A node with a few groups never gets
  * there.
  *
  * A member sends its part of a view change again to those who seem to lack it. On a busy node they only have not read
- * it yet, and each copy would make them later still. So all groups share one rate of repeated bytes for each peer. */
+ * it yet, and each copy would make them later still. So all groups share one rate of repeated bytes for each peer.
+ *
+ * A view change takes longer when hundreds of others share the processor and the links with it. If they all timed out,
+ * the work would begin again in the next view. So the members of such a *wave* get time for each other group in it. */
 #include "node/node_crowd.h"
 
 #include "base/time.h"
@@ -21,6 +24,9 @@ enum {
     REPEATED_BYTES_A_NUMBER = 1024, /* a second, for each number of a checkpoint interval: by default 4 MiB */
     BURST_MS = 50,
     UNSENT_BYTES_MAX = 256 << 10, /* while more waits for the peer, the first copy may still be among it */
+    WAVE_MS_A_GROUP = 32,
+    WAVE_GROUPS_MAX = 250,
+    WAVE_LATE_PARTS = 4, /* PBFT waits so many times `event.late_ns` */
 };
 
 /* ---- numbers since the checkpoint ---- */
@@ -77,4 +83,36 @@ bool member_may_repeat(struct member *member, const struct effect_send *send)
     int64_t bytes_a_second = (int64_t)member->spec->tuning.checkpoint_interval * REPEATED_BYTES_A_NUMBER;
     peer->repeats_paid_ns = from_ns + bytes * NS_PER_S / bytes_a_second;
     return true;
+}
+
+/* ---- waves of view changes ---- */
+
+void member_wave_note(struct member *member, uint64_t number)
+{
+    struct node *node = member->node;
+    if (node->member_count == 1 || !spec_proven(member->spec) || member->spec->served_by != NULL ||
+        member->view_number == 0 || number <= member->view_number ||
+        safeguard_is_off(member->spec, SAFEGUARD_WAVE_PATIENCE))
+        return;
+    if (node->now_ns >= node->wave_ends_ns) {
+        node->wave_began_ns = node->now_ns;
+        node->wave_groups = 0;
+    }
+    node->wave_groups += member->view_left_ns < node->wave_began_ns && node->wave_groups < WAVE_GROUPS_MAX;
+    member->view_left_ns = node->now_ns;
+    /* It lasts for two waits: the one for the new view, and the one for the first request in it. */
+    int64_t extra_ns = (int64_t)node->wave_groups * WAVE_MS_A_GROUP * NS_PER_MS;
+    node->wave_ends_ns = node->now_ns + 2 * (4 * member->spec->tuning.election_timeout_ns + extra_ns);
+}
+
+/* A new primary whose connection is gone gets no extra time. */
+int64_t member_wave_late_ns(const struct member *member)
+{
+    const struct node *node = member->node;
+    if (member->view_left_ns < node->wave_began_ns)
+        return 0;
+    const struct peer *primary = node_peer_of(node, member->orderer);
+    if (primary != NULL && !primary->connected)
+        return 0;
+    return (int64_t)(node->wave_groups - 1) * WAVE_MS_A_GROUP * NS_PER_MS / WAVE_LATE_PARTS;
 }

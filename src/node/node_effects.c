@@ -325,6 +325,7 @@ static void interpret_arm(struct member *member, const struct effect_arm *arm)
 void member_view_changed(struct member *member, uint64_t number, uint32_t orderer)
 {
     bool changed = orderer != member->orderer || number != member->view_number;
+    member_wave_note(member, number);
     member->view_number = number;
     member->orderer = orderer;
     if (changed)

@@ -292,6 +292,7 @@ struct member {
     struct random random;
 
     uint64_t view_number;
+    int64_t view_left_ns; /* when it last went on to a later view of PBFT (node_crowd.c) */
     uint32_t orderer;
     int64_t level_again_ns; /* no level is proposed before */
     bool level_asked;       /* node_level_ask */
@@ -438,6 +439,8 @@ struct node {
     bool leaves_room;             /* a checkpoint found none, and the log leaves some for the next */
     uint64_t carried_records_max; /* a PBFT group with more behind its checkpoint takes the next (node_crowd.c) */
     int64_t carried_look_ns;      /* when that is computed again */
+    uint32_t wave_groups;         /* PBFT groups that are changing their view at about the same time (node_crowd.c) */
+    int64_t wave_began_ns, wave_ends_ns;
     uint32_t checkpoints_open, checkpoints_urged; /* that are being written; that members were asked for in this turn,
                                                    */
     uint64_t urged_turn;                          /* which is this one */

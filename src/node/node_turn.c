@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "node/companion/companion.h"
 #include "node/node_ahead.h"
+#include "node/node_crowd.h"
 #include "node/succession/succession.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
@@ -39,7 +40,7 @@ static inline void step_begin(struct member *member, struct event *event)
     event->now_ns = node->now_ns;
     event->wall_ns = member_time_ns(member);
     event->wall_error_ns = INT64_MAX;
-    event->late_ns = member_late_ns(member);
+    event->late_ns = member_late_ns(member) + (node->now_ns < node->wave_ends_ns ? member_wave_late_ns(member) : 0);
     event->level = member_level(member);
     member->effects.level = member_level_written(member);
     member->effects.count = 0;

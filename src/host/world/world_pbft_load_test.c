@@ -3,6 +3,8 @@
  *
  *     CARRIED   a node's VIEW-CHANGEs for one view together hold a bounded count of numbers, however many groups it has
  *     REPEATED  what it sends a second time to one peer stays within the node's pace
+ *     LATECOMER a primary that comes back enters the view of the others in every group
+ *     WAVE      one view change is enough, although all of them together take longer than a group alone would wait
  *     PROGRESS  every group takes a write at the end
  *
  * `world_pbft_load_test FIRST LAST` runs the large values under all faults with those seeds. */
@@ -17,6 +19,8 @@ enum {
     CARRIED_NUMBERS_MAX = 2 * 8 * INTERVAL,
     REPEATED_BYTES_A_SECOND = INTERVAL * 1024,
     VIEWS_MAX = 16,
+    BUSY_S = 4,
+    BUSY_LATENCY_MS = 500,
     VALUE_BYTES = 50000,
     SMALL_DISK_BYTES = 3 << 18, /* less than the size that the log is allowed */
     WATCHED = 1,                /* the place of the node whose messages are counted; its clients write */
@@ -26,7 +30,9 @@ static struct {
     struct world *world;
     bool waits[SITES_MAX];
     uint32_t done;          /* commands that were answered without an error */
+    uint32_t answers;       /* to the latest writes to all groups */
     uint32_t group, writes; /* that is written to, and how often it was */
+    uint32_t entered;       /* groups in which the former primary is a backup of the new view */
     uint32_t keys;          /* with large values; the disks have room for three checkpoints of them */
     int64_t killed_ns;      /* 0: the primary lives */
     int64_t written_ns;     /* when the last write was answered */
@@ -73,6 +79,13 @@ static void count_sent(void *context, uint32_t place, uint32_t to, struct span m
         world_fail(run.world, "REPEATED", "node 2 has sent %llu bytes again", (unsigned long long)run.repeated_bytes);
 }
 
+static void write_to_all(struct line *line)
+{
+    run.done = run.answers = 0;
+    for (uint32_t group = 0; group < GROUPS; group++)
+        line_say(line, "INCR g%u:n\n", group);
+}
+
 /* Creates the groups and writes to each. Then the primary dies, the network gets slow, and all groups get a write. */
 static void serve_groups(struct world *world, struct line *line)
 {
@@ -80,8 +93,10 @@ static void serve_groups(struct world *world, struct line *line)
     if (line->site->process->place != WATCHED || line->number != 0)
         return;
     if (run.killed_ns != 0) {
-        for (char text[SITE_ANSWER_SIZE]; line_hear(line, text);)
+        for (char text[SITE_ANSWER_SIZE]; line_hear(line, text); run.answers++)
             run.done += text[0] == ':';
+        if (run.answers == GROUPS && run.done < GROUPS)
+            write_to_all(line);
         return;
     }
     if (!may_ask(world, line))
@@ -96,11 +111,9 @@ static void serve_groups(struct world *world, struct line *line)
         }
     } else {
         run.killed_ns = world->now_ns;
-        run.done = 0;
         world->network.manner.latency_ns = 60 * NS_PER_MS;
         process_crash(&world->processes[0], 3600 * NS_PER_S, 0);
-        for (uint32_t group = 0; group < GROUPS; group++)
-            line_say(line, "INCR g%u:n\n", group);
+        write_to_all(line);
     }
 }
 
@@ -123,20 +136,20 @@ static struct world_options calm_options(uint32_t safeguards_off, int64_t second
     return options;
 }
 
-static struct world_result run_groups(uint32_t safeguards_off)
+static struct world_result run_groups(uint32_t safeguards_off, void (*attend)(struct world *world))
 {
     struct world_options options = calm_options(safeguards_off, 30);
     options.service = &kv_groups_service;
     options.groups_max = GROUPS;
     options.watch.sent = count_sent;
     memset(&run, 0, sizeof run);
-    return sites_run(options, (struct sites_plot){.serve = serve_groups, .attend = attend_groups, .whole = true});
+    return sites_run(options, (struct sites_plot){.serve = serve_groups, .attend = attend, .whole = true});
 }
 
 static void many_groups_change_their_view_together(void **state)
 {
     (void)state;
-    assert_string_equal(run_groups(0).sentence, "");
+    assert_string_equal(run_groups(0, attend_groups).sentence, "");
     assert_true(run.killed_ns != 0 && run.carried > 0 && run.repeated_bytes > 0);
     assert_int_equal(run.done, GROUPS);
 }
@@ -144,8 +157,79 @@ static void many_groups_change_their_view_together(void **state)
 static void both_limits_of_the_node_are_needed(void **state)
 {
     (void)state;
-    assert_string_equal(run_groups(1u << SAFEGUARD_WINDOWS_BOUNDED).property, "CARRIED");
-    assert_string_equal(run_groups(1u << SAFEGUARD_REPEATS_PACED).property, "REPEATED");
+    assert_string_equal(run_groups(1u << SAFEGUARD_WINDOWS_BOUNDED, attend_groups).property, "CARRIED");
+    assert_string_equal(run_groups(1u << SAFEGUARD_REPEATS_PACED, attend_groups).property, "REPEATED");
+}
+
+/* The former primary comes back when all groups are in their new view. */
+static void attend_return(struct world *world)
+{
+    struct process *former = &world->processes[0];
+    if (run.killed_ns == 0 || run.done < GROUPS) {
+        attend_groups(world);
+        return;
+    }
+    if (!former->up) {
+        process_boot(former);
+        return;
+    }
+    run.entered = 0;
+    for (uint32_t group = 1; group <= GROUPS; group++) {
+        const void *late = node_member(former->node, group),
+                   *other = node_member(world->processes[WATCHED].node, group);
+        struct member_status status;
+        pbft_protocol.status(late, &status);
+        run.entered += pbft_view(late) == pbft_view(other) && strcmp(status.role, "backup") == 0;
+        if (pbft_view(late) > pbft_view(other))
+            world_fail(world, "LATECOMER", "node 1 goes on alone to view %llu of group %u",
+                       (unsigned long long)pbft_view(late), group);
+    }
+    if (run.entered == GROUPS)
+        world_stop(world);
+}
+
+static void a_primary_that_comes_back_enters_the_new_views(void **state)
+{
+    (void)state;
+    assert_string_equal(run_groups(0, attend_return).sentence, "");
+    assert_int_equal(run.entered, GROUPS);
+    assert_string_equal(run_groups(1u << SAFEGUARD_LATECOMER_WAITS, attend_return).property, "LATECOMER");
+}
+
+/* A connection's pipeline goes to one group after the other. These writes reach all groups at the same moment. */
+static void write_to_all_at_once(struct process *process)
+{
+    for (uint32_t group = 1; group <= GROUPS; group++) {
+        struct buffer *out = node_request_begin(process->node, group, false);
+        size_t at = command_begin(out, OP_INCR, 0, 1);
+        assert_true(command_argument(out, span_string("m")));
+        command_end(out, at);
+        node_request_commit(process->node, group, false, (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT);
+    }
+    process_wake(process, process->world->now_ns);
+}
+
+/* The world's processors are never busy, so a slow network stands for the queues of busy nodes. */
+static void attend_busy(struct world *world)
+{
+    attend_groups(world);
+    if (run.killed_ns != 0 && run.killed_ns == world->now_ns)
+        write_to_all_at_once(&world->processes[WATCHED]);
+    if (run.killed_ns != 0 && world->now_ns < run.killed_ns + BUSY_S * NS_PER_S)
+        world->network.manner.latency_ns = BUSY_LATENCY_MS * NS_PER_MS;
+    else if (run.killed_ns != 0)
+        world->network.manner.latency_ns = NS_PER_MS;
+    for (uint32_t group = 1; group <= GROUPS && run.killed_ns != 0; group++)
+        if (pbft_view(node_member(world->processes[WATCHED].node, group)) > 2)
+            world_fail(world, "WAVE", "group %u gives up view 2, whose primary is correct", group);
+}
+
+static void groups_that_change_their_view_together_get_more_time(void **state)
+{
+    (void)state;
+    assert_string_equal(run_groups(0, attend_busy).sentence, "");
+    assert_int_equal(run.done, GROUPS);
+    assert_string_equal(run_groups(1u << SAFEGUARD_WAVE_PATIENCE, attend_busy).property, "WAVE");
 }
 
 /* ---- large values on small disks: the requests of two checkpoint intervals do not fit ---- */
@@ -215,6 +299,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_groups_change_their_view_together),
         cmocka_unit_test(both_limits_of_the_node_are_needed),
+        cmocka_unit_test(a_primary_that_comes_back_enters_the_new_views),
+        cmocka_unit_test(groups_that_change_their_view_together_get_more_time),
         cmocka_unit_test(small_disks_take_large_values_for_ever),
         cmocka_unit_test(a_group_that_cuts_its_log_only_by_a_quorum_stalls),
         cmocka_unit_test(it_comes_back_after_all_faults),

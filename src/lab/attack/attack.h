@@ -23,5 +23,6 @@ extern const struct world_attack attack_power_at_execution;
 extern const struct world_attacks pbft_attacks;
 extern const struct world_attack pbft_attack_commit_alone;
 extern const struct world_attack pbft_attack_false_certificates;
+extern const struct world_attack pbft_attack_replace_decided;
 
 #endif

@@ -223,5 +223,6 @@ static const struct world_attack *const list[] = {
     &false_checkpoint, &pbft_attack_commit_alone,
     &attack_twins,     &pbft_attack_false_certificates,
     &attack_half_silent, &attack_power_at_execution,
+    &pbft_attack_replace_decided,
 };
 const struct world_attacks pbft_attacks = {list, sizeof list / sizeof list[0]};

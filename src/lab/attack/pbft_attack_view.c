@@ -197,3 +197,65 @@ const struct world_attack pbft_attack_false_certificates = {
     .sends = false_certificates_sends,
     .hears = false_certificates_hears,
 };
+
+/* ---- replace-decided: as the primary of a later view it orders nothing, and offers a null request to a member that is
+ * behind, at a number that is committed. In the next view change it claims that this request had prepared, which is
+ * believed if that member has accepted it. ---- */
+
+struct replacer {
+    struct foe foe;
+    struct pbft_vote offered; /* view 0: nothing was offered yet */
+};
+
+static void tell_replaced(struct replacer *self, struct attack_scene *scene, uint64_t view, const uint8_t *mark)
+{
+    uint8_t body[PBFT_CHANGE_HEAD_SIZE + PBFT_MARK_SIZE + 2 * PBFT_ENTRY_SIZE];
+    const struct pbft_entry entry = {.number = self->offered.number, .view = self->offered.view};
+    pbft_change_head_write(body, load_u64(mark), 1, 1, 1);
+    memcpy(body + PBFT_CHANGE_HEAD_SIZE, mark, PBFT_MARK_SIZE);
+    pbft_entry_write(body + sizeof body - 2 * PBFT_ENTRY_SIZE, &entry);
+    pbft_entry_write(body + sizeof body - PBFT_ENTRY_SIZE, &entry);
+    const struct pbft_view_change change = {.view = view, .body = span_of(body, sizeof body)};
+    foe_tell(scene, PBFT_VIEW_CHANGE, &change, 0);
+    const struct pbft_vote prepare = {.view = view, .number = entry.number};
+    foe_tell(scene, PBFT_PREPARE, &prepare, 0);
+}
+
+static bool replace_decided_sends(void *state, struct attack_scene *scene, const struct attack_message *message)
+{
+    struct replacer *self = state;
+    foe_notes(&self->foe, message);
+    if (message->type != PBFT_VIEW_CHANGE || attack_member(scene) == NULL)
+        return message->type != PBFT_PRE_PREPARE && message->type != PBFT_COMMITTED;
+    const struct pbft_view_change *change = message->body;
+    const uint8_t *mark = foe_stable(&self->foe, scene);
+    if (mark == NULL || self->offered.number <= load_u64(mark) || change->view <= self->offered.view)
+        return true;
+    if (change->view > self->foe.changed)
+        tell_replaced(self, scene, change->view, mark);
+    self->foe.changed = change->view;
+    return false;
+}
+
+static bool replace_decided_hears(void *state, struct attack_scene *scene, const struct attack_message *message)
+{
+    struct replacer *self = state;
+    uint64_t view = foe_view(scene);
+    if (message->type != PBFT_STATUS || view < 2 || !foe_leads(scene, view))
+        return true;
+    const struct pbft_status *status = message->body;
+    if (status->view != view || status->active == 0 || status->executed >= pbft_executed(attack_member(scene)))
+        return true;
+    self->offered = (struct pbft_vote){.view = view, .number = status->executed + 1};
+    attack_send(scene, message->from, 0, PBFT_PRE_PREPARE, &self->offered, ATTACK_GOOD_FOR_ALL);
+    return true;
+}
+
+const struct world_attack pbft_attack_replace_decided = {
+    .name = "replace-decided",
+    .what = "as a new primary it offers a null request at a committed number, and later claims that it had prepared",
+    .classes = WORLD_BYZANTINE,
+    .state_size = sizeof(struct replacer),
+    .sends = replace_decided_sends,
+    .hears = replace_decided_hears,
+};

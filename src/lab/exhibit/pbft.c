@@ -76,8 +76,11 @@ static const struct explore_property property = {
 
 static const struct exhibit_spare spares[] = {
     {"log-not-cut", "a group that has a log for itself comes to its checkpoints unasked"},
-    {"vote-comes-first", "takes a second group: succession_groups_test.c plays it"},
+    {"vote-comes-first", "takes a second group: world_replace_test.c finds it"},
     {"ends-alone", "takes the death of the only one that has STOP: `lockstep explore raft --succession` finds it"},
+    {"decided-offered-again", "takes a restart in the view of a liar: scenario pbft-decided-is-kept shows it"},
+    {"latecomer-runs-ahead", "takes dozens of groups: world_pbft_load_test.c finds it"},
+    {"wave-times-out", "takes dozens of groups: world_pbft_load_test.c finds it"},
     {"looks-by-k+1", "takes a liar that says what one that is behind says: scenario pbft-stale-look shows it"},
     {0},
 };
@@ -93,6 +96,7 @@ static const struct exhibit_need needs[] = {
     {"vote-not-stored", "PBFT-[1-6]|DIGEST|AGREEMENT|PROGRESS|STOP", MISSED_IN_RUNS},
     {"believe-first", "PBFT-5|REPLY", MISSED_IN_RUNS},
     {"own-clock", "TIME|PROGRESS", MISSED_IN_RUNS},
+    {"data-unbounded", "MEMORY", MISSED_IN_RUNS},
     {"one-word-believed", "CALL", MISSED_IN_RUNS},
     {"look-at-once", "pbft_client_test", MISSED_IN_TEST},
     {"vote-after-amnesia", "pbft_recover_test", MISSED_IN_TEST},

@@ -113,6 +113,7 @@ static void canon_peer(struct canon *out, const struct pbft *self, const struct 
     canon_u64(out, peer->answer.reach);
     canon_u8(out, peer->answer.told_reach);
     canon_u64(out, peer->view);
+    canon_u8(out, peer->active);
     canon_u64(out, peer->waits % PBFT_ACK_RESENDS);
     canon_u64(out, peer->executed);
     canon_u64(out, peer->stands);

@@ -144,6 +144,7 @@ struct pbft_peer {
     uint64_t has_next;
     struct pbft_answer answer;   /* to the own RECOVER */
     uint64_t view;               /* of its latest STATUS */
+    bool active;                 /* that STATUS said that it has entered this view */
     uint32_t waits;              /* STATUSes from it while both waited for the same view */
     uint64_t executed;           /* of its latest STATUS that was answered */
     uint32_t stands;             /* of those, how many in a row said the same */
@@ -275,10 +276,11 @@ struct pbft {
     uint64_t patiences;     /* times that the timer has run out for what is awaited now */
     bool start_doubted;     /* new primary: the VIEW-CHANGEs decide, but it waits a little for more of them */
     int64_t deadline_ns, status_at_ns;
-    int64_t status_late_ns; /* by how much the last STATUS was late */
-    int64_t overload_ns;    /* by how much both of the last two were: a single pause is no overload */
-    int64_t busy_ns;        /* when there was last a reason to say STATUS at every heartbeat */
-    bool alone;             /* it heard too few others to blame a primary for anything */
+    int64_t late_awaited_ns; /* the node's `event.late_ns` that the deadline of the view allows for */
+    int64_t status_late_ns;  /* by how much the last STATUS was late */
+    int64_t overload_ns;     /* by how much both of the last two were: a single pause is no overload */
+    int64_t busy_ns;         /* when there was last a reason to say STATUS at every heartbeat */
+    bool alone;              /* it heard too few others to blame a primary for anything */
     uint64_t awaited; /* what the timer runs for: a request by its arrival, or a number; 0: nothing */
     uint64_t executed_awaited; /* when it was started */
     uint64_t resumed;          /* the last number that was known when the member started: up to there it catches up */

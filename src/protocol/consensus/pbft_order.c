@@ -85,6 +85,7 @@ void pbft_wait(struct pbft *self, int64_t duration_ns, struct effects *out)
 {
     self->executed_awaited = self->executed;
     self->patiences = 0;
+    self->late_awaited_ns = self->late_ns - self->overload_ns;
     self->deadline_ns = self->now_ns + duration_ns;
     effect_arm(out, PBFT_SLOT, PBFT_TIMER_VIEW, 0, self->deadline_ns);
 }

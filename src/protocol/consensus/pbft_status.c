@@ -282,6 +282,7 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
     if (peer->view == status->view)
         pbft_join(self, out);
     peer->view = status->view;
+    peer->active = status->active != 0;
     peer->stable = status->stable;
     if (status->executed != self->executed || (status->view == self->view && status->active == 0) ||
         status->view < self->view)

@@ -5,6 +5,7 @@
  * VIEW-CHANGE that it gets (ACK). The new primary admits one that 2k-1 others acknowledged; once those admitted decide
  * all numbers (pbft_choose.h), they are the NEW-VIEW. A backup believes a VIEW-CHANGE inside it when it got the same
  * itself or k+1 members acknowledged it, and comes to the choice by itself, so the primary has no say in it. */
+#include "contract/safeguard.h"
 #include "protocol/consensus/pbft_internal.h"
 
 size_t pbft_change_max(const struct group_spec *spec)
@@ -230,6 +231,10 @@ void pbft_try_new_view(struct pbft *self, struct effects *out)
 
 void pbft_send_view(struct pbft *self, uint32_t to, bool acks, struct effects *out)
 {
+    /* The ACKs come first: a NEW-VIEW that arrives before them is not believed, and has to be sent again. */
+    for (uint32_t i = 0; acks && i < self->member_count; i++)
+        if (i != self->self_place && self->peers[i].change.view == self->view)
+            send_ack(self, i, to, out);
     if (!self->active && self->change_size > 0)
         send_change(self, to, out);
     bool leads = self->active && self->new_view_of == self->view && pbft_leads(self);
@@ -238,9 +243,6 @@ void pbft_send_view(struct pbft *self, uint32_t to, bool acks, struct effects *o
                                               .changes = span_of(self->new_view, self->new_view_size)};
         send_set(self, to, PBFT_NEW_VIEW, &message, out);
     }
-    for (uint32_t i = 0; acks && i < self->member_count; i++)
-        if (i != self->self_place && self->peers[i].change.view == self->view)
-            send_ack(self, i, to, out);
 }
 
 static bool believed(const struct pbft *self, uint32_t sender, uint32_t place, uint64_t view, struct span body)
@@ -323,6 +325,18 @@ static bool catches_up(const struct pbft *self)
     return self->active && (moves || pbft_executed_by(self, self->quorum) > self->executed);
 }
 
+/* A quorum of others is in the view that this member waits for, so it lacks only their NEW-VIEW, which a node with many
+ * groups repeats slowly. If it went on alone, it would miss this view for good, and the next timeout of any other
+ * member would make k+1 who end it. If the view does not work, a correct backup among them leaves it, and the wait
+ * ends. */
+static bool comes_late(const struct pbft *self)
+{
+    uint32_t count = 0;
+    for (const struct pbft_peer *peer = self->peers; peer < self->peers + self->member_count; peer++)
+        count += peer->active && peer->view == self->view && peer->silent < PBFT_SILENT_STATUSES;
+    return !self->active && count >= self->quorum && !safeguard_is_off(self->spec, SAFEGUARD_LATECOMER_WAITS);
+}
+
 /* Patience goes on doubling while the primary is heard: it may only be slow, and then no shorter time would ever do.
  * The timer still runs out in between, so that a primary that dies meanwhile does not get all that time. */
 static bool deserves_more(const struct pbft *self)
@@ -333,20 +347,32 @@ static bool deserves_more(const struct pbft *self)
     return heard && (doublings >= 64 || self->patiences + 1 < UINT64_C(1) << doublings);
 }
 
+/* The node may have found since the wait began that answers take longer. Returns true if there is time left then. */
+static bool extend_wait(struct pbft *self, struct effects *out)
+{
+    int64_t grown_ns = self->late_ns - self->overload_ns - self->late_awaited_ns;
+    if (self->alone || self->deadline_ns + PBFT_ROUND_TRIPS * grown_ns <= self->now_ns)
+        return false;
+    self->late_awaited_ns += grown_ns;
+    self->deadline_ns += PBFT_ROUND_TRIPS * grown_ns;
+    effect_arm(out, PBFT_SLOT, PBFT_TIMER_VIEW, 0, self->deadline_ns);
+    return true;
+}
+
 /* Who is cut off blames no primary: alone it could not change the view, and would be out of this one when the others
  * are back, and more patient in the next than there is reason to be. Then the primary gets all the time anew.
  * The same holds for a member whose disk is full, which needs what room is left for cutting its log, unless
  * requests that wait for this view keep that log. */
 void pbft_view_timeout(struct pbft *self, struct effects *out)
 {
-    if (self->now_ns < self->deadline_ns)
+    if (self->now_ns < self->deadline_ns || extend_wait(self, out))
         return;
     bool was_alone = self->alone;
     uint64_t patiences = self->patiences + 1;
     self->alone = !pbft_hears_quorum(self) || (pbft_disk_full(self) && !self->cut.pinned);
     if (self->alone) {
         pbft_wait(self, self->spec->tuning.heartbeat_ns, out);
-    } else if (was_alone || catches_up(self)) {
+    } else if (was_alone || catches_up(self) || comes_late(self)) {
         pbft_wait(self, pbft_patience_ns(self), out);
     } else if (deserves_more(self)) {
         pbft_wait(self, pbft_patience_ns(self), out);
