@@ -179,7 +179,7 @@ def takers_that_do_not_read_are_closed(node, other):
         taker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         taker.send(words("BLPOP", "unread", 0))
     until("all wait", lambda: b"blocked_clients:36" in call(client, "INFO", "clients"))
-    with growth_within("36 takers that do not read", LIMIT_OF_SMALL * 15 // 16, [node]):
+    with growth_within("36 takers that do not read", LIMIT_OF_SMALL * 7 // 8, [node]):
         for _ in takers:
             assert call(producer, "RPUSH", "unread", bytes(8 * MIB)) == 1
 

@@ -249,13 +249,13 @@ static bool make_space(struct front *front, uint64_t size, uint64_t spared)
     return reserve->held + size <= limit;
 }
 
-/* What blocking commands take moves from the data to the output, so the output may use the memory that the data leaves
- * free. But other nodes go on adding data, and clients that never read would take that too. */
+/* What blocking commands take moves from the data to the output, so the output may use most of the memory that the data
+ * leaves free. But other nodes go on adding data, and clients that never read would take that too. */
 static void close_before_memory_ends(struct front *front)
 {
     const struct reserve *reserve = &front->reserve;
-    uint64_t data_share = 2 * reserve->limit;
-    uint64_t most = reserve->limit + reserve->limit / 8 + left_of(data_share, node_data_bytes(front->node));
+    uint64_t unused = left_of(2 * reserve->limit, node_data_bytes(front->node)); /* of the data's half of the memory */
+    uint64_t most = reserve->limit + reserve->limit / 8 + unused / 4 * 3;
     if (reserve->held > most)
         close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, reserve->held - most);
     if (reserve->held > most)
