@@ -80,7 +80,7 @@ static uint32_t receive(struct front *front, struct connection *connection, stru
         if (!resp_parser_keep(&connection->parser, bytes))
             connection_break(connection);
         connection->told_full = true; /* with these bytes the host may stop reading */
-        connection_list_add(connection, LIST_STALLED);
+        connection_note_stalled(connection);
         limits_check_input(connection);
         reserve_check_input(connection);
         return 0;

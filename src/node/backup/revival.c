@@ -3,13 +3,13 @@
 
 #include <stdio.h>
 
+#include "contract/safeguard.h"
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
 #include "node/directory/directory.h"
 #include "node/kernel/node_start.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
-static const size_t WORKING_BYTES = (size_t)8 << 30;
 static const uint64_t DATA_SPACE = UINT64_C(3) << 40;
 
 struct revival {
@@ -20,6 +20,7 @@ struct revival {
     struct node_options options;
     struct buffer tables;
     uint64_t loaded;
+    struct tx_history history; /* without a heap, none is kept */
 };
 
 struct group_spec origin_spec(const struct group_origin *origin, uint32_t self)
@@ -62,7 +63,7 @@ static bool make_learner(struct revival *revival)
 
 struct revival *revival_create(const struct archive_base *base, const struct revival_memory *memory)
 {
-    struct heap *heap = memory->region_make(WORKING_BYTES);
+    struct heap *heap = memory->region_make(REVIVAL_WORKING_BYTES);
     struct revival *revival = heap != NULL ? heap_alloc(heap, sizeof *revival) : NULL;
     if (revival != NULL) {
         *revival = (struct revival){.base = *base, .heap = heap, .tables.heap = heap};
@@ -139,7 +140,14 @@ static void execute_log(struct member *member)
     }
 }
 
-struct revival *revival_salvage(struct node *node, uint32_t group)
+void revival_keep_history(struct revival *revival, struct heap *heap)
+{
+    struct kv *kv = member_keyspace(revival->member);
+    if (kv != NULL)
+        tx_history_begin(kv, &revival->history, heap);
+}
+
+struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap)
 {
     struct backup_offer offer;
     struct revival *revival = heap_alloc_zero(node->heap, sizeof *revival);
@@ -147,6 +155,7 @@ struct revival *revival_salvage(struct node *node, uint32_t group)
         return NULL;
     revival->member = node_member_of(node, group);
     revival->base.origin = offer.origin;
+    revival_keep_history(revival, heap);
     execute_log(revival->member);
     member_marker_give_up(revival->member);
     return revival;
@@ -174,10 +183,25 @@ void revival_roster(const struct revival *revival, struct roster *out)
 
 /* ---- the new cluster ---- */
 
+static bool note_history(struct revival *revival, struct kv *kv, struct refounding *refounding)
+{
+    size_t count;
+    bool whole = tx_history_end(kv) &&
+                 histories_add(&refounding->histories, revival->member->spec->group, &revival->history);
+    const struct tx_clue *clues = tx_clues(&revival->history.clues, &count);
+    for (size_t i = 0; i < count && whole; i++)
+        whole = clues[i].kind != TX_CLUE_COMMITTED || buffer_append(&refounding->commits, clues[i].id, TX_ID_SIZE);
+    buffer_free(&revival->history.clues);
+    return whole;
+}
+
 bool revival_note_commits(struct revival *revival, struct refounding *refounding)
 {
     struct kv *kv = member_keyspace(revival->member);
-    return kv == NULL || tx_list_commits(kv, &refounding->commits);
+    const struct group_spec rules = {.safeguards_off = refounding->safeguards_off};
+    bool has_history = revival->history.clues.heap != NULL && !safeguard_is_off(&rules, SAFEGUARD_RECOVERY_HISTORY);
+    return kv == NULL ||
+           (tx_list_commits(kv, &refounding->commits) && (!has_history || note_history(revival, kv, refounding)));
 }
 
 bool revival_awaits_younger_group(struct revival *revival)

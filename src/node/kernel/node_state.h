@@ -272,6 +272,7 @@ struct member {
     struct random random;
 
     uint64_t view_number;
+    int64_t view_left_ns; /* when it last went on to a later view of PBFT (node_crowd.c) */
     uint32_t orderer;
     uint64_t noticed_index; /* node_notices_behind */
 
@@ -299,6 +300,7 @@ struct member {
     struct checkpoint_head checkpoint_head;
     struct node_saving saving;
     struct checkpointing checkpointing;
+    bool checkpoint_is_urgent; /* another group waits for the memory that it frees */
     struct cutting cutting;
     struct adopting adopting;
     struct checkpoint_reader *serving; /* cached for peers that fetch */
@@ -392,6 +394,8 @@ struct node {
     bool leaves_room;             /* a checkpoint found none, and the log leaves some for the next */
     uint64_t carried_records_max; /* a PBFT group with more behind its checkpoint takes the next (node_crowd.c) */
     int64_t carried_look_ns;      /* when that is computed again */
+    uint32_t wave_groups;         /* PBFT groups that are changing their view at about the same time (node_crowd.c) */
+    int64_t wave_began_ns, wave_ends_ns;
     uint32_t checkpoints_open, checkpoints_urged; /* that are being written; that members were asked for in this turn,
                                                    */
     uint64_t urged_turn;                          /* which is this one */

@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "node/kernel/node_ahead.h"
+#include "node/kernel/node_crowd.h"
 #include "node/kernel/node_parts.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
@@ -39,6 +40,8 @@ static inline void step_begin(struct member *member, struct event *event)
     event->wall_ns = member_time_ns(member);
     event->wall_error_ns = INT64_MAX;
     event->late_ns = node_late_ns(node) + member_awaited_round_trip_ns(member);
+    if (node->now_ns < node->wave_ends_ns)
+        event->late_ns += member_wave_late_ns(member);
     FOR_PARTS_WITH(patience_ns, event->late_ns += part->patience_ns(member));
     event->level = member_level(member);
     member->effects.level = member_level_written(member);

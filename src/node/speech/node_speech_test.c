@@ -94,7 +94,8 @@ static void a_level_that_a_liar_makes_up_stops_nobody(void **state)
 {
     static const uint8_t argument[] = {4, 0, 0, 0, 99, 0, 0, 0};
     struct member *member = doubting(*state);
-    member_level_raise(member, &(struct command){.op = OP_LEVEL, .argc = 1, .arguments = {argument, sizeof argument}});
+    const struct command command = {.op = OP_LEVEL, .argc = 1, .arguments = {argument, sizeof argument}};
+    member_execute(member, &(struct delivery){.origin = 1, .command = command});
     assert_null(node_failure(member->node));
     assert_int_equal(member_level(member), LEVEL_NEWEST);
 }
