@@ -66,7 +66,8 @@ def more_keys(bench: Bench, system: System, least: System) -> None:
         bench.say(f"growth: keys: {keys:,}")
         load(bench, system.port(), "fill", 16, keys, "-P", "512")
         wait_for_checkpoints(system)
-        rows.append([f"{keys:,}", *compare(bench, system, keys, least), f"{system.resident_mib():,.0f}" * (keys == most)])
+        cells = compare(bench, system, keys, least)
+        rows.append([f"{keys:,}", *cells, f"{system.resident_mib():,.0f}" if keys == most else ""])
     wait_for_checkpoints(system)
     for port in system.ports:
         Client(port).ask("BGSAVE")
