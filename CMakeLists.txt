@@ -95,6 +95,12 @@ if(LOCKSTEP_TESTS)
   enable_testing()
 endif()
 
+# Test doubles, for unit tests and fuzz targets alone. The library names no dependencies, so that the test of a protocol
+# does not build the node: a test links it first, and its own module supplies what the doubles that it uses call.
+if(LOCKSTEP_TESTS OR LOCKSTEP_FUZZ)
+  lockstep_module(testing DIR src/testing)
+endif()
+
 # Floors, from the ground up. tests/layout_test.py checks the includes.
 lockstep_module(base DIR src/base LIBRARIES PkgConfig::ISAL)
 lockstep_module(check DIR src/check DEPENDS base)

@@ -22,7 +22,7 @@
 #include "protocol/registry.h"
 #include "service/commands.h"
 #include "service/registry.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 
 enum { GROUP = 0, OPERATIONS_MAX = 300, INPUT_MAX = 1 << 17, HEARD_MAX = 1 << 16 };
 

@@ -3,7 +3,7 @@
  * however the bytes are cut, and when all is gone no memory is left. */
 #include <stdint.h>
 
-#include "front/fake_node.h"
+#include "testing/fake_node.h"
 #include "front/resp_writer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

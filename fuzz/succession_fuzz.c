@@ -4,7 +4,7 @@
  *
  * An operation is a byte that says what, a byte that says to whom and how, a byte of length, and so many bytes. */
 #include "base/panic.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
 

@@ -8,7 +8,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/panic.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/wal_internal.h"
 
 enum { SEGMENT = 16384, OPERATION_SIZE = 4, OPERATIONS_MAX = 400, GROUPS = 3 };

@@ -6,6 +6,7 @@
 usage: layout_test.py [--self-test]
 """
 
+import functools
 import graphlib
 import os
 import re
@@ -27,6 +28,7 @@ FLOORS = [
     ["host"],
     ["lab"],
     ["cli"],
+    ["testing"],  # test doubles: test code on any floor may include them
 ]
 HEIGHT = {name: height for height, names in enumerate(FLOORS) for name in names}
 
@@ -50,6 +52,8 @@ PART_USES = {
     "level": ["identity"],
 }
 PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")
+
+TEST_NAME = re.compile(r"^testing/|[/_]test(ing)?[._][^/]*$")
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 
@@ -86,6 +90,17 @@ def is_private(root: str, path: str) -> bool:
         targets = [resolve(root, path, *match) for match in INCLUDE.findall(file.read())]
     return any(target is not None and is_private(root, target) for target in targets)
 
+@functools.cache
+def is_test_code(root: str, path: str) -> bool:
+    """True for a file that is named as test code, and for a header that includes test code; also indirectly."""
+    if TEST_NAME.search(path):
+        return True
+    if not path.endswith(".h") or not os.path.exists(os.path.join(root, path)):
+        return False
+    with open(os.path.join(root, path), encoding="utf-8") as file:
+        targets = [resolve(root, path, *match) for match in INCLUDE.findall(file.read())]
+    return any(target is not None and is_test_code(root, target) for target in targets)
+
 def node_complaint(root: str, path: str, target: str) -> str | None:
     """Why that include breaks the rules between a node's kernel, its parts and the rest; None if it does not."""
     mine, its = folder_in_node(path), folder_in_node(target)
@@ -116,6 +131,8 @@ def complaints_about(root, path):
         return
     with open(os.path.join(root, path), encoding="utf-8") as file:
         text = file.read()
+    if TEST_NAME.search(path) and path.endswith(".c") and not path.endswith("_test.c") and floor != "testing":
+        yield f"src/{path}: would be compiled into a library that is installed; move it to src/testing/"
     for part in foreign_state(path, text):
         yield f"src/{path}: only the part {part} may name its own state"
     for match in INCLUDE.finditer(text):
@@ -123,7 +140,12 @@ def complaints_about(root, path):
         target = resolve(root, path, match[1], match[2])
         if target is None:
             continue
+        if is_test_code(root, target) and not is_test_code(root, path):
+            yield f"{place}: only test code may include {match[2]}, which is test code or includes some"
+            continue
         target_floor = target.split("/")[0]
+        if target_floor == "testing":
+            continue
         if target_floor not in HEIGHT:
             yield f"{place}: includes {match[2]}, which lies outside the floors of src/"
         elif HEIGHT[target_floor] > HEIGHT[floor]:
@@ -150,6 +172,7 @@ def self_test():
     header = {"base/a.h": "", "node/n.h": "", "service/kv/kv.h": "", "host/real/r.h": "", "lab/l.h": "", "check/c.h": ""}
     good = {"node/n.c": '#include "base/a.h"\n#include <stdio.h>\n#include "n.h"\n',
             "node/backup/a.c": '#include "node/speech/speech.h"\n#include "node/kernel/k.h"\nint a = PART_backup;\n',
+            "base/a_test.c": '#include "testing/t.h"\n',
             "lab/m.c": '#include "check/c.h"\n',
             "check/d.c": '#include "check/c.h"\n#include "base/a.h"\n'}
     bad = [
@@ -167,6 +190,9 @@ def self_test():
         {"node/backup/b.c": '#include "node/speech/s.h"\n', "node/speech/s.h": '#include "node/part.h"\n'},
         {"node/speech/s.c": '#include "node/backup/backup.h"\n'},
         {"front/f.c": '#include "node/kernel/k.h"\n'},
+        {"cli/c.c": '#include "testing/t.h"\n'},
+        {"node/o.c": '#include "node/o.h"\n', "node/o.h": '#include "node/o_testing.h"\n'},
+        {"storage/s_testing.c": ""},
         {"misc/m.c": ""},
         {"main.c": ""},
     ]

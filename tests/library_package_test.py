@@ -7,6 +7,7 @@ FetchContent from a git repository, each with the shared library and with the ar
 What only lockstep's own tests and its program need is hidden from the build that fetches.
 """
 
+import glob
 import os
 import re
 import shutil
@@ -72,6 +73,17 @@ def by_pkg_config(work, prefix):
     run(COMPILER, "-o", f"{work}/pc-archive", example, *flags)
     os.rename(f"{prefix}/lib/hidden", f"{prefix}/lib/liblockstep.so")
     counts(f"{work}/pc-archive", False)
+
+
+def no_test_code(prefix):
+    """A symbol table names the source files that went into a library."""
+    doubles = {os.path.basename(path) for path in glob.glob(f"{SOURCE}/src/testing/**/*.c", recursive=True)}
+    assert doubles
+    for library in ("liblockstep.a", "liblockstep.so", "liblockstep-check.a", "liblockstep-check.so"):
+        files = re.findall(r" FILE .* (\S+)$", run("readelf", "--syms", "--wide", f"{prefix}/lib/{library}"), re.M)
+        assert "heap.c" in files, f"{library} does not name its source files"
+        found = [file for file in files if file in doubles or file.endswith(("_test.c", "_testing.c", "_fuzz.c"))]
+        assert not found, f"{library} holds test code: {found}"
 
 
 def judges(program, is_shared):
@@ -155,6 +167,7 @@ def main():
     with tempfile.TemporaryDirectory() as work:
         prefix = f"{work}/prefix"
         run("cmake", "--install", BUILD, "--prefix", prefix)
+        no_test_code(prefix)
         by_pkg_config(work, prefix)
         by_cmake(f"{work}/found", "find_package(lockstep 0.1 REQUIRED)", CMAKE_PREFIX_PATH=prefix)
         checkers(work, prefix)

@@ -12,7 +12,7 @@
 #include "base/heap_system.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "protocol/registry.h"
 
 enum { NODES = 3 };

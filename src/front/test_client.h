@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "front/fake_node.h"
+#include "testing/fake_node.h"
 
 static inline struct connection *client_connect(struct fake_world *world)
 {

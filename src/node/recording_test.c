@@ -13,7 +13,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/heap.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 static uint8_t region[1 << 20] __attribute__((aligned(4096)));
 static const uint32_t members[] = {1, 2, 3};

@@ -12,7 +12,7 @@
 #include "base/heap_system.h"
 #include "base/test_seed.h"
 #include "storage/checkpoint.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 
 enum { CONTENT_MAX = 3 << 20, CLUSTER = 55, GROUP = 6 };
 

@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "contract/level.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/identity.h"
 
 static struct heap *heap;

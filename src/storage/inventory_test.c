@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 #include "base/heap_system.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/inventory.h"
 
 static struct heap *heap;

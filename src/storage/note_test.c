@@ -11,7 +11,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "storage/checkpoint.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 
 static struct heap *heap;
 static struct disk_testing disk;

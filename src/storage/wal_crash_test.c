@@ -13,7 +13,7 @@
 #include "base/heap_system.h"
 #include "base/test_seed.h"
 #include "base/time.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/wal.h"
 
 enum { GROUPS = 3, POSITIONS_MAX = 4000, BODY_MAX = 40000, LIVES = 14, RUNS = 400 };

@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "base/heap_system.h"
 #include "base/test_seed.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/wal.h"
 
 enum { GROUPS = 3, POSITIONS_MAX = 3000, BODY_MAX = 20000, RUNS = 1000 };

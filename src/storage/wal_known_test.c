@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 #include "base/heap_system.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/wal.h"
 
 enum { GROUP = 3, OTHER = 4, SEGMENT = 5 * DISK_ALIGNMENT };

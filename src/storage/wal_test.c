@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/time.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 #include "storage/wal.h"
 
 enum { SEGMENT = 65536, GROUP = 4 };

@@ -3,7 +3,7 @@
 #define LOCKSTEP_FRONT_HANDOVER_TESTING_H
 
 #include "base/crc32c.h"
-#include "front/fake_node.h"
+#include "testing/fake_node.h"
 #include "front/handover/handover.h"
 #include "front/handover/handover_format.h"
 

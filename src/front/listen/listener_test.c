@@ -9,7 +9,7 @@
 
 #include "base/heap_system.h"
 #include "front/front_internal.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "protocol/registry.h"
 
 enum { FRONTS = 2 };

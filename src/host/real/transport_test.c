@@ -16,7 +16,7 @@
 #include "host/real/clock.h"
 #include "host/real/socket.h"
 #include "host/real/transport.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 enum { NODES = 2, TIMEOUT_S = 20 };
 

@@ -10,7 +10,7 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "host/replay/replay.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/time.h"
 #include "host/world/world_state.h"
-#include "node/speech/node_speech_testing.h"
+#include "testing/node_speech_testing.h"
 #include "protocol/registry.h"
 #include "service/desk/desk.h"
 

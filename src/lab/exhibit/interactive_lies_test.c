@@ -11,7 +11,7 @@
 #include "protocol/consensus/byzantine_vectors.h"
 #include "protocol/consensus/oral_messages.h"
 #include "protocol/consensus/signed_messages.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { N = 4, LIES_MAX = 64 };
 

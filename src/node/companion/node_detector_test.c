@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "protocol/consensus/raft.h"
 #include "protocol/detect/heartbeat.h"
 #include "protocol/detect/silence.h"

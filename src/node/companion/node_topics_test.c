@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 #include "base/test_seed.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "node/node_topics.h"
 #include "protocol/consensus/raft.h"
 #include "protocol/detect/heartbeat.h"

@@ -1,7 +1,7 @@
 /* Three nodes under Raft with the directory of groups, and whatever may happen: groups made and dropped, writes to all
  * of them, crashes at any write of the disk. The reference is a list: each write has a key of its own, and one that was
  * acknowledged must be there at the end on every member, if its group still is; all nodes must agree on the groups. */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

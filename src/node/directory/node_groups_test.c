@@ -2,7 +2,7 @@
  *
  * The first group runs the real service of the directory over the puppet, a protocol that stores and delivers on each
  * node for itself; so a test says on each node what the directory is, and the groups that are made run Raft. */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -17,7 +17,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "contract/client.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "service/none/none.h"
 
 enum { MEMBERS = 2, CLIENT = 3, CLIENT_WINDOW = 1024, HEARD_MAX = 1024, ASKER_EFFECTS = 64 };

@@ -1,6 +1,6 @@
 /* Clients of the directory: enrolled and expelled while the node runs, and after a restart. The first group runs the real
  * service of the directory over the puppet, as in node_groups_test. */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* A client's node learns the groups of the members' directory. Nodes 1 and 2 are members of default, which runs the real
  * service of the directory over the puppet, so a test changes it at each of them; node 3 is a client with the real voter
  * as its core. The groups that are made run Raft. */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "node/kernel/node_internal.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 static int set_up(void **state)
 {

@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "contract/level.h"
 #include "node/identity/node_founders.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 enum { NODES = 4, FOUNDERS = 3 };
 

@@ -13,7 +13,7 @@
 #include "base/test_seed.h"
 #include "base/time.h"
 #include "node/kernel/node_internal.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "storage/checkpoint.h"
 
 enum { PADDING = 700000 }; /* of a state that is many chunks long */

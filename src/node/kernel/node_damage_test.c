@@ -14,7 +14,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "contract/command.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 enum { BUSY = 9, SEGMENT_BYTES = 4 * DISK_ALIGNMENT, BLOCK = DISK_ALIGNMENT };
 

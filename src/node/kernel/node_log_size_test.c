@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 #include "base/time.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "storage/checkpoint.h"
 
 enum { SEGMENT = 1 << 16, LOG = 16 * SEGMENT, MUCH = 12 * SEGMENT };

@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 #include "base/time.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 enum { LARGE = 1 << 20 };
 

@@ -1,5 +1,5 @@
 /* Idle groups rest: three nodes with groups beside the first, under Raft and under Paxos. */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* A member whose service finds its heap full. */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/time.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 struct meddler {
     enum event_kind kind; /* that it meddles with */

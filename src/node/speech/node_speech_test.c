@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "node/speech/speech_internal.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "protocol/registry.h"
 #include "service/desk/desk.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/crc32c.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 #include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
 

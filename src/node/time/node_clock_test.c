@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/time.h"
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 enum { HOUR_S = 3600 };
 

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "protocol/call/remote_call_member.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { REGION_SIZE = 32 << 20 };
 #define BIT(number) (1u << (number))

@@ -13,7 +13,7 @@
 
 #include "base/time.h"
 #include "protocol/cast/reliable_member.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { BEAT_MS = 10, WINDOW = 4, MESSAGE_TYPES = RELIABLE_OWN + 1 };
 

@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "protocol/cast/synchrony_member.h"
 #include "protocol/cast/synchrony_versions.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { TICK_MS = 10, TIMEOUT_MS = 30, TEST_WINDOW = 8 };
 

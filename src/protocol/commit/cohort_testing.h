@@ -12,7 +12,7 @@
 
 #include "base/time.h"
 #include "protocol/commit/cohort.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { ANY = 0, LONG_MS = 4000, EVERY_TYPE = 31, OP_ANY = 30 };
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { OP_FILL = 30, ROOM = 2 };
 

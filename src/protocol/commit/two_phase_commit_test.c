@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "protocol/commit/commit_queue.h"
 #include "protocol/commit/two_phase_commit_table.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { OP_ADD = 30, REGION_SIZE = 32 << 20 };
 

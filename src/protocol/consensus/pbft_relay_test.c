@@ -10,7 +10,7 @@
 
 #include "base/time.h"
 #include "protocol/consensus/pbft_internal.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { OP_ADD = 30, MEMBERS = 4, REGION_SIZE = 256 << 20, LIAR = 10, HONEST = 9, MANY = 700, AT_ONCE = 100 };
 

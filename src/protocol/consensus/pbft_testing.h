@@ -13,7 +13,7 @@
 
 #include "base/time.h"
 #include "protocol/consensus/pbft_internal.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { OP_ADD = 30, MEMBERS = 4, CLIENT = 9, REGION_SIZE = 256 << 20 };
 

@@ -9,7 +9,7 @@
 
 #include "base/time.h"
 #include "protocol/detect/silence.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 #include "protocol/registry.h"
 
 enum { MEMBERS = 3, REGION_SIZE = 256 << 20 };

@@ -11,7 +11,7 @@
 
 #include "contract/command.h"
 #include "protocol/consensus/raft_internal.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 static void begin(struct driver_member *restart)
 {

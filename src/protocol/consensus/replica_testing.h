@@ -24,7 +24,7 @@
 #include "base/time.h"
 #include "contract/spec.h"
 #include "contract/text.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 /* What is particular to one protocol: raft_testing.h, paxos_testing.h. */
 struct replica_subject {

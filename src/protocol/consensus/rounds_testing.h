@@ -12,7 +12,7 @@
 #include "base/panic.h"
 #include "protocol/consensus/cells.h"
 #include "protocol/consensus/rounds.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum {
     TABLE_MEMBERS_MAX = DRIVER_MEMBERS_MAX,

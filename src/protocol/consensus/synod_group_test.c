@@ -11,7 +11,7 @@
 
 #include "base/test_seed.h"
 #include "base/time.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { REGION_SIZE = 8 << 20, OP = 230 };
 

@@ -13,7 +13,7 @@
 #include "base/time.h"
 #include "contract/command.h"
 #include "protocol/consensus/synod_internal.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { OP = 230 };
 

@@ -13,7 +13,7 @@
 #include "base/buffer.h"
 #include "base/heap_system.h"
 #include "base/random.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 /* Loses the messages whose bit is set: bit 0 is the first one. */
 struct losses {

@@ -11,7 +11,7 @@
 
 #include "base/time.h"
 #include "protocol/detect/monitor.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 /* The first messages have just arrived. `ablations`: bit n is the protocol's n-th. A call ends the group of the one
  * before. */

@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "contract/text.h"
 #include "protocol/group/footing.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { TIMEOUT_MS = 200, NO_RULE = -1, OP_ANY = 100, TYPES_MAX = 4 };
 

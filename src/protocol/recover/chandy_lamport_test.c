@@ -13,7 +13,7 @@
 
 #include "base/time.h"
 #include "contract/reply.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { OP_PASS = 30, OP_HELD = 31, REGION_SIZE = 128 << 20, TOKENS = 12 };
 

@@ -14,7 +14,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 #include "protocol/replica/anti_entropy_member.h"
 
 enum { OP_ADD = 30, NODES_MAX = 4, REGION_SIZE = 96 << 20 };

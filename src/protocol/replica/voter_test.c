@@ -17,7 +17,7 @@
 #include "base/time.h"
 #include "contract/client.h"
 #include "contract/command.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 enum { GATEWAY = 9, INCARNATION = 5, MEMBERS_MOST = 7 };
 static const struct protocol lying = {.name = "lying", .masks = MASKS_ARBITRARY};

@@ -2,7 +2,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "contract/text.h"
-#include "protocol/driver/driver_internal.h"
+#include "testing/driver/driver_internal.h"
 
 static void answer_add(struct driver *driver, uint32_t node, uint64_t number, enum reply_kind kind, struct span bytes)
 {

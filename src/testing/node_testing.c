@@ -1,5 +1,5 @@
 /* The puppet, the tally, and nodes for tests (node_testing.h). */
-#include "node/node_testing.h"
+#include "testing/node_testing.h"
 
 #include <stdio.h>
 #include <stdlib.h>

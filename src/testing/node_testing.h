@@ -4,13 +4,13 @@
  * when to do otherwise. Whatever else a test wants it says in `script`, which sees each event after the puppet has done
  * its own part and may write any effects. The service, "tally", adds numbers; it can be told to want a tick, to answer
  * at length and to have a large state. Time stands still but where a test moves it. */
-#ifndef LOCKSTEP_NODE_NODE_TESTING_H
-#define LOCKSTEP_NODE_NODE_TESTING_H
+#ifndef LOCKSTEP_TESTING_NODE_TESTING_H
+#define LOCKSTEP_TESTING_NODE_TESTING_H
 
 #include "base/time.h"
 #include "contract/header.h"
 #include "node/node.h"
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 
 /* ---- the protocol ---- */
 

@@ -1,7 +1,7 @@
-/* A disk in memory for the tests of this folder: its requests complete when the test says so, and a crash keeps any
+/* A disk in memory for tests: its requests complete when the test says so, and a crash keeps any
  * part of what was not durable. (The world has its own, with latencies and more faults: host/world/world_disk.h.) */
-#ifndef LOCKSTEP_STORAGE_DISK_TESTING_H
-#define LOCKSTEP_STORAGE_DISK_TESTING_H
+#ifndef LOCKSTEP_TESTING_DISK_TESTING_H
+#define LOCKSTEP_TESTING_DISK_TESTING_H
 
 #include "base/heap.h"
 #include "base/random.h"

@@ -1,6 +1,6 @@
 /* A disk in memory for tests. A file has two images: what readers see, and what is stable. A durable write goes into
  * both when it completes; a plain one into the first until the file is synced. A crash decides sector by sector. */
-#include "storage/disk_testing.h"
+#include "testing/disk_testing.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* The messages of a test, from SEND to MESSAGE. */
 #include "base/array.h"
-#include "protocol/driver/driver_internal.h"
+#include "testing/driver/driver_internal.h"
 
 /* A message's bytes: its fields, then a run of stored records. */
 static struct span message_bytes(struct driver *driver, const struct driver_member *member,

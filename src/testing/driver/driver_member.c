@@ -1,6 +1,6 @@
 /* One member of a test: its memory, and its step. */
 #include "contract/spec.h"
-#include "protocol/driver/driver_internal.h"
+#include "testing/driver/driver_internal.h"
 
 void *driver_allocate(const struct driver_memory *memory, size_t size)
 {

@@ -1,7 +1,7 @@
 /* A test by turns: what waits for a member, and in which order it is handed in. */
 #include "base/array.h"
 #include "base/time.h"
-#include "protocol/driver/driver_internal.h"
+#include "testing/driver/driver_internal.h"
 
 void driver_input(struct driver *driver, uint32_t node, const struct event *event, struct span bytes)
 {

@@ -1,9 +1,9 @@
 /* What the files of the tests' host (protocol_driver.h) share. */
-#ifndef LOCKSTEP_PROTOCOL_DRIVER_INTERNAL_H
-#define LOCKSTEP_PROTOCOL_DRIVER_INTERNAL_H
+#ifndef LOCKSTEP_TESTING_DRIVER_INTERNAL_H
+#define LOCKSTEP_TESTING_DRIVER_INTERNAL_H
 
 #include "base/panic.h"
-#include "protocol/protocol_driver.h"
+#include "testing/protocol_driver.h"
 
 /* ---- driver_member.c ---- */
 void *driver_allocate(const struct driver_memory *memory, size_t size);

@@ -1,8 +1,8 @@
 /* A test's node: implements what the front calls of node/node.h, in one process and without protocol, over a small
  * table of strings. A test decides when requests are answered, whether there is room, and what cannot be done. Included
  * by tests and fuzz targets only; it defines the functions, so exactly one file of a program includes it. */
-#ifndef LOCKSTEP_FRONT_FAKE_NODE_H
-#define LOCKSTEP_FRONT_FAKE_NODE_H
+#ifndef LOCKSTEP_TESTING_FAKE_NODE_H
+#define LOCKSTEP_TESTING_FAKE_NODE_H
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* See node_speech_testing.h. */
-#include "node/speech/node_speech_testing.h"
+#include "testing/node_speech_testing.h"
 
 #include "node/speech/speech_internal.h"
 

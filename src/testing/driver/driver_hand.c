@@ -1,6 +1,6 @@
 /* A test by hand: disks, timers and the network move when it says so. */
 #include "base/time.h"
-#include "protocol/driver/driver_internal.h"
+#include "testing/driver/driver_internal.h"
 
 void driver_stored(struct driver *driver, uint32_t node, uint64_t position)
 {

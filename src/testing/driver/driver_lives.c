@@ -1,7 +1,7 @@
 /* The members of a test begin, crash and start again. */
 #include "base/time.h"
 #include "contract/spec.h"
-#include "protocol/driver/driver_internal.h"
+#include "testing/driver/driver_internal.h"
 
 struct driver_member *driver_member(struct driver *driver, uint32_t node)
 {

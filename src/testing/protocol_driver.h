@@ -10,8 +10,8 @@
  * holds, drops and doubles messages, and finishes writes and checkpoints.
  *
  * One member alone (driver_member_create), whose events the test makes up, and whose effects it reads. */
-#ifndef LOCKSTEP_PROTOCOL_PROTOCOL_DRIVER_H
-#define LOCKSTEP_PROTOCOL_PROTOCOL_DRIVER_H
+#ifndef LOCKSTEP_TESTING_PROTOCOL_DRIVER_H
+#define LOCKSTEP_TESTING_PROTOCOL_DRIVER_H
 
 #include "base/buffer.h"
 #include "base/random.h"

@@ -1,6 +1,6 @@
 /* What a test above node/ may ask of a member whose service speaks, to know that a situation has occurred. */
-#ifndef LOCKSTEP_NODE_SPEECH_NODE_SPEECH_TESTING_H
-#define LOCKSTEP_NODE_SPEECH_NODE_SPEECH_TESTING_H
+#ifndef LOCKSTEP_TESTING_NODE_SPEECH_TESTING_H
+#define LOCKSTEP_TESTING_NODE_SPEECH_TESTING_H
 
 #include "node/node.h"
 
