@@ -84,6 +84,8 @@ struct node_part {
     /* The part's invariants, which the simulator checks after each turn. Returns NULL if they hold, or else a literal
      * that names the one that is broken. */
     const char *(*check)(struct node *node);
+    /* The same for each member that is awake and has a whole state. It may keep what it saw, to compare the next. */
+    const char *(*member_check)(struct member *member);
 
     void (*on_node[NODE_MOMENTS])(struct node *node);
     void (*on_member[MEMBER_MOMENTS])(struct member *member);

@@ -47,6 +47,13 @@ static void a_part_that_takes_turns_has_deadlines(void **state)
     }
 }
 
+static void every_part_has_invariants(void **state)
+{
+    (void)state;
+    for (int i = 0; i < PART_COUNT; i++)
+        assert_true(node_parts[i]->check != NULL || node_parts[i]->member_check != NULL);
+}
+
 static void a_part_loads_what_it_saves(void **state)
 {
     (void)state;
@@ -60,6 +67,7 @@ int main(void)
         cmocka_unit_test(no_two_parts_receive_the_same_message),
         cmocka_unit_test(no_two_parts_execute_the_same_command),
         cmocka_unit_test(a_part_that_takes_turns_has_deadlines),
+        cmocka_unit_test(every_part_has_invariants),
         cmocka_unit_test(a_part_loads_what_it_saves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

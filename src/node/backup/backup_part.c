@@ -49,8 +49,20 @@ static bool blocks_ahead(const struct member *member, const struct bundle *bundl
     return bundle == NULL && marking_of(member)->last.phase == MARKER_OPEN;
 }
 
+static const char *member_check(struct member *member)
+{
+    const struct marking *marking = marking_of(member);
+    bool holds = marking->held.size > 0;
+    if (holds && (marking->last.phase != MARKER_OPEN || marking->last.hold_ms == 0))
+        return "MARKER-1 commands are held back although no round is open";
+    if (member->held_after != (holds ? marking->last.index : 0))
+        return "MARKER-2 reads would be answered at another index than that of the marker";
+    return NULL;
+}
+
 const struct node_part backup_part = {
     .name = "backup",
+    .member_check = member_check,
     .node_state_size = sizeof(struct backups),
     .member_state_size = sizeof(struct marking),
     .on_node = {[NODE_MADE] = node_made, [NODE_CLOSING] = node_lending_end, [TURN_DELIVERED] = turn},

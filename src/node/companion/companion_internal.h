@@ -84,6 +84,7 @@ void node_detector_receive(struct node *node, struct peer *from, const struct he
 /* Behind the turn's messages, before its timers. */
 void node_detector_turn(struct node *node);
 int64_t node_detector_next_ns(const struct node *node);
+const char *node_detector_check(struct node *node);
 /* What another companion embeds: the node's word on the peers that it watches, heartbeats for the others. */
 extern const struct detector node_lent_detector;
 /* For event.late_ns: a member waits longer for an orderer that the detector trusts. */

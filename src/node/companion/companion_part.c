@@ -35,6 +35,7 @@ static bool is_full(const struct node *node, uint32_t group)
 
 const struct node_part companion_part = {
     .name = "companion",
+    .check = node_detector_check,
     .node_state_size = sizeof(struct companions),
     .peer_state_size = sizeof(struct peer_detector),
     .on_node = {[TURN_RECEIVED] = node_detector_turn, [TURN_DELIVERED] = node_topics_turn},

@@ -236,3 +236,14 @@ const struct detector node_lent_detector = {
     .suspicion = lent_suspicion,
     .step = lent_step,
 };
+
+const char *node_detector_check(struct node *node)
+{
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
+        if (peer->watched && !is_shared(node, peer))
+            return "COMPANION-1 a peer is judged by a failure detector that it does not run";
+        if (peer->cut_off && !peer->watched)
+            return "COMPANION-2 a peer counts as partitioned, though no failure detector watches it";
+    }
+    return NULL;
+}

@@ -509,8 +509,19 @@ static void closing(struct node *node)
         member_close_files(hosting_of(node)->leaving[i]);
 }
 
+static const char *member_check(struct member *member)
+{
+    const struct node *node = member->node;
+    if (node_member_of(node, member->spec->group) != member)
+        return "DIRECTORY-1 a member is not found under the number of its group";
+    if (member->home != NULL && directory_find_number(&node->directory, member->spec->group) == NULL)
+        return "DIRECTORY-2 a member is hosted whose group is not in the recorded directory";
+    return NULL;
+}
+
 const struct node_part directory_part = {
     .name = "directory",
+    .member_check = member_check,
     .node_state_size = sizeof(struct hosting),
     .on_node = {[NODE_CLOSING] = closing, [TURN_HOSTING] = node_groups_turn},
     .next_ns = node_groups_next_ns,

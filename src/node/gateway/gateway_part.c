@@ -39,8 +39,19 @@ static void answer_update(struct member *member, const struct peer *gateway, con
     member_tell_client(member, gateway, false, answer);
 }
 
+static const char *member_check(struct member *member)
+{
+    const struct clients *clients = clients_of(member);
+    if (clients->kept_count > 0 && clients->again_at_ns == INT64_MAX)
+        return "GATEWAY-1 requests of a gateway are kept, and will never be submitted again";
+    if (member->role == &gateway_role && member->state_index != 0)
+        return "GATEWAY-2 a gateway has executed a command itself";
+    return NULL;
+}
+
 const struct node_part gateway_part = {
     .name = "gateway",
+    .member_check = member_check,
     .node_state_size = sizeof(struct learning),
     .member_state_size = sizeof(struct clients),
     .on_node = {[NODE_MADE] = node_made},

@@ -43,8 +43,29 @@ static void overtaken(struct member *member)
               "the number of starts is corrected now", error);
 }
 
+static bool is_recorded(const struct identity *identity, const struct peer *peer)
+{
+    for (uint32_t i = 0; i < identity->life_count; i++)
+        if (identity->lives[i].node == peer->id)
+            return identity->lives[i].since >= peer->since;
+    return identity->life_count == IDENTITY_LIVES_MAX;
+}
+
+static const char *check(struct node *node)
+{
+    if (node->arriving)
+        return NULL;
+    if (node->identity.incarnation < node->incarnation)
+        return "IDENTITY-1 this start is not recorded, so the next one could repeat its number";
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (peer_is_node(peer) && peer->since > 0 && !node->lives_due && !is_recorded(&node->identity, peer))
+            return "IDENTITY-2 a node that lost its disk is heard, though that loss is not recorded here";
+    return NULL;
+}
+
 const struct node_part identity_part = {
     .name = "identity",
+    .check = check,
     .node_state_size = sizeof(struct own_identity),
     .peer_state_size = sizeof(struct peer_starts),
     .on_node =

@@ -75,5 +75,8 @@ const char *node_check(struct node *node)
 {
     const char *broken = NULL;
     FOR_PARTS_WITH(check, if (broken == NULL) broken = part->check(node));
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next)
+        if (member->started && member->adopting.phase == ADOPT_NONE)
+            FOR_PARTS_WITH(member_check, if (broken == NULL) broken = part->member_check(member));
     return broken;
 }

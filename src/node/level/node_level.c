@@ -21,6 +21,7 @@ struct level_note {
 };
 
 struct level_proposal {
+    uint32_t raised, seen; /* for the check: the level that a command has set last, and the one that it saw */
     int64_t level_again_ns; /* no level is proposed before */
     bool level_asked;       /* node_level_ask */
 };
@@ -163,7 +164,7 @@ static void member_level_raise(struct member *member, const struct command *comm
                   "level", ERROR_VERSION);
         return;
     }
-    member->sessions.level = level;
+    member->sessions.level = proposal_of(member)->raised = level;
     note_level(member->node, level);
 }
 
@@ -177,8 +178,20 @@ static bool execute(struct member *member, const struct delivery *delivery)
     return true;
 }
 
+static const char *member_check(struct member *member)
+{
+    struct level_proposal *state = proposal_of(member);
+    if (member_level(member) < state->seen)
+        return "LEVEL-1 the level of a group fell";
+    state->seen = member_level(member);
+    if (state->raised > member->node->identity.level && note_of(member->node)->level_again_ns == 0)
+        return "LEVEL-2 a new level is not recorded in the data directory, so an older build would misread it";
+    return NULL;
+}
+
 const struct node_part level_part = {
     .name = "level",
+    .member_check = member_check,
     .node_state_size = sizeof(struct level_note),
     .member_state_size = sizeof(struct level_proposal),
     .on_member = {[MEMBER_PROPOSES] = member_level_turn},

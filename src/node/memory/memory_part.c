@@ -23,8 +23,19 @@ static int64_t member_deadline_ns(const struct member *member)
     return upkeep_ns < grant_ns ? upkeep_ns : grant_ns;
 }
 
+static const char *member_check(struct member *member)
+{
+    const struct member_grant *grant = grant_of(member);
+    if (grant->proposed.bytes > grant->proposed.share)
+        return "MEMORY-1 a group was granted more than the node has for it";
+    if (grant->heap_bytes > grants_of(member->node)->heap_bytes)
+        return "MEMORY-2 the node's sum of memory lacks a group";
+    return NULL;
+}
+
 const struct node_part memory_part = {
     .name = "memory",
+    .member_check = member_check,
     .node_state_size = sizeof(struct node_grants),
     .member_state_size = sizeof(struct member_memory),
     .on_node = {[NODE_MADE] = made},

@@ -56,8 +56,27 @@ static uint64_t tie_cookie(const struct member *member, uint64_t connection)
     return ledger_find(&speech_of(member)->ties, 0, 0, connection)->value;
 }
 
+static const char *member_check(struct member *member)
+{
+    const struct ledger *ledger = &speech_of(member)->ledger;
+    for (uint32_t i = 0; i < ledger->count; i++) {
+        const struct row *row = &ledger->rows[i];
+        if (row->kind == ROW_CALLEE && row->index > row->value)
+            return "SPEECH-1 more calls were answered than made";
+        if (row->kind != ROW_CALL && row->kind != ROW_DOUBT)
+            continue;
+        const struct row *whose = ledger_find(ledger, row->kind == ROW_CALL ? ROW_CALLEE : ROW_MEMBER, row->who, 0);
+        if (row->kind == ROW_CALL && (whose == NULL || row->number > whose->value))
+            return "SPEECH-2 an open call has a number that the next one could get again";
+        if (row->kind == ROW_DOUBT && (whose == NULL || whose->index == 0))
+            return "SPEECH-3 a node is suspected that is not in the view, so replies would wait for it for ever";
+    }
+    return NULL;
+}
+
 const struct node_part speech_part = {
     .name = "speech",
+    .member_check = member_check,
     .member_state_size = sizeof(struct speech),
     .on_member = {[MEMBER_MADE] = member_speech_init,
                   [MEMBER_DROPPED] = member_ties_drop,

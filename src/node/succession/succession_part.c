@@ -150,8 +150,27 @@ static void restore_begin(struct restoring *restoring, bool has_checkpoint)
 
 #define MESSAGES (MESSAGE_BIT(SUCCESSION_MESSAGES_END) - MESSAGE_BIT(FILL_ASK))
 
+/* ---- invariants ---- */
+
+static const char *member_check(struct member *member)
+{
+    struct succession *state = succession_of(member);
+    const struct trail *trail = &state->trail;
+    if (state->plan.roster.version < state->version_seen)
+        return "SUCCESSION-1 the roster in the state went back";
+    state->version_seen = state->plan.roster.version;
+    if (member->has_stream && !member_learns(member) && spec_member_place(member->spec, member->spec->self) < 0)
+        return "SUCCESSION-2 a node that is no member has a core, and could vote";
+    if (member->instance.closed && member->state_index != state->plan.roster.index)
+        return "SUCCESSION-3 the state has gone on behind STOP";
+    if (trail->count > 0 && trail->steps[trail->count - 1].index > member->state_index)
+        return "SUCCESSION-4 the stream has a delivery that the state lacks";
+    return NULL;
+}
+
 const struct node_part succession_part = {
     .name = "succession",
+    .member_check = member_check,
     .node_state_size = sizeof(struct rosters),
     .member_state_size = sizeof(struct succession),
     .on_node = {[NODE_MADE] = node_made, [TURN_ARRIVING] = node_turn_if_due, [TURN_ENDS] = node_turn_if_due},

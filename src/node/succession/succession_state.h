@@ -58,6 +58,7 @@ struct succession {
     bool awaited; /* by some of them */
     int64_t ask_ns;
     uint32_t asks_in_vain;
+    uint64_t version_seen; /* of the roster, by the check */
     uint64_t learnt_bytes; /* since its last checkpoint */
 };
 

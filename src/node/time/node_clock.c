@@ -183,8 +183,28 @@ static void receive(struct node *node, struct peer *from, const struct header *h
         node_clock_told(node, from, &answer);
 }
 
+static const char *check(struct node *node)
+{
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].round_trip_ns > node->farthest_ns)
+            return "TIME-1 a peer is farther away than timeouts allow for";
+    return NULL;
+}
+
+static const char *member_check(struct member *member)
+{
+    int64_t *seen_ns = member->parts[PART_time];
+    if (member_clocks_needed(member) > 0 && member->agreed.time_ns < *seen_ns)
+        return "TIME-2 the time of a group went back";
+    *seen_ns = member->agreed.time_ns;
+    return NULL;
+}
+
 const struct node_part time_part = {
     .name = "time",
+    .member_state_size = sizeof(int64_t),
+    .check = check,
+    .member_check = member_check,
     .node_state_size = sizeof(struct clocks),
     .peer_state_size = sizeof(struct peer_clock),
     .on_node = {[NODE_MADE] = made, [TURN_BEGINS] = node_clock_turn},
