@@ -115,10 +115,8 @@ def main():
             port = cluster.gateway.port if protocol == "pbft" else nodes[1].port
             assert ask(port, "FLUSHALL") == "OK"
             refuses_what_is_too_large(port)
-            # Under PBFT these can take a node past its limit (docs/memory.md), so they run only when asked for.
-            if protocol != "pbft" or "--all" in sys.argv:
-                large_values_come_at_all_nodes_at_once([port] if protocol == "pbft" else [node.port for node in nodes])
-                groups_share_the_memory(port, nodes[0], protocol)
+            large_values_come_at_all_nodes_at_once([port] if protocol == "pbft" else [node.port for node in nodes])
+            groups_share_the_memory(port, nodes[0], protocol)
             others_get_between_endless_scripts(port)
             for restarted in False, True:
                 peaks = [memory(node, "VmHWM") for node in nodes]

@@ -45,7 +45,8 @@ struct effect_send {
     const uint32_t *to; /* nodes; the own one included if the member wants to hear itself */
     uint32_t to_count;
     uint8_t slot;
-    bool repeated; /* it was sent before and will be again, so a node that repeats too much may drop it */
+    bool repeated : 1; /* it was sent before and will be again, so a node that repeats too much may drop it */
+    bool fetches : 1;  /* it asks for a request and will do so again, so a node that is receiving one may drop it */
     uint16_t type;
     uint64_t to_incarnation; /* 0: any; else a receiver with another incarnation drops it */
     uint64_t after;          /* position that must be stored first; 0: none */

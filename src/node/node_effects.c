@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "node/companion/companion.h"
 #include "node/node_ahead.h"
+#include "node/node_assembly.h"
 #include "node/node_crowd.h"
 #include "node/node_peer.h"
 #include "node/succession/succession.h"
@@ -16,7 +17,7 @@
 /* A held item: u64 position, u8 kind, u8 zero[3], u32 receivers or count, u32 size, then receivers (u32 each) and the
  * sealed message; or the reply's fields and text. */
 enum { HELD_HEADER_SIZE = 20, HELD_SEND = 1, HELD_REPLY = 2, HELD_REPLY_FIELDS = 24 };
-enum { UNHURRIED_MS_MAX = 10 };
+enum { UNHURRIED_MS_MAX = 10, FETCHED_BYTES_MAX = 32 << 20 };
 
 static size_t records_size(struct member *member, const struct effect_send *send)
 {
@@ -49,6 +50,15 @@ static bool copy_records(struct member *member, const struct effect_send *send, 
     return true;
 }
 
+/* A Byzantine member asks for a request again until it has it, and each answer is a copy. So an answer is dropped when
+ * much is still on its way to that member. */
+static bool fetched_too_fast(const struct member *member, const struct effect_send *send, size_t size)
+{
+    const struct peer *peer = node_peer_of(member->node, send->to[0]);
+    return send->records_first != 0 && spec_proven(member->spec) && peer != NULL && peer->large_bytes > 0 &&
+           peer->large_bytes + size > FETCHED_BYTES_MAX;
+}
+
 /* Lays out and seals the message of that kind: in node->message, or in a blob of its own if it is large. Empty when
  * memory or the log fails (then it is lost). */
 static struct span seal(struct member *member, enum header_kind to_whom, const struct effect_send *send,
@@ -67,6 +77,8 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
     *blob = NULL;
     if (size > NODE_FRAME_SIZE_MAX) {
         if (send->after == 0 && node_drops_for_all(node, send->to, send->to_count, size))
+            return (struct span){0};
+        if (fetched_too_fast(member, send, size))
             return (struct span){0};
         *blob = node_blob_make(node, size);
         if (*blob == NULL) return (struct span){0};
@@ -149,7 +161,7 @@ static void send_alike(struct member *member, const struct effect_send *send)
 /* Once for all receivers, unless they may be told different things. */
 static void interpret_send(struct member *member, const struct effect_send *send)
 {
-    if (send->repeated && !member_may_repeat(member, send))
+    if ((send->repeated && !member_may_repeat(member, send)) || (send->fetches && !node_may_fetch(member->node)))
         return;
     if (member->node->tamper.sends_to == NULL) {
         send_alike(member, send);

@@ -14,6 +14,13 @@ static size_t core_size(const struct group_spec *spec)
            spec->protocol->scratch_max(spec);
 }
 
+/* Such a core lies in a region without huge pages. A Byzantine one reserves hundreds of megabytes in many tables, and
+ * each table would take a huge page for the little that it uses. */
+static bool core_is_sparse(const struct node_options *options, const struct group_spec *spec, bool first)
+{
+    return options->sparse_region_make != NULL && (!first || spec->protocol->masks == MASKS_ARBITRARY);
+}
+
 size_t member_heap_size(const struct node_options *options, const struct group_spec *spec, bool first)
 {
     size_t size = sizeof(struct member);
@@ -21,7 +28,9 @@ size_t member_heap_size(const struct node_options *options, const struct group_s
         size += spec->tuning.service_heap_bytes;
     if (!first && options->sparse_region_make != NULL)
         return size; /* its lanes take of group_spare_bytes */
-    return size + core_size(spec) + (size_t)2 * options->window * (sizeof(struct pending) + sizeof(struct outgoing));
+    if (!core_is_sparse(options, spec, first))
+        size += core_size(spec);
+    return size + (size_t)2 * options->window * (sizeof(struct pending) + sizeof(struct outgoing));
 }
 
 /* Bytes of a record's fixed fields and its bulk's length: where the bulk begins. */
@@ -104,7 +113,7 @@ static void free_region(struct node *node, struct heap *region)
 /* Then its heap is a region of its own, which holds its effects too. */
 static bool is_sparse(const struct member *member)
 {
-    return member->node->options->sparse_region_make != NULL && member != member->node->members[0];
+    return core_is_sparse(member->node->options, member->spec, member == member->node->members[0]);
 }
 
 bool member_core_make(struct member *member)

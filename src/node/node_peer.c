@@ -13,6 +13,7 @@
 #include "base/crc32c.h"
 #include "base/panic.h"
 #include "node/companion/companion.h"
+#include "node/node_assembly.h"
 #include "node/node_peer.h"
 
 enum {
@@ -89,13 +90,18 @@ static void drop_large(struct node *node, struct peer *peer)
     peer->large_bytes = 0;
 }
 
+static void drop_assembling(struct node *node, struct peer *peer)
+{
+    assembly_free(node, peer->assembling);
+    peer->assembling = NULL;
+}
+
 static void forget_connection(struct node *node, struct peer *peer)
 {
     buffer_clear(&peer->out);
     peer->out_sent = 0;
     drop_large(node, peer);
-    heap_free(node->heap, peer->assembling);
-    peer->assembling = NULL;
+    drop_assembling(node, peer);
 }
 
 void node_peer_forget(struct node *node, struct peer *peer)
@@ -231,6 +237,14 @@ bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, s
     return true;
 }
 
+bool node_sends_large(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].large_first != NULL)
+            return true;
+    return false;
+}
+
 static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob)
 {
     if (!peer->connected) return;
@@ -342,11 +356,11 @@ void node_output_sent(struct node *node, uint32_t id, size_t size)
 
 /* ---- in ---- */
 
-static void queue_input(struct node *node, struct peer *peer, const uint8_t *bytes, bool owned)
+static void queue_input(struct node *node, struct peer *peer, const uint8_t *bytes, struct assembly *assembly)
 {
     bool room = array_reserve(node->heap, &node->inputs, &node->input_capacity, node->input_count + 1);
     invariant(room, "the list of a turn's messages has room in the node's heap");
-    node->inputs[node->input_count++] = (struct input){.peer = peer, .bytes = bytes, .owned = owned};
+    node->inputs[node->input_count++] = (struct input){.peer = peer, .bytes = bytes, .assembly = assembly};
 }
 
 /* A node drops messages above its own limit, so a command that only some nodes take would block the log. The default
@@ -371,47 +385,38 @@ static size_t message_bytes_max(const struct node *node)
 /* The whole message inside a stream of fragments is checked like one that came in one piece. */
 static void assembled(struct node *node, struct peer *peer)
 {
-    uint8_t *bytes = peer->assembling;
-    peer->assembling = NULL;
+    struct span message = assembly_message(peer->assembling);
+    const uint8_t *bytes = message.data;
     struct header header;
     header_decode(bytes, &header);
-    struct span body = {bytes + HEADER_SIZE, peer->assembling_size - HEADER_SIZE};
+    struct span body = {bytes + HEADER_SIZE, message.size - HEADER_SIZE};
     bool good = header.magic == HEADER_MAGIC && header.length == body.size && header.sender == peer->id &&
                 header.version >= HEADER_VERSION_OLDEST && header.version <= HEADER_VERSION &&
                 (header.kind == HEADER_MESSAGE || header.kind == HEADER_CLIENT || header.kind == HEADER_NODE) &&
                 header_crc(0, bytes, body, (struct span){0}) == header.crc;
     if (good) {
-        queue_input(node, peer, bytes, true);
+        queue_input(node, peer, NULL, peer->assembling);
+        peer->assembling = NULL;
     } else {
         node_reject(node, REJECT_FRAGMENT);
-        heap_free(node->heap, bytes);
+        drop_assembling(node, peer);
     }
 }
 
 static void fragment(struct node *node, struct peer *peer, const struct header *header, const uint8_t *body)
 {
     if (header->position == 0) {
-        heap_free(node->heap, peer->assembling);
-        peer->assembling = NULL;
+        drop_assembling(node, peer);
         if (header->synced <= HEADER_SIZE || header->synced > message_bytes_max(node)) {
             node_reject(node, REJECT_LENGTH);
             return;
         }
-        peer->assembling = heap_alloc(node->heap, header->synced);
-        peer->assembling_stream = header->sequence;
-        peer->assembling_size = header->synced;
-        peer->assembling_have = 0;
+        peer->assembling = assembly_begin(node, header->sequence, header->synced);
     }
-    bool fits = peer->assembling != NULL && header->sequence == peer->assembling_stream &&
-                header->position == peer->assembling_have &&
-                header->length <= peer->assembling_size - peer->assembling_have;
-    if (!fits) {
+    if (peer->assembling == NULL || !assembly_add(node, peer->assembling, header, body))
         node_reject(node, REJECT_FRAGMENT);
-        return;
-    }
-    memcpy(peer->assembling + header->position, body, header->length);
-    peer->assembling_have += header->length;
-    if (peer->assembling_have == peer->assembling_size) assembled(node, peer);
+    else if (assembly_is_complete(peer->assembling))
+        assembled(node, peer);
 }
 
 int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_t size)
@@ -439,7 +444,7 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
         else if (header.sender != id) node_reject(node, REJECT_SENDER);
         else if (header.kind == HEADER_FRAGMENT) fragment(node, peer, &header, message + HEADER_SIZE);
         else if (header.kind == HEADER_MESSAGE || header.kind == HEADER_NODE || header.kind == HEADER_CLIENT)
-            queue_input(node, peer, message, false);
+            queue_input(node, peer, message, NULL);
         else node_reject(node, REJECT_TYPE);
     }
     node->counters.bytes_in += at;
@@ -449,7 +454,8 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
 void node_inputs_drop(struct node *node)
 {
     for (uint32_t i = 0; i < node->input_count; i++)
-        if (node->inputs[i].owned) heap_free(node->heap, (void *)(uintptr_t)node->inputs[i].bytes);
+        if (node->inputs[i].assembly != NULL)
+            assembly_free(node, node->inputs[i].assembly);
     node->input_count = 0;
 }
 

@@ -14,12 +14,14 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/companion/companion.h"
+#include "node/node_peer.h"
 #include "node/node_topics.h"
 
 enum { COUNT_DEADLINE_S = 2, RETRY_DELAYS_MAX = 8, AGAIN_DELAY_MS = 10, MIB_A_SECOND = 32 /* at least */ };
 enum { GATHER_FEW = 16, GATHER_ENOUGH = 256, GATHER_MS_MAX = 10 };
 enum { RING_FIRST = 4 };
 enum { TRANSIT_NS_A_MIB = 20 * NS_PER_MS }; /* to be sent, stored, sent on and stored again */
+enum { LEAVING_TRANSITS_MAX = 8 };          /* after that a slow receiver no longer puts off the next try */
 enum { TICK_DOUBLINGS_MAX = 4 };            /* member.tick_doublings is one more once a full bundle was proposed */
 
 static const char no_leader[] = "CLUSTERDOWN no leader: nobody orders requests now; it has not been executed";
@@ -244,13 +246,21 @@ static void write_bundle_header(struct member *member, struct lane *lane, struct
     bundle_header_write(outgoing->bytes.data, &header);
 }
 
+/* Where members may lie, digests and proofs of a large bundle take about as long again as moving it. */
+static void begin_transit(const struct member *member, struct lane *lane, size_t size)
+{
+    lane->transit_ns = (int64_t)(size >> 20) * TRANSIT_NS_A_MIB * (spec_proven(member->spec) ? 2 : 1);
+    lane->in_transit_until_ns = member->node->now_ns + lane->transit_ns;
+    lane->leaving_until_ns = member->node->now_ns + LEAVING_TRANSITS_MAX * lane->transit_ns;
+}
+
 static void hand_in_one(struct member *member, struct lane *lane, struct outgoing *outgoing)
 {
     write_bundle_header(member, lane, outgoing);
     if (outgoing->handed > 0) member->node->counters.resubmitted++;
     outgoing->handed++;
     if (outgoing->bytes.size >> 20 > 0)
-        lane->in_transit_until_ns = member->node->now_ns + (int64_t)(outgoing->bytes.size >> 20) * TRANSIT_NS_A_MIB;
+        begin_transit(member, lane, outgoing->bytes.size);
     outgoing->with_member = true;
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){
@@ -610,6 +620,9 @@ static void retry_lane(struct member *member, struct lane *lane)
         lane->hand_in = true;
         lane->bundles_looked = lane->bundles_head;
     }
+    /* A second copy of a large bundle would only wait in memory behind the first. */
+    if (member->node->now_ns < lane->leaving_until_ns && node_sends_large(member->node))
+        lane->in_transit_until_ns = member->node->now_ns + lane->transit_ns;
     if (lane->retry_at_ns < lane->in_transit_until_ns)
         lane->retry_at_ns = lane->in_transit_until_ns;
     if (lane->retry_at_ns > member->node->now_ns) return;

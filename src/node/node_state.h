@@ -63,6 +63,7 @@ struct outgoing {
 
 struct lane {
     int64_t in_transit_until_ns; /* a large bundle is not repeated before this: every copy takes memory at every node */
+    int64_t transit_ns, leaving_until_ns; /* the time that it needs once it has left; until when it may be leaving */
     bool read;
     struct buffer building;
     uint64_t building_first;
@@ -389,8 +390,7 @@ struct peer {
     int64_t last_heard_ns; /* or connected */
     int64_t lost_ns;       /* when its connection was lost, or this node began without one */
     uint64_t next_stream;
-    uint8_t *assembling; /* a fragmented message coming in */
-    uint64_t assembling_stream, assembling_have, assembling_size;
+    struct assembly *assembling; /* a fragmented message coming in */
     uint64_t dropped;
     int64_t repeats_paid_ns; /* when the repeated messages that it was sent will have had their time (node_crowd.c) */
     uint64_t unproven;       /* messages whose proof is not its */
@@ -411,8 +411,14 @@ struct learning {
 
 struct input {
     struct peer *peer;
-    const uint8_t *bytes; /* header and body */
-    bool owned;           /* assembled from fragments: freed after the turn */
+    const uint8_t *bytes;      /* header and body, if it came in one piece */
+    struct assembly *assembly; /* if it came in fragments: freed after the turn */
+};
+
+/* When fragments of very large messages have arrived (node_assembly.c). */
+struct bulk {
+    bool came;                 /* since the last turn */
+    int64_t since_ns, last_ns; /* the first one after a pause, and the latest */
 };
 
 /* Something was late, by so much, when it came at that time. */
@@ -505,6 +511,7 @@ struct node {
     uint32_t peer_count, peer_capacity;
     struct input *inputs;
     uint32_t input_count, input_capacity;
+    struct bulk bulk;
     struct ahead *aheads[NODE_AHEAD_MAX]; /* NULL until it is needed */
     struct buffer pool[POOL_BUFFERS];
     uint32_t pool_count;

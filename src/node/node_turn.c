@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "node/companion/companion.h"
 #include "node/node_ahead.h"
+#include "node/node_assembly.h"
 #include "node/node_crowd.h"
 #include "node/succession/succession.h"
 
@@ -348,9 +349,12 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
 /* Messages of members, or requests of clients: a turn's requests come behind its messages. */
 static void step_inputs(struct node *node, bool clients)
 {
-    for (uint32_t i = 0; i < node->input_count; i++)
-        if (node->inputs[i].peer->client == clients)
-            node_step_message(node, node->inputs[i].peer, node->inputs[i].bytes);
+    for (uint32_t i = 0; i < node->input_count; i++) {
+        const struct input *input = &node->inputs[i];
+        if (input->peer->client == clients)
+            node_step_message(node, input->peer,
+                              input->assembly != NULL ? assembly_message(input->assembly).data : input->bytes);
+    }
 }
 
 static void step_messages_to_self(struct member *member)
@@ -540,6 +544,8 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     if (now_ns > node->now_ns) node->now_ns = now_ns;
     node->wall_ns = wall_ns;
     node->counters.turns++;
+    if (node->bulk.came)
+        node_note_bulk(node);
     node_clock_turn(node);
     note_write_latency(node);
     node_leave_room(node);

@@ -180,8 +180,7 @@ static void hear(struct pbft *self, uint32_t node, const struct pbft_has *digest
     }
     if (!fresh && !pbft_relay_vouched(self, digest->words))
         return;
-    const struct pbft_fetch fetch = {digest->words[0], digest->words[1], digest->words[2], digest->words[3]};
-    pbft_send(self, node, PBFT_FETCH, &fetch, out);
+    pbft_fetch(self, digest->words, node, out);
 }
 
 void pbft_on_have(struct pbft *self, const struct event *event, struct effects *out)

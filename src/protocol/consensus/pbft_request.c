@@ -139,7 +139,7 @@ void pbft_on_request(struct pbft *self, const struct event *event, struct effect
 void pbft_fetch(struct pbft *self, const uint64_t digest[4], uint32_t from, struct effects *out)
 {
     const struct pbft_fetch fetch = {digest[0], digest[1], digest[2], digest[3]};
-    pbft_send(self, from, PBFT_FETCH, &fetch, out);
+    pbft_send(self, from, PBFT_FETCH, &fetch, out)->fetches = true;
 }
 
 /* Nobody gets the same again and again: a request may be large, and asking for it is not. */
