@@ -158,9 +158,9 @@ void node_note_bulk(struct node *node)
     bulk->came = false;
 }
 
-bool node_may_fetch(const struct node *node)
+bool node_awaits_bulk(const struct node *node)
 {
     const struct bulk *bulk = &node->bulk;
-    return node->now_ns - bulk->last_ns > STALLED_NS || (node->now_ns - bulk->since_ns) % PERIOD_NS >= HELD_NS ||
-           find(node, BULK_BYTES, SIZE_MAX) == NULL;
+    return node->now_ns - bulk->last_ns <= STALLED_NS && (node->now_ns - bulk->since_ns) % PERIOD_NS < HELD_NS &&
+           find(node, BULK_BYTES, SIZE_MAX) != NULL;
 }

@@ -21,7 +21,7 @@ void assembly_free(struct node *node, struct assembly *assembly);
 /* Called at the beginning of a turn before which a fragment of a very large message has arrived. */
 void node_note_bulk(struct node *node);
 
-/* Returns false while a member should not ask others for a request, because that is probably arriving already. */
-bool node_may_fetch(const struct node *node);
+/* Returns true while the node should not ask others for a request or an answer, because it is probably arriving. */
+bool node_awaits_bulk(const struct node *node);
 
 #endif

@@ -78,6 +78,9 @@ void member_tell_client(struct member *member, const struct peer *client, bool l
                         const struct client_answer *answer)
 {
     struct told *told = told_of(member, client, looks);
+    /* This word would overtake the answer itself, if that is large and has not left yet. The client asks again. */
+    if (answer->lost && (client->large_first != NULL || (told != NULL && told->answers.size > NODE_FRAME_SIZE_MAX)))
+        return;
     struct client_answer fits = *answer;
     /* The client would take it for damage. */
     if (fits.bytes.size > member->spec->tuning.command_bytes_max) fits.lost = true;

@@ -109,6 +109,19 @@ static void duplicates_in_the_order_execute_once(void **state)
     assert_int_equal(node_counters(bench_machine(bench, 1)->node)->duplicates, 1);
 }
 
+static void a_large_answer_is_not_called_lost_while_it_leaves(void **state)
+{
+    struct bench *bench = *state;
+    asker_of(bench)->script = ask_twice;
+    machine_request(client_of(bench), false, TALLY_SAY, 200000, 1);
+    bench_settle(bench);
+    const struct asker *asker = asker_of(bench);
+    assert_int_equal(node_counters(bench_machine(bench, 1)->node)->duplicates, 1);
+    assert_int_equal(asker->heard_count, MEMBERS);
+    for (uint32_t i = 0; i < asker->heard_count; i++)
+        assert_false(asker->heard[i].lost);
+}
+
 static void a_new_life_ends_the_session(void **state)
 {
     struct bench *bench = *state;
@@ -501,6 +514,7 @@ int main(void)
         TEST(trusted_members_need_no_proofs),
         TEST(what_comes_again_is_answered_from_the_table),
         TEST(duplicates_in_the_order_execute_once),
+        TEST(a_large_answer_is_not_called_lost_while_it_leaves),
         TEST(a_new_life_ends_the_session),
         TEST(a_client_that_is_gone_is_told_nothing),
         TEST(refusals_of_the_protocol_are_not_for_the_lanes),
