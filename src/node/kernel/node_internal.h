@@ -13,6 +13,7 @@
  *     last_resort.c      an entry in which the node has crashed twice
  *     node_notice.c      notices of a service, to the fronts
  *     node_peer.c        peers; messages in and out, fragments
+ *     node_assembly.c    putting large messages together
  *     node_rest.c        idle groups, which a turn leaves out
  *     node_time.c        what time it is for a group
  *     node_late.c        by how much things are late

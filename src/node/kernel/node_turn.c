@@ -6,6 +6,7 @@
 
 #include "base/panic.h"
 #include "node/kernel/node_ahead.h"
+#include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
 #include "node/kernel/node_parts.h"
 
@@ -338,9 +339,12 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
 /* Messages of members, or requests of clients: a turn's requests come behind its messages. */
 static void step_inputs(struct node *node, bool clients)
 {
-    for (uint32_t i = 0; i < node->input_count; i++)
-        if (peer_is_node(node->inputs[i].peer) != clients)
-            node_step_message(node, node->inputs[i].peer, node->inputs[i].bytes);
+    for (uint32_t i = 0; i < node->input_count; i++) {
+        const struct input *input = &node->inputs[i];
+        if (peer_is_node(input->peer) != clients)
+            node_step_message(node, input->peer,
+                              input->assembly != NULL ? assembly_message(input->assembly).data : input->bytes);
+    }
 }
 
 static void step_messages_to_self(struct member *member)
@@ -364,8 +368,13 @@ static void step_timeouts(struct member *member)
          fired++, hastened = false) {
         uint32_t first = 0;
         for (uint32_t i = 1; i < member->timer_count; i++)
-            if (member->timers[i].at_ns < member->timers[first].at_ns)
-                first = i;
+            if (member->timers[i].at_ns < member->timers[first].at_ns) first = i;
+        /* A gateway that stopped waiting for a large answer would make every member send it a second time. */
+        if (member->spec->served_by != NULL && node_awaits_bulk(member->node)) {
+            member->timers[first].at_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
+            member_timer_refresh(member);
+            continue;
+        }
         struct armed armed = member->timers[first];
         member->timers[first] = member->timers[--member->timer_count];
         node_late(member->node, false, member->node->now_ns - armed.at_ns);
@@ -539,6 +548,8 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         node->now_ns = now_ns;
     node->wall_ns = wall_ns;
     node->counters.turns++;
+    if (node->bulk.came)
+        node_note_bulk(node);
     parts_on_node(node, TURN_BEGINS);
     note_write_latency(node);
     node_leave_room(node);
