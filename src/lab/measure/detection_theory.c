@@ -1,5 +1,5 @@
 /* What failure detectors should achieve (detection.h), from the distribution of delays and the detectors' settings
- * alone. docs/laboratory/detectors.md has the formulas and their sources. The 1 to 2 ms of every message are neglected.
+ * alone. docs/laboratory/measuring.md has the formulas and their sources. The 1 to 2 ms of every message are neglected.
  */
 #include <math.h>
 
