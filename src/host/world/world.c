@@ -39,6 +39,7 @@ enum {
     CALM_TIMEOUT_MS = 200, /* of the first node's election, where nothing is drawn */
     SMALL_DISK_BYTES = 3 << 19,
     DISTANT_ONE_IN = 6,
+    DISTANT_INFLIGHT_BYTES_MIN = 1024,
     ROUND_TRIP_MS_MAX = 300,
     DISTANT_CLIENT_ROUND_TRIPS = 10, /* that clients of distant nodes wait longer */
     DISTANT_HEALED_ROUND_TRIPS = 50, /* by which the healed phase of distant nodes is longer */
@@ -219,6 +220,9 @@ static void draw_distance(struct world *world)
     spec_defaults(&usual);
     world->tuning.election_timeout_ns = usual.election_timeout_ns;
     world->tuning.heartbeat_ns = usual.heartbeat_ns;
+    /* A link that carries less in a round trip than the clients write in that time could never let a follower catch up. */
+    while (world->tuning.append_bytes_max * world->tuning.append_inflight_max < DISTANT_INFLIGHT_BYTES_MIN)
+        world->tuning.append_bytes_max *= 2;
     uint64_t layout = random_below(&random, 4), far = random_below(&random, world->node_count);
     for (uint32_t place = 0; place < world->node_count; place++)
         network->sites[place] = (uint8_t)(layout == 0 ? place == far : layout == 1 ? place % 2 : place);
