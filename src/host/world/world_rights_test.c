@@ -1,5 +1,5 @@
 /* Rights that are taken away, under all faults and across restarts (world_sites_testing.h): what
- * docs/operating/rights.md promises under "When a change takes effect".
+ * docs/operating/security.md promises under "When a change takes effect".
  *
  * An administrator, at any node or gateway, makes one user after the other and revokes each in one of several ways, for
  * good. User 0 is `default`, as whom the administrator acts; it loses a key and SUBSCRIBE. Guests log in as any of
