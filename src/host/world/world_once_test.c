@@ -25,7 +25,7 @@ struct task {
 
 enum request { ADDS, MISUSES, ACKNOWLEDGES, COUNTS, CREATES };
 
-struct caller {
+struct sender {
     struct task *task;
     enum request request;
     uint32_t awaited; /* answers, of which the last counts */
@@ -37,7 +37,7 @@ static struct {
     int count, answered;
     bool counted;
     bool spans, has_groups; /* tasks span groups; those have been created */
-    struct caller callers[SITES_MAX][SITE_LINES];
+    struct sender callers[SITES_MAX][SITE_LINES];
 } run;
 
 static unsigned long long tasks, repetitions, doubts, misuses, acknowledgements;
@@ -70,7 +70,7 @@ static int value_of(const char *text)
     return value;
 }
 
-static void judge(struct world *world, const struct caller *caller, const char *text)
+static void judge(struct world *world, const struct sender *caller, const char *text)
 {
     int value = value_of(text);
     bool refused = strncmp(text, "-TOKENUSED", 10) == 0, doubtful = strncmp(text, "-INDETERMINATE", 14) == 0;
@@ -120,10 +120,10 @@ static uint32_t add_in_two_groups(struct line *line, long number)
     return 4 + (watch < 3);
 }
 
-static void add(struct line *line, struct caller *caller, struct task *task)
+static void add(struct line *line, struct sender *caller, struct task *task)
 {
     long number = task - run.tasks;
-    *caller = (struct caller){task, ADDS, number % 4 == 3 ? 3 : 1};
+    *caller = (struct sender){task, ADDS, number % 4 == 3 ? 3 : 1};
     task->copies++;
     if (run.spans)
         caller->awaited = add_in_two_groups(line, number);
@@ -135,18 +135,18 @@ static void add(struct line *line, struct caller *caller, struct task *task)
         line_say(line, "ONCE t%ld INCR #\n", number);
 }
 
-static void come_back_to(struct line *line, struct caller *caller, struct task *task)
+static void come_back_to(struct line *line, struct sender *caller, struct task *task)
 {
     if (task->acknowledged)
         return;
     if (task->value == 0 || random_chance(&sites.random, 3, 4)) {
         add(line, caller, task);
     } else if (task->copies == 0 && random_chance(&sites.random, 1, 2)) {
-        *caller = (struct caller){task, ACKNOWLEDGES, 1};
+        *caller = (struct sender){task, ACKNOWLEDGES, 1};
         task->acknowledged = true;
         line_say(line, "ONCE.ACK %s t%ld\n", run.spans ? "b:#" : "#", task - run.tasks);
     } else {
-        *caller = (struct caller){task, MISUSES, 1};
+        *caller = (struct sender){task, MISUSES, 1};
         task->copies++;
         line_say(line, "ONCE t%ld INCRBY %s 1000\n", task - run.tasks, run.spans ? "a:#" : "#");
     }
@@ -161,13 +161,13 @@ static struct task *any_unanswered(void)
     return task;
 }
 
-static void ask(const struct world *world, struct line *line, struct caller *caller)
+static void ask(const struct world *world, struct line *line, struct sender *caller)
 {
     int open = run.count - run.answered;
     uint32_t groups = node_directory(line->site->process->node)->count;
     run.has_groups |= groups == 2;
     if (run.spans && !run.has_groups) {
-        *caller = (struct caller){NULL, CREATES, 1};
+        *caller = (struct sender){NULL, CREATES, 1};
         line_say(line, "GROUP.CREATE %c PROTOCOL %s PREFIX %c:\n", 'a' + groups, world->options.protocol->name,
                  'a' + groups);
     } else if (!world->healed && open < OPEN_MAX && run.count < TASKS_MAX && random_chance(&sites.random, 1, 2)) {
@@ -177,21 +177,21 @@ static void ask(const struct world *world, struct line *line, struct caller *cal
     } else if (run.count > 0 && random_chance(&sites.random, 1, 2)) {
         come_back_to(line, caller, &run.tasks[random_below(&sites.random, (uint64_t)run.count)]);
     } else if (world->healed && open == 0) {
-        *caller = (struct caller){NULL, COUNTS, run.spans ? 4 : 1};
+        *caller = (struct sender){NULL, COUNTS, run.spans ? 4 : 1};
         line_say(line, run.spans ? "MULTI\nINCRBY a:# 0\nINCRBY b:# 0\nEXEC\n" : "INCRBY # 0\n");
     }
 }
 
 static void serve(struct world *world, struct line *line)
 {
-    struct caller *caller = &run.callers[line->site->process->place][line->number];
+    struct sender *caller = &run.callers[line->site->process->place][line->number];
     for (char text[SITE_ANSWER_SIZE]; line_hear(line, text);) {
         assert_true(caller->awaited > 0);
         if (--caller->awaited == 0)
             judge(world, caller, text);
     }
     if (line_connects(line))
-        *caller = (struct caller){0};
+        *caller = (struct sender){0};
     if (line_is_open(line) && caller->awaited == 0 && random_chance(&sites.random, 1, 6))
         ask(world, line, caller);
 }

@@ -22,7 +22,7 @@
 #define COUNTS_CALLS 1
 #endif
 
-static uint64_t malloc_calls;
+static volatile uint64_t malloc_calls; /* a compiler assumes that malloc changes no variable of ours */
 
 #if COUNTS_CALLS
 /* Stand before those of the C library, which stay reachable under these names. */
