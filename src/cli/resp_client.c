@@ -14,7 +14,8 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
-#include "host/real/resp_scan.h"
+#include "base/number.h"
+#include "contract/reply_read.h"
 #include "host/real/socket.h"
 
 enum {
@@ -289,32 +290,19 @@ static int items_build(struct span *rest, struct resp_value *out, uint64_t count
 /* Builds the value at the front of bytes that resp_scan() found whole. */
 static int value_build(struct span *rest, struct resp_value *out, int depth)
 {
-    char type;
-    int64_t number;
-    int64_t line = resp_scan_line(*rest, &type, &number);
-    if (line <= 0)
+    struct resp_token token;
+    if (!resp_token_take(rest, &token) || token.type == '|')
         return ERROR_INVALID;
-    struct span text = span_of(rest->data + 1, (size_t)line - 3);
-    *rest = span_of(rest->data + line, rest->size - (size_t)line);
-    *out = (struct resp_value){.type = type, .integer = number};
-    bool null = type == '_' || (number == -1 && (type == '$' || type == '*'));
-    if (null) {
-        out->type = '_';
+    *out = (struct resp_value){.type = token.null ? '_' : (char)token.type};
+    if (token.null)
         return OK;
-    }
-    if (type == '#')
-        out->integer = text.size == 1 && text.data[0] == 't';
-    if (type == '$' || type == '=' || type == '!') {
-        size_t size = (size_t)number;
-        int status = text_copy(out, rest->data, size);
-        *rest = span_of(rest->data + size + 2, rest->size - size - 2);
-        return status;
-    }
-    if (type == '*' || type == '~' || type == '>')
-        return items_build(rest, out, (uint64_t)number, depth);
-    if (type == '%')
-        return items_build(rest, out, (uint64_t)number * 2, depth);
-    return text_copy(out, text.data, text.size);
+    if (token.type == '*' || token.type == '~' || token.type == '>' || token.type == '%')
+        return items_build(rest, out, token.count, depth);
+    if (token.type == ':' && !number_parse_i64(token.text, &out->integer))
+        return ERROR_INVALID;
+    if (token.type == '#')
+        out->integer = span_equal(token.text, span_string("t"));
+    return text_copy(out, token.text.data, token.text.size);
 }
 
 int resp_client_read(struct resp_client *client, struct resp_value *out)

@@ -163,12 +163,8 @@ struct span front_group_answer(struct connection *connection, struct span value,
 {
     struct front *front = connection->front;
     struct directory directory;
-    size_t at = 0;
+    struct span bytes = resp_bulk(value);
     directory_init(&directory, front->heap);
-    while (at < value.size && value.data[at] != '\n')
-        at++;
-    bool bulk = value.size > 0 && value.data[0] == '$' && at + 3 <= value.size;
-    struct span bytes = bulk ? span_of(value.data + at + 1, value.size - at - 3) : (struct span){0};
     if (directory_next_number(bytes) == 0)
         return value; /* an error */
     if (!directory_decode(bytes, &directory))

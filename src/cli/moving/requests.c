@@ -3,7 +3,7 @@
 
 #include <stdarg.h>
 
-#include "host/real/resp_scan.h"
+#include "contract/reply_read.h"
 #include "service/kv/kv_call.h"
 #include "service/kv/stream/kv_stream.h"
 
@@ -77,19 +77,13 @@ void requests_clear(struct requests *requests)
     requests->bytes.size = requests->count = 0;
 }
 
-static void skip(struct span *rest, size_t size)
+static struct resp_token take_token(struct span *rest, uint8_t type)
 {
-    *rest = span_of(rest->data + size, rest->size - size);
-}
-
-static size_t take_line(struct span *rest, char wanted, int64_t min)
-{
-    char type;
-    int64_t number, size = resp_scan_line(*rest, &type, &number);
-    if (size <= 0 || type != wanted || number < min)
-        moving_fail("this is no command: %s", moving_quoted(*rest));
-    skip(rest, (size_t)size);
-    return (size_t)number;
+    struct span before = *rest;
+    struct resp_token token = {0};
+    if (!resp_token_take(rest, &token) || token.type != type || token.null || (type == '*' && token.count == 0))
+        moving_fail("this is no command: %s", moving_quoted(before));
+    return token;
 }
 
 bool request_take(struct span *rest, struct request_words *out)
@@ -100,12 +94,10 @@ bool request_take(struct span *rest, struct request_words *out)
     if (size < 0)
         moving_fail("this is no command: %s", moving_quoted(*rest));
     out->memory.size = 0;
-    out->count = take_line(rest, '*', 1);
+    out->count = take_token(rest, '*').count;
     for (size_t i = 0; i < out->count; i++) {
-        size_t word_size = take_line(rest, '$', 0);
-        struct span word = span_of(rest->data, word_size);
+        struct span word = take_token(rest, '$').text;
         moving_append(&out->memory, span_of(&word, sizeof word));
-        skip(rest, word_size + 2);
     }
     out->at = (void *)out->memory.data;
     return true;

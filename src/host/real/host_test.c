@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "base/error.h"
+#include "contract/reply_read.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
-#include "host/real/resp_scan.h"
 #include "host/real/port_testing.h"
 #include "host/real/socket.h"
 

@@ -3,6 +3,7 @@
  * Commands are written to a buffer, which lockstep_poll gives to front/; so a callback may hand in commands while
  * front/ is still writing answers. The connection speaks RESP3, where every command has exactly one answer that is not
  * a push; so answers are matched with callbacks by their order. */
+#include "contract/reply_read.h"
 #include "lockstep.h"
 
 #include <stdbool.h>
@@ -16,7 +17,6 @@
 #include "host/real/clock.h"
 #include "host/real/host.h"
 #include "host/real/library_options.h"
-#include "host/real/resp_scan.h"
 #include "lockstep_call.h"
 
 enum {

@@ -5,6 +5,7 @@
 #include <lauxlib.h>
 
 #include "base/number.h"
+#include "contract/reply_read.h"
 #include "contract/text.h"
 #include "lab/scenario/scenario_stage.h"
 
@@ -22,37 +23,27 @@ static void add_printable(struct text *out, struct span bytes)
     text_add_bytes(out, (const char *)bytes.data, bytes.size);
 }
 
-/* One RESP value at `*at`, told as people read it. */
-static void print_value(struct span bytes, size_t *at, struct text *out)
+/* Reads the token at `*at` and moves behind it; after malformed bytes, to the end. */
+static bool next_token(struct span bytes, size_t *at, struct resp_token *out)
 {
-    const uint8_t *begin = bytes.data + *at;
-    const uint8_t *end = *at < bytes.size ? memchr(begin, '\n', bytes.size - *at) : NULL;
-    int64_t count = 0;
-    if (end == NULL || end - begin < 2) {
-        *at = bytes.size;
-        return;
-    }
-    struct span line = span_of(begin + 1, (size_t)(end - begin) - 2);
-    *at += (size_t)(end - begin) + 1;
-    bool counted = strchr("$*%~>=", *begin) != NULL && number_parse_i64(line, &count);
-    if (*begin == '_' || (counted && count < 0)) {
-        text_add(out, "nil");
-    } else if (counted && (*begin == '$' || *begin == '=')) {
-        size_t size = (uint64_t)count <= bytes.size - *at ? (size_t)count : bytes.size - *at;
-        add_printable(out, span_of(bytes.data + *at, size));
-        *at += size + 2;
-    } else {
-        text_add_bytes(out, (const char *)line.data, line.size);
-    }
+    int64_t size = *at < bytes.size ? resp_token_read(span_of(bytes.data + *at, bytes.size - *at), out) : 0;
+    *at = size > 0 ? *at + (size_t)size : bytes.size;
+    return size > 0;
 }
 
-static bool is_list(struct span bytes, size_t at, int64_t *count)
+static bool is_list(const struct resp_token *token)
 {
-    const uint8_t *end = at < bytes.size ? memchr(bytes.data + at, '\n', bytes.size - at) : NULL;
-    if (end == NULL || strchr("*~>", bytes.data[at]) == NULL)
-        return false;
-    size_t size = (size_t)(end - bytes.data) - at;
-    return size >= 2 && number_parse_i64(span_of(bytes.data + at + 1, size - 2), count) && *count >= 0;
+    return !token->null && strchr("*~>", token->type) != NULL;
+}
+
+static void print_token(const struct resp_token *token, struct text *out)
+{
+    if (token->null)
+        text_add(out, "nil");
+    else if (token->type == '$' || token->type == '=')
+        add_printable(out, token->text);
+    else
+        text_add_bytes(out, (const char *)token->text.data, token->text.size);
 }
 
 /* Lists are told in brackets, nested as deep as `left` has room. */
@@ -63,14 +54,12 @@ void stage_print_answer(struct span bytes, char *out, size_t size)
     int depth = 0;
     size_t at = 0;
     struct text text = text_begin(out, size);
-    while (at < bytes.size) {
-        int64_t count;
-        if (depth < DEPTH_MAX && is_list(bytes, at, &count)) {
-            at += (size_t)((const uint8_t *)memchr(bytes.data + at, '\n', bytes.size - at) - (bytes.data + at)) + 1;
+    for (struct resp_token token; next_token(bytes, &at, &token);) {
+        if (depth < DEPTH_MAX && is_list(&token)) {
             text_add(&text, "[");
-            left[depth++] = count;
+            left[depth++] = (int64_t)token.count;
         } else {
-            print_value(bytes, &at, &text);
+            print_token(&token, &text);
             if (depth > 0)
                 left[depth - 1]--;
         }
@@ -86,32 +75,20 @@ void stage_print_answer(struct span bytes, char *out, size_t size)
 
 void stage_push_answer(lua_State *state, struct span bytes, size_t *at)
 {
-    const uint8_t *begin = bytes.data + *at;
-    const uint8_t *end = *at < bytes.size ? memchr(begin, '\n', bytes.size - *at) : NULL;
-    int64_t count = 0;
+    struct resp_token token;
+    int64_t integer;
     luaL_checkstack(state, 4, "an answer is nested too deep");
-    if (end == NULL || end - begin < 2) {
-        *at = bytes.size;
+    if (!next_token(bytes, at, &token) || token.null) {
         lua_pushboolean(state, false);
-        return;
-    }
-    struct span line = span_of(begin + 1, (size_t)(end - begin) - 2);
-    bool is_number = number_parse_i64(line, &count);
-    *at += (size_t)(end - begin) + 1;
-    if (strchr("*~>", *begin) != NULL && is_number && count >= 0) {
+    } else if (is_list(&token)) {
         lua_newtable(state);
-        for (int64_t i = 1; i <= count && *at < bytes.size; i++) {
+        for (int64_t i = 1; i <= (int64_t)token.count && *at < bytes.size; i++) {
             stage_push_answer(state, bytes, at);
             lua_rawseti(state, -2, i);
         }
-    } else if (strchr("$=", *begin) != NULL && is_number && count >= 0 && (uint64_t)count <= bytes.size - *at) {
-        lua_pushlstring(state, (const char *)bytes.data + *at, (size_t)count);
-        *at += (size_t)count + 2;
-    } else if (*begin == ':' && is_number) {
-        lua_pushinteger(state, count);
-    } else if (*begin == '_' || (is_number && count < 0)) {
-        lua_pushboolean(state, false);
+    } else if (token.type == ':' && number_parse_i64(token.text, &integer)) {
+        lua_pushinteger(state, integer);
     } else {
-        lua_pushlstring(state, (const char *)line.data, line.size);
+        lua_pushlstring(state, (const char *)token.text.data, token.text.size);
     }
 }

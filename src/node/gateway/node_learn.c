@@ -10,8 +10,8 @@
  * the members say is never wrong, since they judge each command by their own directory. */
 #include <string.h>
 
-#include "base/number.h"
 #include "base/time.h"
+#include "contract/reply_read.h"
 #include "node/gateway/gateway_internal.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
@@ -58,26 +58,13 @@ static void ask(struct node *node)
     learning->asked = true;
 }
 
-/* The bytes of a RESP3 bulk string; false when the value is something else. */
-static bool bulk_of(struct span value, struct span *out)
-{
-    const uint8_t *end = value.size > 0 ? memchr(value.data, '\r', value.size) : NULL;
-    int64_t size = 0;
-    if (end == NULL || value.data[0] != '$') return false;
-    size_t head = (size_t)(end - value.data) + 2;
-    if (!number_parse_i64(span_of(value.data + 1, head - 3), &size) || size < 0) return false;
-    if (value.size < head + 2 || (uint64_t)size != value.size - head - 2) return false;
-    *out = span_of(value.data + head, (size_t)size);
-    return true;
-}
-
 void node_learn_answer(struct node *node, const struct answer *answer)
 {
     struct learning *learning = learning_of(node);
-    struct span bytes;
+    struct span bytes = resp_bulk(answer->bytes);
     learning->asked = false;
     learning->next_ns = node->now_ns + interval_ns;
-    if (answer->kind != ANSWER_VALUE || !bulk_of(answer->bytes, &bytes))
+    if (answer->kind != ANSWER_VALUE || bytes.size == 0)
         return;
     learning->news = directory_decode(bytes, &learning->heard) && learning->heard.version > node->directory.version;
 }

@@ -1,5 +1,6 @@
 /* Answers of commands as values of Lua, and a script's value as its answer. */
 #include "base/panic.h"
+#include "contract/reply_read.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/script/script.h"
 
@@ -28,20 +29,10 @@ bool script_field(lua_State *lua, const char *field, int type)
 
 static void push_value(lua_State *lua, struct span *rest, bool resp3);
 
-/* So many bytes and a line's end. A member that had no room for an answer cannot go on as the others do. */
-static struct span take(struct span *rest, size_t size)
-{
-    invariant(size + 2 <= rest->size, "SCRIPT-VALUE an answer has room in the node's heap");
-    struct span bytes = span_of(rest->data, size);
-    *rest = span_of(rest->data + size + 2, rest->size - size - 2);
-    return bytes;
-}
-
 static void push_aggregate(lua_State *lua, struct span *rest, uint8_t type, int count, bool resp3)
 {
     luaL_checkstack(lua, STACK_PER_DEPTH, "answer too deep");
     if (type == '*' || !resp3) {
-        count *= type == '%' ? 2 : 1;
         lua_createtable(lua, count, 0);
         for (int place = 1; place <= count; place++) {
             push_value(lua, rest, resp3);
@@ -50,7 +41,7 @@ static void push_aggregate(lua_State *lua, struct span *rest, uint8_t type, int 
         return;
     }
     lua_newtable(lua);
-    while (count-- > 0) {
+    for (; count > 0; count -= type == '%' ? 2 : 1) {
         push_value(lua, rest, true);
         if (type == '%')
             push_value(lua, rest, true);
@@ -89,14 +80,15 @@ static void push_line(lua_State *lua, uint8_t type, struct span line, bool resp3
 
 static void push_value(lua_State *lua, struct span *rest, bool resp3)
 {
-    size_t size = 1;
-    while (size < rest->size && rest->data[size] != '\r')
-        size++;
-    struct span head = take(rest, size), line = span_of(head.data + 1, size - 1);
-    uint8_t type = head.data[0];
+    struct resp_token token;
+    /* A member that had no room for an answer cannot go on as the others do. */
+    invariant(resp_token_take(rest, &token), "SCRIPT-VALUE an answer has room in the node's heap");
+    struct span line = token.text;
+    uint8_t type = token.type;
+    bool null = token.null;
     int64_t number = 0;
-    (void)number_parse_i64(line, &number);
-    bool null = type == '_' || ((type == '$' || type == '*') && number < 0);
+    if (type == ':')
+        (void)number_parse_i64(line, &number);
     script_spend(8);
     if (null && resp3)
         lua_pushnil(lua);
@@ -105,11 +97,11 @@ static void push_value(lua_State *lua, struct span *rest, bool resp3)
     else if (type == ':')
         lua_pushnumber(lua, (double)number);
     else if (type == '$')
-        script_push(lua, take(rest, (size_t)number));
+        script_push(lua, line);
     else if (type == '*' || type == '%' || type == '~')
-        push_aggregate(lua, rest, type, (int)number, resp3);
+        push_aggregate(lua, rest, type, (int)token.count, resp3);
     else if (type == '=')
-        push_verbatim(lua, take(rest, (size_t)number), resp3);
+        push_verbatim(lua, line, resp3);
     else if (type == '#' && resp3)
         lua_pushboolean(lua, line.data[0] == 't');
     else if (type == '#')

@@ -2,6 +2,7 @@
  *
  * A letter stays until it is answered. All to one addressee travel in one call, and one call is under way at a time. So
  * a home pays three entries of logs for each sweep and group, however many transactions it has committed. */
+#include "contract/reply_read.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
@@ -187,17 +188,10 @@ static void give_up_dropped(struct kv *kv, uint32_t group)
             (struct tx_letter){tx_id_load(item.key.data + 4), item.value.data[0] == TX_ASK ? TX_ABORT : TX_DONE});
 }
 
-/* Empty unless the value is a bulk string. */
-static struct span letters_in(struct span value)
-{
-    const uint8_t *end = value.size > 0 && value.data[0] == '$' ? memchr(value.data, '\n', value.size) : NULL;
-    return end != NULL ? kv_key_name(value, (size_t)(end + 1 - value.data)) : (struct span){0};
-}
-
 static void hear_answer(struct kv *kv, uint32_t from, struct span value)
 {
-    struct span call, letters = letters_in(value);
-    bool more = kv_row_get(kv, TX_CALLS, tx_number_key(from, 4), &call) && call.data[0] != 0 && letters.size > 0;
+    struct span call, letters = resp_bulk(value);
+    bool more = kv_row_get(kv, TX_CALLS, tx_number_key(from, 4), &call) && call.data[0] != 0 && letters.data != NULL;
     for (struct tx_letter answer; tx_letter_next(&letters, &answer);)
         take_answer(kv, from, answer);
     if (!is_outsider(from) && span_equal(value, span_string(SPEECH_DROPPED)))

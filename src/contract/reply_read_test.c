@@ -1,4 +1,4 @@
-/* Where a RESP value ends. */
+/* Reading replies. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/error.h"
-#include "host/real/resp_scan.h"
+#include "contract/reply_read.h"
 
 static int64_t scan(const char *text)
 {
@@ -59,11 +59,41 @@ static void huge_counts_stay_incomplete(void **state)
                      ERROR_INVALID);
 }
 
+static void values_are_taken_apart(void **state)
+{
+    (void)state;
+    struct span rest = resp_elements(span_string("%2\r\n$3\r\na\r\n\r\n:-7\r\n+OK\r\n$-1\r\n"));
+    assert_true(span_equal(resp_bulk(resp_next(&rest)), span_string("a\r\n")));
+    assert_true(span_equal(resp_content(resp_next(&rest)), span_string("-7")));
+    assert_int_equal(resp_bulk(resp_next(&rest)).size, 0);
+    struct resp_token token;
+    assert_true(resp_token_take(&rest, &token) && token.null);
+    assert_false(resp_token_take(&rest, &token));
+    assert_int_equal(resp_bulk(span_string("$9\r\nshort\r\n")).size, 0);
+}
+
+/* A script may return an error or a status of any length. */
+static void only_lines_with_a_count_are_bounded(void **state)
+{
+    (void)state;
+    static char line[100000];
+    memset(line, '1', sizeof line);
+    line[0] = '$';
+    assert_int_equal(resp_scan(span_of(line, sizeof line)), ERROR_INVALID);
+    line[0] = '-';
+    assert_int_equal(resp_scan(span_of(line, sizeof line)), 0);
+    line[sizeof line - 2] = '\r';
+    line[sizeof line - 1] = '\n';
+    assert_int_equal(resp_scan(span_of(line, sizeof line)), sizeof line);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(whole_values_are_found),
         cmocka_unit_test(nonsense_is_refused),
+        cmocka_unit_test(values_are_taken_apart),
+        cmocka_unit_test(only_lines_with_a_count_are_bounded),
         cmocka_unit_test(huge_counts_stay_incomplete),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
