@@ -301,6 +301,11 @@ def available(cluster):
     same = lambda value: all(cluster.ask(node, "GET", "till:anna") == value for node in NODES)
     until("all have it", lambda: same("100"))
     refused(cluster.ask(2, "DECRBY", "till:anna", "101"), "insufficient funds: the balance here is 100")
+    refused(cluster.ask(2, "withdraw", "till:anna", "101"), "insufficient funds: the balance here is 100")
+    assert cluster.ask(2, "BALANCE", "till:anna") == "100"
+    assert cluster.ask(2, "DEPOSIT", "till:bert", "7") == 7
+    refused(cluster.ask(2, "DEPOSIT", "till:anna"), "wrong number of arguments for 'DEPOSIT'")
+    refused(cluster.ask(2, "DEPOSIT", "anna", "7"), "unknown command")
     refused(cluster.ask(2, "SET", "till:anna", "5"), "tills know INCRBY, DECRBY and GET only")
     refused(cluster.ask(2, "GROUP.CREATE", "x", "PROTOCOL", "anti-entropy", "SERVICE", "kv"), "service kv needs total order")
     # Node 1 alone: default has no quorum, the tills go on.

@@ -55,6 +55,9 @@ PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")
 
 TEST_NAME = re.compile(r"^testing/|[/_]test(ing)?[._][^/]*$")
 
+# The simulator knows a service through its file in host/world/workload/. Every simulated node has these two.
+SERVICES_OF_THE_WORLD = ("service/kv/", "service/none/")
+
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 
 def stranger_of(path, group):
@@ -116,6 +119,12 @@ def node_complaint(root: str, path: str, target: str) -> str | None:
         return f"the part {mine} must not use {its}; see PART_USES"
     return None
 
+def names_a_service(path: str, target: str) -> bool:
+    """Whether a file of the simulator, outside its workloads, includes a particular service."""
+    in_world = os.path.dirname(path) == "host/world" and not re.search(r"_test(ing)?\.[ch]$", path)
+    return in_world and bool(re.match(r"service/\w+/", target)) and not target.startswith(SERVICES_OF_THE_WORLD)
+
+
 def foreign_state(path: str, text: str) -> list[str]:
     """The parts, other than its own, whose state or table a file of the kernel or of a part names."""
     mine = folder_in_node(path)
@@ -154,6 +163,8 @@ def complaints_about(root, path):
             yield f"{place}: {floor} must not include {match[2]}, but only {' and '.join(ALONE[floor])}"
         if why := node_complaint(root, path, target):
             yield f"{place}: {why}"
+        if names_a_service(path, target):
+            yield f"{place}: only host/world/workload/ may include {match[2]}"
         for group in STRANGERS:
             mine, its = stranger_of(path, group), stranger_of(target, group)
             if mine and its and mine != its:
@@ -193,6 +204,7 @@ def self_test():
         {"cli/c.c": '#include "testing/t.h"\n'},
         {"node/o.c": '#include "node/o.h"\n', "node/o.h": '#include "node/o_testing.h"\n'},
         {"storage/s_testing.c": ""},
+        {"host/world/w.c": '#include "service/till/till.h"\n'},
         {"misc/m.c": ""},
         {"main.c": ""},
     ]

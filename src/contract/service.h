@@ -132,8 +132,28 @@ struct service_figures {
 
 enum { SERVICE_FORESEEN = 16 };
 
+/* A command that a service declares for itself. Those of the keyspace are in service/commands.def instead. */
+struct service_command {
+    const char *name; /* in upper case */
+    uint16_t op;
+    uint8_t arguments, optional; /* how many it needs, and how many more it allows */
+    bool read;
+    /* The RESP front accepts it if its first argument is a key of a group with this service. The op must have an entry
+     * in service/commands.def, which gives the keys, the permissions and the name in statistics. */
+    bool for_resp;
+};
+
+/* Finds a name, in any case, in a list that ends with a NULL name. NULL if it is not there or `list` is NULL. */
+const struct service_command *service_command_find(const struct service_command *list, struct span name);
+
+static inline bool service_command_takes(const struct service_command *command, uint32_t count)
+{
+    return count >= command->arguments && count - command->arguments <= command->optional;
+}
+
 struct service {
     const char *name;
+    const struct service_command *commands; /* ends with a NULL name; may be NULL */
     enum order needs_order; /* ORDER_TOTAL: it needs one log (traits.h) */
     bool needs_atomic;
     bool needs_durable;

@@ -2,6 +2,7 @@
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
+#include "service/registry.h"
 
 static struct span cut(struct span text, size_t size_max)
 {
@@ -76,14 +77,43 @@ void front_help(struct front_call *call, struct buffer *reply)
     (void)reply_append(reply, buffer_span(text));
 }
 
+/* The command of that name which the service of the key's group declares, or NULL. */
+static const struct service_command *declared_command(const struct front *front, const struct resp_command *words)
+{
+    if (words->count < 2)
+        return NULL;
+    const struct directory *directory = node_directory(front->node);
+    const struct directory_group *group =
+        directory_find_number(directory, route_group_of_key(directory, resp_argument(words, 1)));
+    const struct service *service = group != NULL ? service_find(group->service) : NULL;
+    const struct service_command *command =
+        service != NULL ? service_command_find(service->commands, resp_argument(words, 0)) : NULL;
+    return command != NULL && command->for_resp ? command : NULL;
+}
+
+/* For a name that the table of commands does not have. */
+static const struct command_spec *resolve_declared(struct front *front, const struct resp_command *words,
+                                                   struct buffer *reply)
+{
+    const struct service_command *command = declared_command(front, words);
+    if (command == NULL) {
+        unknown_command(front, words, reply);
+        return NULL;
+    }
+    if (service_command_takes(command, words->count - 1))
+        return command_by_op(command->op);
+    buffer_clear(&front->text);
+    front_print(&front->text, "ERR wrong number of arguments for '%s' command", command->name);
+    (void)resp_error_write(reply, buffer_span(&front->text));
+    return NULL;
+}
+
 const struct command_spec *front_resolve_outer(struct front *front, const struct resp_command *words,
                                                struct buffer *reply)
 {
     const struct command_spec *spec = command_find(resp_argument(words, 0));
-    if (spec == NULL) {
-        unknown_command(front, words, reply);
-        return NULL;
-    }
+    if (spec == NULL)
+        return resolve_declared(front, words, reply);
     if (words->count >= 2 && spec->kind == COMMAND_FRONT && command_is_container(spec)) {
         const struct command_spec *sub = command_find_sub(spec, resp_argument(words, 1));
         if (sub == NULL) {

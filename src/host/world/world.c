@@ -23,6 +23,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/workload/workload.h"
 #include "host/world/world_adversary.h"
 #include "host/world/world_attack.h"
 #include "host/world/world_desk.h"
@@ -188,7 +189,6 @@ static void set_times(struct world *world)
     world->quiet_at_ns = world->end_ns - QUIET_S * NS_PER_S;
 }
 
-/* Tokens never rest, so their network is a slow one: else a minute had millions of events. */
 static void draw_latency(struct world *world)
 {
     struct network_manner *manner = &world->network.manner;
@@ -198,8 +198,8 @@ static void draw_latency(struct world *world)
         return;
     }
     struct random random = world_dice(world->options.seed, KEY_NETWORK, 0, 0);
-    bool tokens = strcmp(world->options.service->name, "token") == 0;
-    manner->latency_ns = random_between(&random, 50, 2000) * NS_PER_US * (tokens ? 100 : 1);
+    uint32_t factor = world->workload->latency_factor;
+    manner->latency_ns = random_between(&random, 50, 2000) * NS_PER_US * (factor > 0 ? factor : 1);
     manner->latency_tail_ns = manner->latency_ns / random_between(&random, 2, 8);
 }
 
@@ -210,7 +210,7 @@ static void draw_distance(struct world *world)
     const struct world_options *options = &world->options;
     struct network *network = &world->network;
     struct random random = world_dice(options->seed, KEY_NETWORK, 1, 0);
-    bool serves = protocol_is_consensus(options->protocol) && strcmp(options->service->name, "kv") == 0;
+    bool serves = protocol_is_consensus(options->protocol) && world->workload->model == MODEL_KEYSPACE;
     if (options->calm || !serves || options->client_count == 0 || !random_chance(&random, 1, DISTANT_ONE_IN))
         return;
     int64_t round_trip_ms = random_chance(&random, 1, 2) ? ROUND_TRIP_MS_MAX
@@ -256,11 +256,6 @@ static void draw_disks(struct world *world)
         world->processes[i].disk.capacity_bytes = SMALL_DISK_BYTES + 3 * data_bytes;
 }
 
-static bool serves_resp(const struct world_options *options)
-{
-    return world_has_keys(options) || options->groups_max > 0 || desk_is_shown(options);
-}
-
 static struct world *make(void *region, size_t region_size, const struct world_options *options,
                           struct world_result *result)
 {
@@ -272,7 +267,8 @@ static struct world *make(void *region, size_t region_size, const struct world_o
     world->result = result;
     world->member_count = options->node_count;
     world->node_count = world_process_count(options);
-    world->raw = !serves_resp(options);
+    world->workload = workload_of(options);
+    world->raw = !world->workload->speaks_resp;
     schedule_init(&world->schedule, heap);
     draw_tuning(world);
     network_init(&world->network, heap, world_key(options->seed, KEY_LATENCY, 0, 0), world->node_count);

@@ -8,8 +8,8 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/workload/workload.h"
 #include "host/world/world_desk.h"
-#include "host/world/world_families.h"
 #include "host/world/world_state.h"
 
 enum { RECONNECT_MS_MAX = 100, LEAVE_ONE_IN = 40, BACK_OFF_DOUBLINGS_MAX = 5, BACK_OFF_S_MAX = 2 };
@@ -188,7 +188,8 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
         return;
     draw_act(world, client);
     if (world->raw) {
-        workload_ask_raw(world, client);
+        uint32_t node = (uint32_t)random_below(&client->random, world->node_count) + 1;
+        world->workload->ask_raw(world, client, node, random_chance(&client->random, 1, 4));
         act_later(world, client, random_between(&client->random, world->think_ns / 2, 2 * world->think_ns));
         return;
     }
@@ -198,9 +199,7 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
     uint32_t place = draw_place(world, client);
     if (client->wire != NULL)
         place = client->wire->place;
-    if (world->desk == NULL) {
-        (world->options.workload == WORKLOAD_ALL ? families_ask : workload_ask)(world, client, place + 1);
-    } else if (!desk_ask(world, client, place + 1)) {
+    if (!world->workload->ask(world, client, place + 1)) {
         act_later(world, client, world->think_ns);
         return;
     }

@@ -19,8 +19,6 @@ static inline bool desk_is_shown(const struct world_options *options)
 
 void desk_begin(struct world *world);
 
-/* What a client asks by itself. False: nothing, it listens. */
-bool desk_ask(struct world *world, struct client *client, uint32_t node);
 /* It goes on waiting, long after others would have left. */
 bool desk_is_patient(struct world *world, struct client *client);
 /* Must it get an answer once everything has healed? */

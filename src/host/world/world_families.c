@@ -3,6 +3,7 @@
 
 #include "base/panic.h"
 #include "contract/text.h"
+#include "host/world/workload/workload.h"
 #include "host/world/world_greed.h"
 
 enum { CHECKED_DATABASES = 2, DATABASE_UNKNOWN = 99, TEXT_SIZE = 2048, LONG_SIZE = 400, FOR_EVER_ONE_IN = 8 };

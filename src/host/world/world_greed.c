@@ -1,6 +1,8 @@
 /* Greedy runs (world_greed.h). */
 #include "host/world/world_greed.h"
 
+#include "host/world/workload/workload.h"
+
 bool greed_is_drawn(const struct world *world)
 {
     const struct world_options *options = &world->options;

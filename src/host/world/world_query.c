@@ -1,6 +1,7 @@
 /* What scripts, checkers and reports may ask of a world. */
 #include <string.h>
 
+#include "host/world/workload/workload.h"
 #include "host/world/world_state.h"
 #include "node/roster.h"
 
@@ -77,7 +78,7 @@ struct span world_key_name(const struct world *world, uint32_t key)
 
 bool world_has_keys(const struct world_options *options)
 {
-    return strcmp(options->service->name, "kv") == 0 || options->service->needs_reads == READS_WITH_BYTES;
+    return workload_of(options)->model != MODEL_NONE;
 }
 
 static bool settings_fit(const struct world_options *options, char *why, size_t why_size)
@@ -103,9 +104,9 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
     }
     if (world_process_count(options) > WORLD_NODES_MAX)
         what = "there are at most 64 nodes and gateways";
-    else if (options->gateways > 0 && (!protocol->traits.one_log || strcmp(options->service->name, "kv") != 0))
+    else if (options->gateways > 0 && (!protocol->traits.one_log || workload_of(options)->model != MODEL_KEYSPACE))
         what = "gateways are for protocols that replicate the keyspace, such as raft, paxos and pbft";
-    else if (options->founders > 0 && (!protocol->traits.one_log || strcmp(options->service->name, "kv") != 0))
+    else if (options->founders > 0 && (!protocol->traits.one_log || workload_of(options)->model != MODEL_KEYSPACE))
         what = "members change under protocols that replicate the keyspace, such as raft, paxos and pbft";
     else if (options->founders > options->node_count ||
              (options->founders > 0 && options->node_count > ROSTER_MEMBERS_MAX))

@@ -288,6 +288,7 @@ struct world {
     uint32_t client_count;
     uint32_t key_count;
     int64_t think_ns, client_timeout_ns;
+    const struct workload *workload;
     bool raw; /* clients hand commands to the node, without RESP */
     struct world_desk *desk; /* NULL: the service is another */
     struct history history;
@@ -388,11 +389,6 @@ bool client_leave(struct world *world, const struct plan_item *item);
 void client_flush(struct world *world, struct client *client);
 /* From now on clients ask by themselves, whoever asked before. */
 void client_heal(struct world *world, struct client *client);
-
-/* ---- world_workload.c: what clients ask when they ask by themselves ---- */
-void workload_say(struct world *world, struct client *client, uint32_t node, const char *text);
-void workload_ask(struct world *world, struct client *client, uint32_t node);
-void workload_ask_raw(struct world *world, struct client *client);
 
 /* ---- world_request.c: commands in words, as RESP and in the history ---- */
 enum { WORDS_MAX = 16 };

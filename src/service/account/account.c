@@ -301,8 +301,17 @@ static uint64_t item_count(const void *self)
     return ((const struct bank *)self)->count;
 }
 
+static const struct service_command commands[] = {
+    {.name = "OPEN", .op = ACCOUNT_OPEN, .arguments = 2},
+    {.name = "TRANSFER", .op = ACCOUNT_TRANSFER, .arguments = 3},
+    {.name = "BALANCE", .op = ACCOUNT_BALANCE, .arguments = 1, .read = true},
+    {.name = "TOTAL", .op = ACCOUNT_TOTAL, .read = true},
+    {0},
+};
+
 const struct service account_service = {
     .name = "account",
+    .commands = commands,
     .needs_order = ORDER_TOTAL,
     .needs_atomic = true,
     .needs_durable = true,

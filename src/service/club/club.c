@@ -3,6 +3,7 @@
 
 #include "base/panic.h"
 #include "contract/reply.h"
+#include "service/commands.h"
 #include "service/none/none.h"
 
 static void deliver(void *self, const struct delivery *delivery, struct service_out *out)
@@ -12,4 +13,9 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     invariant(reply_simple(out->reply, "OK"), "there is room for an answer");
 }
 
-const struct service club_service = {WITHOUT_STATE, .name = "club", .deliver = deliver};
+static const struct service_command commands[] = {
+    {.name = "PUBLISH", .op = OP_PUBLISH, .arguments = 2},
+    {0},
+};
+
+const struct service club_service = {WITHOUT_STATE, .name = "club", .commands = commands, .deliver = deliver};

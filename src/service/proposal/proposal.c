@@ -104,8 +104,15 @@ static uint64_t item_count(const void *self)
     return ((const struct proposals *)self)->delivered;
 }
 
+static const struct service_command commands[] = {
+    {.name = "PROPOSE", .op = PROPOSAL_PROPOSE, .arguments = 1, .optional = 1},
+    {.name = "DELIVERED", .op = PROPOSAL_DELIVERED, .read = true},
+    {0},
+};
+
 const struct service proposal_service = {
     .name = "proposal",
+    .commands = commands,
     .needs_order = ORDER_NONE,
     .needs_atomic = false,
     .needs_durable = false,

@@ -277,8 +277,16 @@ uint64_t till_chain(const void *self, uint32_t node)
     return origin != NULL ? origin->chain : 0;
 }
 
+static const struct service_command commands[] = {
+    {.name = "DEPOSIT", .op = OP_INCRBY, .arguments = 2, .for_resp = true},
+    {.name = "WITHDRAW", .op = OP_DECRBY, .arguments = 2, .for_resp = true},
+    {.name = "BALANCE", .op = OP_GET, .arguments = 1, .read = true, .for_resp = true},
+    {0},
+};
+
 const struct service till_service = {
     .name = "till",
+    .commands = commands,
     .needs_order = ORDER_FIFO,
     .needs_atomic = false,
     .needs_durable = false,

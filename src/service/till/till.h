@@ -11,11 +11,10 @@
  * deposits cover them; the others are reversed: the balance never falls below zero, and what was paid out in vain
  * stands under `name/reversed`, until a later deposit covers it.
  *
- * The commands are those of Redis' counters, so that any client can use a group of tills:
- *   INCRBY name amount   pays in: the balance
- *   DECRBY name amount   pays out: the balance, or an error, and then nothing has happened anywhere
- *   GET name             the balance, or null; GET name/reversed: the sum of what was reversed
- * The laboratory's clients call them DEPOSIT, WITHDRAW and BALANCE.
+ *   DEPOSIT name amount    pays in: the balance
+ *   WITHDRAW name amount   pays out: the balance, or an error, and then nothing has happened anywhere
+ *   BALANCE name           the balance, or null; BALANCE name/reversed: the sum of what was reversed
+ * They have the op numbers of INCRBY, DECRBY and GET, so those names work too.
  *
  * Needs FIFO order: the numbers are counted as updates of an origin are delivered. Limits: TILL_NAME_SIZE_MAX bytes a
  * name; an amount is 1 to TILL_AMOUNT_MAX. Withdrawals are never forgotten (24 bytes each), since a payment that is

@@ -181,8 +181,15 @@ static uint64_t item_count(const void *self)
     return ((const struct tokens *)self)->now.held;
 }
 
+static const struct service_command commands[] = {
+    {.name = "SNAPSHOT", .op = TOKEN_COUNT},
+    {.name = "COUNT", .op = TOKEN_COUNT, .read = true},
+    {0},
+};
+
 const struct service token_service = {
     .name = "token",
+    .commands = commands,
     .needs_order = ORDER_NONE,
     .needs_atomic = false,
     .needs_durable = false,

@@ -15,4 +15,9 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     invariant(written, "there is room for an answer");
 }
 
-const struct service topic_service = {WITHOUT_STATE, .name = "topic", .deliver = deliver};
+static const struct service_command commands[] = {
+    {.name = "PUBLISH", .op = OP_PUBLISH, .arguments = 2},
+    {0},
+};
+
+const struct service topic_service = {WITHOUT_STATE, .name = "topic", .commands = commands, .deliver = deliver};

@@ -1,4 +1,5 @@
 /* Clients, connector and judge of a desk's runs (world_desk.h). */
+#include "host/world/workload/workload.h"
 #include "host/world/world_desk.h"
 
 #include "base/array.h"
@@ -27,7 +28,7 @@ void desk_begin(struct world *world)
 
 /* ---- clients ---- */
 
-bool desk_ask(struct world *world, struct client *client, uint32_t node)
+static bool desk_ask(struct world *world, struct client *client, uint32_t node)
 {
     static const char *const work[] = {"GIVE", "RING", "RING", "CALL 1 calls", "CALL OUTSIDE calls", "VIEW"};
     enum role role = (enum role)(client->number % ROLES);
@@ -210,3 +211,5 @@ void desk_end(struct process *process)
         if (!world->processes[i].turned && !acts_full_for_good(world, i))
             compare_node(world, desk, &world->processes[i]);
 }
+
+const struct workload desk_workload = {.service = "desk", .speaks_resp = true, .ask = desk_ask};

@@ -1,0 +1,42 @@
+/* What the simulator knows about a service: what its clients ask, and by which model their history is checked.
+ *
+ * Each service has one file in this folder and one line in workload.c. The names of its commands are in its own
+ * `struct service`. */
+#ifndef LOCKSTEP_HOST_WORLD_WORKLOAD_WORKLOAD_H
+#define LOCKSTEP_HOST_WORLD_WORKLOAD_WORKLOAD_H
+
+#include "host/world/world_state.h"
+
+enum { WORKLOAD_TEXT_SIZE = 96 }; /* enough for the words of one request */
+
+enum workload_model {
+    MODEL_NONE,      /* no history is checked; the protocol's exhibit judges the run */
+    MODEL_REGISTERS, /* each key is a register, with GET and SET only */
+    MODEL_KEYSPACE,  /* Redis' keys, with all commands and transactions */
+};
+
+struct workload {
+    const char *service; /* its name */
+    enum workload_model model;
+    bool speaks_resp; /* clients connect to the front; otherwise they hand commands to the node (world_raw.c) */
+    uint32_t latency_factor; /* slows the network down, for a service that is never idle; 0 means 1 */
+
+    /* Makes the client's next requests to `node` with workload_say. Clients that speak RESP use `ask`, which returns
+     * false if it has asked nothing. The others use `ask_raw`, which may ignore the wish for a read. */
+    bool (*ask)(struct world *world, struct client *client, uint32_t node);
+    void (*ask_raw)(struct world *world, struct client *client, uint32_t node, bool read);
+
+    /* Commands that the group's protocol executes in the service's place, as in `struct service`. May be NULL. */
+    const struct service_command *protocol_commands;
+};
+
+/* Never NULL: the clients of a service without a workload ask nothing. */
+const struct workload *workload_of(const struct world_options *options);
+
+/* Sends a request, given in words, as an item of the run's plan. */
+void workload_say(struct world *world, struct client *client, uint32_t node, const char *text);
+
+/* The generator of topics, which clubs use too. */
+void workload_publish(struct world *world, struct client *client, uint32_t node, bool read);
+
+#endif
