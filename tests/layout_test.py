@@ -26,7 +26,7 @@ FLOORS = [
     ["access"],
     ["front"],
     ["host"],
-    ["lab"],
+    ["lab", "admin"],
     ["cli"],
     ["testing"],  # test doubles: test code on any floor may include them
 ]
@@ -36,6 +36,7 @@ HEIGHT = {name: height for height, names in enumerate(FLOORS) for name in names}
 # host on the real one.
 STRANGERS = [
     ["protocol", "service"],
+    ["lab", "admin"],
     ["host/world", "host/real", "host/replay", "host/explore"],
     ["host/light", "host/real", "host/replay", "host/explore"],
 ]
@@ -205,6 +206,8 @@ def self_test():
         {"node/o.c": '#include "node/o.h"\n', "node/o.h": '#include "node/o_testing.h"\n'},
         {"storage/s_testing.c": ""},
         {"host/world/w.c": '#include "service/till/till.h"\n'},
+        {"admin/a.c": '#include "cli/option.h"\n'},
+        {"admin/a.c": '#include "lab/l.h"\n'},
         {"misc/m.c": ""},
         {"main.c": ""},
     ]

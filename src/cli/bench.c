@@ -5,6 +5,7 @@
 
 #include "cli/bench_internal.h"
 #include "cli/cli.h"
+#include "cli/reach_options.h"
 #include "cli/words.h"
 
 static const char *take_seconds(void *field, const struct option *option, const char *value)

@@ -10,10 +10,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/cluster.h"
 #include "base/error.h"
 #include "base/time.h"
 #include "cli/bench_internal.h"
-#include "cli/resp_client.h"
 
 enum { LOGIN_MS = 10000, LOGIN_FAILOVER_MS = 1000 };
 
@@ -43,9 +43,9 @@ static int dial(const struct bench_options *options, uint16_t port)
 bool bench_connect(const struct bench_options *options, uint16_t port, struct bench_wire *out,
                    char why[BENCH_ERROR_SIZE])
 {
-    const struct reach *reach = reach_of_process();
+    struct cluster_login login = cluster_login_of_process(options->failover ? LOGIN_FAILOVER_MS : LOGIN_MS);
     *out = (struct bench_wire){.fd = -1};
-    if (!reach_has_tls(reach) && reach->user == NULL && resp_client_password() == NULL) {
+    if (!reach_has_tls(login.reach) && login.user == NULL && login.password == NULL) {
         out->fd = dial(options, port);
         if (out->fd < 0)
             snprintf(why, BENCH_ERROR_SIZE, "connecting failed: %s", strerror(errno));
@@ -53,9 +53,13 @@ bool bench_connect(const struct bench_options *options, uint16_t port, struct be
     }
     char address[300];
     snprintf(address, sizeof address, "%s:%u", options->host, port);
-    int timeout_ms = options->failover ? LOGIN_FAILOVER_MS : LOGIN_MS;
-    if (resp_client_open(&out->client, address, timeout_ms, why, BENCH_ERROR_SIZE) != OK)
+    struct cluster_link link;
+    cluster_link_init(&link, login, address);
+    if (cluster_open(&link) != CLUSTER_OK) {
+        snprintf(why, BENCH_ERROR_SIZE, "%.*s", BENCH_ERROR_SIZE - 1, link.why);
         return false;
+    }
+    out->client = link.client;
     out->fd = resp_client_descriptor(out->client);
     out->tls = resp_client_tls(out->client);
     return true;

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "admin/resp_client.h"
 #include "cli/bench_histogram.h"
-#include "cli/resp_client.h"
 
 enum { BENCH_PORTS_MAX = 16, BENCH_ERROR_SIZE = 256, BENCH_PREFIX_SIZE_MAX = 32 };
 

@@ -4,11 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/node_view.h"
 #include "base/error.h"
 #include "cli/cli.h"
-#include "cli/node_view.h"
-#include "cli/reach.h"
-#include "cli/resp_client.h"
+#include "cli/reach_options.h"
 
 enum { TIMEOUT_MS = 5000, LOOK_US = 50000, LOOKS_MAX = 200 };
 
@@ -21,21 +20,15 @@ static int fail(const char *why)
 /* The level that the node proposes; 0 after a complaint. */
 static uint32_t ask_to_raise(const char *address)
 {
-    char why[512];
-    struct resp_client *client;
+    struct cluster_link link;
     struct resp_value answer;
-    if (resp_client_open(&client, address, TIMEOUT_MS, why, sizeof why) != OK) {
-        fail(why);
-        return 0;
-    }
-    int status = resp_client_command(client, 2, (const char *const[]){"LOCKSTEP", "RAISE"}, &answer);
-    resp_client_close(client);
-    uint32_t level = status == OK && answer.type == ':' ? (uint32_t)answer.integer : 0;
+    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), address);
+    enum cluster_outcome outcome = cluster_ask(&link, (const char *const[]){"LOCKSTEP", "RAISE", NULL}, &answer);
+    cluster_close(&link);
+    uint32_t level = answer.type == ':' ? (uint32_t)answer.integer : 0;
+    resp_value_free(&answer);
     if (level == 0)
-        fprintf(stderr, "lockstep level: %s: %s\n", address,
-                status == OK && answer.text != NULL ? answer.text : "it does not answer");
-    if (status == OK)
-        resp_value_free(&answer);
+        fail(outcome != CLUSTER_OK ? link.why : "the answer is no level; is this a node of lockstep?");
     return level;
 }
 

@@ -9,48 +9,17 @@
 
 #include <jansson.h>
 
+#include "admin/node_view.h"
 #include "cli/cli.h"
-#include "cli/node_view.h"
-#include "cli/reach.h"
+#include "cli/reach_options.h"
 
-enum { TIMEOUT_MS = 1000, NODES_MAX = NODE_VIEW_PEERS_MAX + 1 };
+enum { TIMEOUT_MS = 1000 };
 enum { ROWS_MAX = 17, TROUBLED_ROWS_MAX = 5 }; /* of a node; of one that has more groups than that */
 
 struct cluster {
     struct node_view *nodes;
     size_t count;
 };
-
-static int compare_nodes(const void *a, const void *b)
-{
-    uint32_t left = ((const struct node_view *)a)->node, right = ((const struct node_view *)b)->node;
-    return (left > right) - (left < right);
-}
-
-/* The first node and all peers that it knows. */
-static void cluster_ask(struct cluster *cluster, const char *address)
-{
-    struct node_view *first = &cluster->nodes[0];
-    cluster->count = 1;
-    if (!node_view_ask(first, address, TIMEOUT_MS))
-        return;
-    for (uint32_t i = 0; i < first->peer_count; i++) {
-        const struct peer_view *peer = &first->peers[i];
-        struct node_view *view = &cluster->nodes[cluster->count++];
-        if (peer->address[0] != '\0') {
-            if (node_view_ask(view, peer->address, TIMEOUT_MS) && view->node != peer->node) {
-                view->reachable = false;
-                snprintf(view->why, sizeof view->why, "node %" PRIu32 " answers there", view->node);
-            }
-        } else {
-            memset(view, 0, sizeof *view);
-            snprintf(view->why, sizeof view->why, "node %" PRIu32 " has not connected, so its address is not known",
-                     peer->node);
-        }
-        view->node = peer->node;
-    }
-    qsort(cluster->nodes, cluster->count, sizeof *cluster->nodes, compare_nodes);
-}
 
 /* "2,3" or "-": who suspects the node, or does not reach it. */
 static void suspects_print(const struct cluster *cluster, uint32_t node, char *out, size_t size)
@@ -314,20 +283,38 @@ static bool keep_group(struct cluster *cluster, const char *name)
     return found;
 }
 
+/* False after printing why not. The caller frees the nodes. */
+static bool read_cluster(const char *address, struct cluster *out)
+{
+    char why[CLUSTER_WHY_SIZE];
+    json_t *nodes;
+    enum cluster_outcome outcome =
+        cluster_survey(cluster_login_of_process(TIMEOUT_MS), address, cluster_status, &nodes, why);
+    if (outcome != CLUSTER_OK) {
+        bool runs = outcome == CLUSTER_BUSY || outcome == CLUSTER_BAD_TLS || outcome == CLUSTER_DENIED ||
+                    outcome == CLUSTER_REFUSED;
+        fprintf(stderr, "lockstep status: %s%s\n", why,
+                runs ? "" : "; is a node running there? -p PORT or -a HOST:PORT names another");
+        return false;
+    }
+    out->count = json_array_size(nodes);
+    out->nodes = calloc(out->count, sizeof *out->nodes);
+    if (out->nodes == NULL)
+        fputs("lockstep status: there is no memory for the answers\n", stderr);
+    for (size_t i = 0; out->nodes != NULL && i < out->count; i++)
+        node_view_read(&out->nodes[i], json_array_get(nodes, i));
+    json_decref(nodes);
+    return out->nodes != NULL;
+}
+
 static int show(const char *address, const char *group, bool json)
 {
-    struct cluster cluster = {.nodes = calloc(NODES_MAX, sizeof *cluster.nodes)};
-    if (cluster.nodes == NULL) {
-        fputs("lockstep status: there is no memory for the answers\n", stderr);
+    struct cluster cluster;
+    if (!read_cluster(address, &cluster))
         return CLI_FAILED;
-    }
-    cluster_ask(&cluster, address);
     bool found = group == NULL || keep_group(&cluster, group);
     int result = verdict(&cluster);
-    if (cluster.count == 1 && !cluster.nodes[0].reachable) {
-        fprintf(stderr, "lockstep status: %s%s\n", cluster.nodes[0].why,
-                cluster.nodes[0].refuses ? "" : "; is a node running there? -p PORT or -a HOST:PORT names another");
-    } else if (!found) {
+    if (!found) {
         fprintf(stderr, "lockstep status: no node that answers has a group '%s'; GROUP.LIST names them\n", group);
     } else if (json) {
         print_json(&cluster);

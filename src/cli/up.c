@@ -8,10 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "admin/node_view.h"
 #include "base/error.h"
 #include "cli/cli.h"
-#include "cli/node_view.h"
-#include "cli/resp_client.h"
 #include "cli/serve.h"
 #include "cli/up_data.h"
 #include "cli/up_nodes.h"
@@ -82,18 +81,16 @@ static bool is_ready(const struct up_cluster *cluster)
 {
     const struct up_node *first = first_process(cluster);
     struct node_view view;
-    char address[32], why[256];
+    char address[32];
     if (!all_run(cluster) || !ask_own(first, &view))
         return false;
     snprintf(address, sizeof address, "127.0.0.1:%d", first->port);
-    struct resp_client *client;
-    if (resp_client_open(&client, address, ASK_TIMEOUT_MS, why, sizeof why) != OK)
-        return false;
-    const char *const command[] = {"EXISTS", "lockstep:ready"};
+    struct cluster_link link;
     struct resp_value answer;
-    bool ready = resp_client_command(client, 2, command, &answer) == OK && !resp_value_is_error(&answer);
+    cluster_link_init(&link, cluster_login_of_process(ASK_TIMEOUT_MS), address);
+    bool ready = cluster_ask(&link, (const char *const[]){"EXISTS", "lockstep:ready", NULL}, &answer) == CLUSTER_OK;
     resp_value_free(&answer);
-    resp_client_close(client);
+    cluster_close(&link);
     return ready;
 }
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/reach.h"
 #include "cli/authority.h"
-#include "cli/reach.h"
 
 enum { NAME_SIZE = 24 };
 

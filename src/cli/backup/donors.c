@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <uv.h>
 
+#include "admin/node_view.h"
 #include "cli/moving/remote.h"
 #include "protocol/registry.h"
 
@@ -57,9 +58,11 @@ static void add(struct donors *donors, const char *address, size_t size)
     if (size == 0 || donors->count == DONORS_MAX)
         return;
     struct donor *new = &donors->list[donors->count];
-    snprintf(new->address, sizeof new->address, "%.*s", (int)size, address);
+    char text[CLUSTER_ADDRESS_SIZE];
+    snprintf(text, sizeof text, "%.*s", (int)size, address);
+    cluster_link_init(&new->link, cluster_login_of_process(TIMEOUT_MS), text);
     for (const struct donor *known = donors->list; known < new; known++)
-        if (strcmp(known->address, new->address) == 0)
+        if (strcmp(known->link.address, text) == 0)
             return;
     donors->count++;
 }
@@ -75,54 +78,30 @@ void donors_name(struct donors *donors, const char *addresses)
     snprintf(donors->why, sizeof donors->why, "--address names no node");
 }
 
-static bool exchange(struct donors *donors, struct donor *donor, int count, const char *const *words,
-                     struct resp_value *out)
+static enum cluster_outcome connect_to(struct donors *donors, struct donor *donor)
 {
-    if (donor->client == NULL) {
-        struct resp_client *client;
-        if (resp_client_open(&client, donor->address, TIMEOUT_MS, donors->why, sizeof donors->why) != OK)
-            return false;
-        donor->client = client;
-        donors->connections++;
-    }
-    int error = resp_client_command(donor->client, count, words, out);
-    if (error == OK)
-        return true;
-    snprintf(donors->why, sizeof donors->why, "%s does not answer: %s", donor->address, error_text(error));
-    donors->hopeful |= error == ERROR_TIMEOUT;
-    resp_client_close(donor->client);
-    donor->client = NULL;
-    return false;
+    bool was_closed = donor->link.client == NULL;
+    enum cluster_outcome outcome = cluster_open(&donor->link);
+    donors->connections += was_closed && outcome == CLUSTER_OK;
+    return outcome;
 }
 
 void donors_let_go(struct donors *donors)
 {
     for (struct donor *donor = donors->list; donor < donors->list + donors->count; donor++) {
-        if (donor->may_leave && donor->client != NULL) {
-            resp_client_close(donor->client);
-            donor->client = NULL;
-        }
+        if (donor->may_leave)
+            cluster_close(&donor->link);
         donor->may_leave = false;
     }
 }
 
-static bool begins(const struct resp_value *answer, const char *word)
+static int note_failure(struct donors *donors, const struct cluster_link *link, enum cluster_outcome outcome)
 {
-    return strncmp(answer->text, word, strlen(word)) == 0;
-}
-
-static int judge_error(struct donors *donors, const struct donor *donor, struct resp_value *answer)
-{
-    bool passes = begins(answer, "TRYAGAIN") || begins(answer, "CLUSTERDOWN") || begins(answer, "INDETERMINATE");
-    int error = begins(answer, "GONE") ? ERROR_NOT_FOUND : passes ? ERROR_BUSY : ERROR_INVALID;
-    snprintf(donors->why, sizeof donors->why, "%.100s answers %.330s%s", donor->address,
-             moving_quoted(answer_text(answer)),
-             begins(answer, "NOAUTH")        ? "; put the password into REDISCLI_AUTH"
-             : begins(answer, "ERR unknown") ? "; it is not lockstep, or needs an upgrade"
-                                             : "");
-    donors->hopeful |= passes;
-    resp_value_free(answer);
-    return error;
+    snprintf(donors->why, sizeof donors->why, "%s", link->why);
+    donors->hopeful |= outcome == CLUSTER_BUSY || outcome == CLUSTER_TIMEOUT;
+    if (link->client == NULL)
+        return ERROR_IO;
+    return cluster_error_is(link, "GONE") ? ERROR_NOT_FOUND : outcome == CLUSTER_BUSY ? ERROR_BUSY : ERROR_INVALID;
 }
 
 /* 0, and the answer is in the tally; ERROR_IO; ERROR_NOT_FOUND; ERROR_BUSY; ERROR_INVALID: refused for good. */
@@ -132,15 +111,18 @@ static int ask(struct donors *donors, uint32_t place, struct tally *tally, const
     struct donor *donor = &donors->list[place];
     struct resp_value *answer = &tally->answers[place];
     char texts[NUMBERS_MAX][24];
-    const char *const words[] = {command, texts[0], texts[1], texts[2]};
+    const char *words[1 + NUMBERS_MAX + 1] = {command};
     uint64_t began_ns = uv_hrtime();
     if (donor->rest_until_ns > began_ns)
         return ERROR_IO;
-    for (int i = 0; i < count; i++)
+    for (int i = 0; i < count; i++) {
         snprintf(texts[i], sizeof texts[i], "%" PRIu64, numbers[i]);
-    int error = exchange(donors, donor, 1 + count, words, answer) ? OK : ERROR_IO;
-    if (error == OK && resp_value_is_error(answer))
-        error = judge_error(donors, donor, answer);
+        words[1 + i] = texts[i];
+    }
+    enum cluster_outcome outcome = connect_to(donors, donor);
+    if (outcome == CLUSTER_OK)
+        outcome = cluster_ask(&donor->link, words, answer);
+    int error = outcome == CLUSTER_OK ? OK : note_failure(donors, &donor->link, outcome);
     if (error == OK)
         tally->from |= bit(place);
     else if (uv_hrtime() - began_ns > NS_PER_S)
@@ -260,15 +242,15 @@ static void count_witnesses(struct donors *donors, const struct tally *tally)
 static void find_others(struct donors *donors, uint32_t place)
 {
     static struct node_view view;
-    struct resp_value status;
-    if ((donors->witnesses > 1 && donors->named > 1) ||
-        !exchange(donors, &donors->list[place], 2, (const char *const[]){"LOCKSTEP", "STATUS"}, &status))
+    struct donor *donor = &donors->list[place];
+    json_t *status;
+    if ((donors->witnesses > 1 && donors->named > 1) || connect_to(donors, donor) != CLUSTER_OK ||
+        cluster_status(&donor->link, &status) != CLUSTER_OK)
         return;
-    memset(&view, 0, sizeof view);
-    if (status.text != NULL && node_view_read(&view, status.text, status.size))
-        for (uint32_t i = 0; i < view.peer_count; i++)
-            add(donors, view.peers[i].address, strlen(view.peers[i].address));
-    resp_value_free(&status);
+    node_view_read(&view, status);
+    json_decref(status);
+    for (uint32_t i = 0; i < view.peer_count; i++)
+        add(donors, view.peers[i].address, strlen(view.peers[i].address));
 }
 
 /* The directory is read linearizably, so who answers has all that was acknowledged; of 2k+1 of them, k+1 say so. */

@@ -3,16 +3,14 @@
 #ifndef LOCKSTEP_CLI_BACKUP_DONORS_H
 #define LOCKSTEP_CLI_BACKUP_DONORS_H
 
+#include "admin/cluster.h"
 #include "cli/backup/backup_file.h"
-#include "cli/node_view.h"
-#include "cli/resp_client.h"
 
 enum { DONORS_MAX = 64 };
 
 struct donor {
-    char address[NODE_VIEW_ADDRESS_SIZE_MAX];
-    struct resp_client *client; /* NULL between two connections */
-    uint64_t rest_until_ns;     /* one that was slow to fail is left alone for a while */
+    struct cluster_link link;
+    uint64_t rest_until_ns; /* one that was slow to fail is left alone for a while */
     uint64_t roster_changes;
     bool may_leave; /* they have risen during this connection */
 };

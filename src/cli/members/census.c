@@ -5,9 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/error.h"
+#include "admin/cluster.h"
 #include "base/time.h"
-#include "cli/resp_client.h"
 
 enum { LOOK_MS = 1500, COMMAND_MS = 4000, PAUSE_MS = 30 };
 
@@ -16,27 +15,22 @@ void census_pause(void)
     nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * NS_PER_MS}, NULL);
 }
 
-static bool begins(const char *text, const char *beginning)
-{
-    return strncmp(text, beginning, strlen(beginning)) == 0;
-}
+static const char pending[] = "k+1 members must say the same, and fewer did: are their ports for clients reachable "
+                              "from here, and their --peers alike?";
 
-static enum asked judge_error(struct census *census, const char *address, const char *error)
+/* The server's own refusals are sentences for the operator, so they are shown as they are. */
+static enum asked judge_failure(struct census *census, const struct cluster_link *link, enum cluster_outcome outcome)
 {
-    if (begins(error, "ERR unknown command"))
-        snprintf(census->why, sizeof census->why, "%.200s is no lockstep that can change members; upgrade it", address);
-    else if (begins(error, "PENDING"))
-        snprintf(census->why, sizeof census->why,
-                 "k+1 members must say the same, and fewer did: are their ports for "
-                 "clients reachable from here, and their --peers alike?");
-    else
-        snprintf(census->why, sizeof census->why, "%.500s%s", error + (begins(error, "ERR ") ? 4 : 0),
-                 begins(error, "NOAUTH") ? " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER."
-                                         : "");
-    for (char *at = census->why; *at != '\0'; at++)
-        if (*at < ' ' || *at > '~')
-            *at = '?';
-    return begins(error, "ERR") || begins(error, "NO") || begins(error, "DENIED") ? ASKED_REFUSED : ASKED_AGAIN;
+    const char *why = link->why;
+    if (cluster_error_is(link, "PENDING"))
+        why = pending;
+    else if (outcome == CLUSTER_REFUSED || outcome == CLUSTER_BUSY)
+        why = link->error + (cluster_error_is(link, "ERR ") ? 4 : 0);
+    snprintf(census->why, sizeof census->why, "%s", why);
+    if (outcome != CLUSTER_REFUSED)
+        return cluster_may_pass(outcome) ? ASKED_AGAIN : ASKED_REFUSED;
+    bool lasts = cluster_error_is(link, "ERR") || cluster_error_is(link, "NO") || cluster_error_is(link, "DENIED");
+    return lasts ? ASKED_REFUSED : ASKED_AGAIN;
 }
 
 static void note_local(struct census *census, int fd)
@@ -50,24 +44,19 @@ static void note_local(struct census *census, int fd)
 static enum asked ask(struct census *census, const char *address, const char *const *words, int timeout_ms,
                       struct resp_value *answer)
 {
-    struct resp_client *client;
-    int count = 0, status = resp_client_open(&client, address, timeout_ms, census->why, sizeof census->why);
-    if (status != OK)
-        return status == ERROR_PERMISSION || status == ERROR_INVALID ? ASKED_REFUSED : ASKED_AGAIN;
-    note_local(census, resp_client_descriptor(client));
-    while (words[count] != NULL)
-        count++;
-    status = resp_client_command(client, count, words, answer);
-    resp_client_close(client);
-    if (status != OK) {
-        snprintf(census->why, sizeof census->why, "%.300s does not answer: %s", address, error_text(status));
-        return ASKED_AGAIN;
-    }
-    if (!resp_value_is_error(answer) && (answer->text == NULL || !begins(answer->text, "PENDING")))
+    struct cluster_link link;
+    cluster_link_init(&link, cluster_login_of_process(timeout_ms), address);
+    enum cluster_outcome outcome = cluster_ask(&link, words, answer);
+    if (link.client != NULL)
+        note_local(census, resp_client_descriptor(link.client));
+    cluster_close(&link);
+    if (outcome != CLUSTER_OK)
+        return judge_failure(census, &link, outcome);
+    if (answer->text == NULL || strncmp(answer->text, "PENDING", strlen("PENDING")) != 0)
         return ASKED_DONE;
-    enum asked asked = judge_error(census, address, answer->text);
+    snprintf(census->why, sizeof census->why, "%s", pending);
     resp_value_free(answer);
-    return asked;
+    return ASKED_AGAIN;
 }
 
 static enum asked look(struct census *census, const char *address, struct member_view *out)

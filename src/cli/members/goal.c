@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/reach_options.h"
 #include "cli/words.h"
 #include "host/real/clock.h"
 #include "node/node_members.h"

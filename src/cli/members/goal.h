@@ -5,8 +5,8 @@
 #ifndef LOCKSTEP_CLI_MEMBERS_GOAL_H
 #define LOCKSTEP_CLI_MEMBERS_GOAL_H
 
+#include "admin/reach.h"
 #include "cli/members/census.h"
-#include "cli/reach.h"
 #include "cli/subcommand.h"
 
 struct goal {

@@ -8,9 +8,9 @@
 
 #include <sodium.h>
 
+#include "admin/cluster.h"
 #include "base/error.h"
 #include "cli/members/census.h"
-#include "cli/resp_client.h"
 #include "host/real/clock.h"
 #include "host/real/proof_sodium.h"
 #include "host/real/tls/tls_context.h"
@@ -133,7 +133,7 @@ void join_prepare(struct host_options *options)
     options->ask_to_join = join_ask;
     if (options->join == NULL)
         return;
-    if (resp_client_password() == NULL && options->password != NULL)
+    if (cluster_login_of_process(0).password == NULL && options->password != NULL)
         setenv("REDISCLI_AUTH", options->password, 1);
     if (reach_has_tls(reach) || getenv("LOCKSTEP_CLI_TLS") != NULL || !tls_given(tls[TLS_PORT]) ||
         strcmp(tls[TLS_PORT], "0") == 0)

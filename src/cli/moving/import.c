@@ -141,7 +141,7 @@ static int run(int argc, char **argv)
     else
         import_file(&wish, argv[1]);
     moving_say("done: the cluster is ready; keys that have not expired: %" PRId64, count_keys(&wish.remote));
-    resp_client_close(wish.remote.client);
+    cluster_close(&wish.remote.link);
     return CLI_OK;
 }
 

@@ -12,52 +12,50 @@ enum { TIMEOUT_MS = 30000, PAUSE_MS = 100 };
 
 static bool connect_next(struct remote *remote)
 {
+    char address[CLUSTER_ADDRESS_SIZE];
     if (remote->untried == NULL || remote->untried[0] == '\0')
         remote->untried = remote->addresses;
-    if (remote->untried == NULL || !words_next(&remote->untried, remote->address, sizeof remote->address))
-        snprintf(remote->address, sizeof remote->address, "127.0.0.1:%" PRIu32, remote->port);
-    int status = resp_client_open(&remote->client, remote->address, TIMEOUT_MS, remote->why, sizeof remote->why);
-    if (status == ERROR_PERMISSION)
-        moving_fail("%s", remote->why);
-    return status == OK;
-}
-
-static bool is_error(const struct resp_value *answer, const char *kind)
-{
-    return resp_value_is_error(answer) && strncmp(answer->text, kind, strlen(kind)) == 0;
+    if (remote->untried == NULL || !words_next(&remote->untried, address, sizeof address))
+        snprintf(address, sizeof address, "127.0.0.1:%" PRIu32, remote->port);
+    cluster_link_init(&remote->link, cluster_login_of_process(TIMEOUT_MS), address);
+    enum cluster_outcome outcome = cluster_open(&remote->link);
+    if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS)
+        moving_fail("%s", remote->link.why);
+    if (outcome != CLUSTER_OK)
+        memcpy(remote->why, remote->link.why, sizeof remote->why);
+    return outcome == CLUSTER_OK;
 }
 
 /* NULL, or what went wrong and may pass. */
 static const char *converse(struct remote *remote, struct resp_value *answers)
 {
     const struct requests *requests = &remote->requests;
-    moving_require_memory(resp_client_append_bytes(remote->client, requests->bytes.data, requests->bytes.size) == OK);
-    int status = resp_client_flush(remote->client);
+    struct cluster_link *link = &remote->link;
+    moving_require_memory(resp_client_append_bytes(link->client, requests->bytes.data, requests->bytes.size) == OK);
+    int status = resp_client_flush(link->client);
     while (status == OK && answers->count < requests->count) {
         struct resp_value *answer = &answers->items[answers->count++];
-        status = resp_client_read(remote->client, answer);
-        if (is_error(answer, "NOAUTH"))
-            moving_fail("%s wants a password; put it into REDISCLI_AUTH", remote->address);
-        if (is_error(answer, "INDETERMINATE") || is_error(answer, "CLUSTERDOWN") || is_error(answer, "TRYAGAIN") ||
-            is_error(answer, "LOADING"))
-            return answer->text;
+        status = resp_client_read(link->client, answer);
+        if (cluster_judge(link, answer) == CLUSTER_BUSY)
+            return link->error;
+        if (cluster_error_is(link, "NOAUTH"))
+            moving_fail("%s wants a password; put it into REDISCLI_AUTH", link->address);
     }
     return status == OK ? NULL : error_text(status);
 }
 
 static bool exchange(struct remote *remote, struct resp_value *answers)
 {
-    if (remote->client == NULL && !connect_next(remote))
+    if (remote->link.client == NULL && !connect_next(remote))
         return false;
     *answers = (struct resp_value){.type = '*', .items = calloc(remote->requests.count, sizeof *answers)};
     moving_require_memory(answers->items != NULL);
     const char *trouble = converse(remote, answers);
     if (trouble == NULL)
         return true;
-    snprintf(remote->why, sizeof remote->why, "%s: %s", remote->address, trouble);
+    snprintf(remote->why, sizeof remote->why, "%.100s: %.400s", remote->link.address, trouble);
     resp_value_free(answers);
-    resp_client_close(remote->client);
-    remote->client = NULL;
+    cluster_close(&remote->link);
     return false;
 }
 

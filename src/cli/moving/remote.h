@@ -2,20 +2,21 @@
 #ifndef LOCKSTEP_CLI_MOVING_REMOTE_H
 #define LOCKSTEP_CLI_MOVING_REMOTE_H
 
+#include "admin/cluster.h"
 #include "base/time.h"
 #include "cli/moving/requests.h"
 #include "cli/option.h"
-#include "cli/resp_client.h"
+#include "cli/reach_options.h"
 
 struct remote {
     uint32_t port;
     const char *addresses; /* NULL: the port on this machine */
     int64_t patience_ns;
 
-    struct requests requests;   /* for the next exchange */
-    struct resp_client *client; /* NULL between two connections */
-    const char *untried;        /* of the addresses */
-    char address[256], why[512];
+    struct requests requests; /* for the next exchange */
+    struct cluster_link link;
+    const char *untried; /* of the addresses */
+    char why[CLUSTER_WHY_SIZE];
 };
 
 #define REMOTE_USUAL {.port = 7001, .patience_ns = 60 * NS_PER_S}

@@ -8,8 +8,8 @@
 
 #include <pthread.h>
 
+#include "admin/resp_client.h"
 #include "cli/moving/moving.h"
-#include "cli/resp_client.h"
 #include "service/kv/kv.h"
 
 enum { SOURCE_WHY_SIZE = 1024 };

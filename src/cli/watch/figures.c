@@ -27,6 +27,13 @@ static json_t *fields_of(char *text, const char *separators, char sign)
     return fields;
 }
 
+void figures_add_info(json_t *status, const char *info)
+{
+    char *copy = strdup(info);
+    json_object_set_new(status, "info", fields_of(copy, "\r\n", ':'));
+    free(copy);
+}
+
 json_t *figures_read(const char *status, const char *info)
 {
     /* Incarnations take all of 64 bits, which jansson's integers do not. */
@@ -35,9 +42,7 @@ json_t *figures_read(const char *status, const char *info)
         json_decref(figures);
         return NULL;
     }
-    char *copy = strdup(info);
-    json_object_set_new(figures, "info", fields_of(copy, "\r\n", ':'));
-    free(copy);
+    figures_add_info(figures, info);
     return figures;
 }
 

@@ -10,6 +10,8 @@
 
 /* From the answers of both commands; "a=1,b=2" of INFO becomes an object. NULL: that is no status. */
 json_t *figures_read(const char *status, const char *info);
+/* Adds "info" to a status that is parsed already. */
+void figures_add_info(json_t *status, const char *info);
 
 /* What stands at a path such as "disk.writes.usual_us", borrowed; NULL: nothing. */
 json_t *figure_at(const json_t *object, const char *path);

@@ -4,7 +4,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_LOOKOUT_H
 #define LOCKSTEP_CLI_WATCH_LOOKOUT_H
 
-#include "cli/reach.h"
+#include "admin/reach.h"
 #include "cli/watch/figures.h"
 #include "host/real/host.h"
 

@@ -78,7 +78,7 @@ static void add_group(json_t *rows, const json_t *nodes, const json_t *best)
         {"group", "group"}, {"name", "name"},       {"protocol", "protocol"}, {"leader", "leader"}, {"term", "term"},
         {"keys", "items"},  {"members", "members"}, {"commit", "commit"},     {"bytes", "bytes"},   {0},
     };
-    char voting[SURVEY_NODES_MAX * 12] = "";
+    char voting[CLUSTER_NODES_MAX * 12] = "";
     size_t length = 0;
     FOR_EACH (node, nodes) {
         const json_t *member = member_of(node, figure_id(best, "group"));

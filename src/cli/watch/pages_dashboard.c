@@ -72,7 +72,7 @@ static bool wait_for_turn(sem_t *turns)
     return sem_timedwait(turns, &(struct timespec){.tv_sec = time(NULL) + TURN_S}) == 0;
 }
 
-typedef unsigned survey_writer(struct page *page, const struct surveyor *surveyor, const json_t *nodes);
+typedef unsigned survey_writer(struct page *page, const struct cluster_login *login, const json_t *nodes);
 
 static unsigned with_survey(struct page *page, survey_writer *write)
 {
@@ -82,15 +82,17 @@ static unsigned with_survey(struct page *page, survey_writer *write)
         return page_refuse(page, MHD_HTTP_FORBIDDEN, objection(page));
     if (!wait_for_turn(&page->watch->surveys))
         return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "too many dashboards ask this node at once: use another");
-    char why[SURVEY_WHY_SIZE], *password = NULL;
+    char why[CLUSTER_WHY_SIZE], *password = NULL;
     char *user = MHD_basic_auth_get_username_password(page->connection, &password);
     struct entrance *entrance = &page->look.entrance;
     entrance->reach.sni = entrance->node_name[0] != '\0' ? entrance->node_name : NULL;
-    struct surveyor surveyor = {&entrance->reach, user, password, TIMEOUT_MS};
+    struct cluster_login login = {&entrance->reach, user, password, TIMEOUT_MS, .from_environment = false};
     json_t *nodes;
-    int error = survey_cluster(&surveyor, entrance->address, &nodes, why);
+    enum cluster_outcome outcome = cluster_survey(login, entrance->address, survey_node, &nodes, why);
     sem_post(&page->watch->surveys);
-    unsigned status = error == OK ? write(page, &surveyor, nodes) : refuse_for(page, error, why);
+    unsigned status = outcome == CLUSTER_OK
+                          ? write(page, &login, nodes)
+                          : refuse_for(page, outcome == CLUSTER_DENIED ? ERROR_PERMISSION : ERROR_IO, why);
     json_decref(nodes);
     if (password != NULL)
         explicit_bzero(password, strlen(password));
@@ -118,9 +120,9 @@ unsigned page_script(struct page *page)
     return write_file(page, "text/javascript; charset=utf-8", dashboard_script, dashboard_script_size);
 }
 
-static unsigned write_frame(struct page *page, const struct surveyor *surveyor, const json_t *nodes)
+static unsigned write_frame(struct page *page, const struct cluster_login *login, const json_t *nodes)
 {
-    (void)surveyor, (void)nodes;
+    (void)login, (void)nodes;
     return write_file(page, HTML, dashboard_page, dashboard_page_size);
 }
 
@@ -130,9 +132,9 @@ unsigned page_dashboard(struct page *page)
     return with_survey(page, write_frame);
 }
 
-static unsigned write_overview(struct page *page, const struct surveyor *surveyor, const json_t *nodes)
+static unsigned write_overview(struct page *page, const struct cluster_login *login, const json_t *nodes)
 {
-    (void)surveyor;
+    (void)login;
     json_t *overview = overview_of(nodes);
     page->type = "application/json";
     json_dumpf(overview, page->out, JSON_COMPACT);
@@ -145,11 +147,11 @@ unsigned page_overview(struct page *page)
     return with_survey(page, write_overview);
 }
 
-static unsigned write_diagram(struct page *page, const struct surveyor *surveyor, const json_t *nodes)
+static unsigned write_diagram(struct page *page, const struct cluster_login *login, const json_t *nodes)
 {
     const char *group = MHD_lookup_connection_value(page->connection, MHD_GET_ARGUMENT_KIND, "group");
     const char *span = MHD_lookup_connection_value(page->connection, MHD_GET_ARGUMENT_KIND, "seconds");
-    char why[SURVEY_WHY_SIZE];
+    char why[CLUSTER_WHY_SIZE];
     uint64_t seconds = DIAGRAM_SECONDS;
     if (span != NULL && (!front_number(span_string(span), &seconds) || seconds == 0 || seconds > JOURNAL_SECONDS_MAX)) {
         snprintf(why, sizeof why, "seconds takes a number from 1 to %d", JOURNAL_SECONDS_MAX);
@@ -159,7 +161,7 @@ static unsigned write_diagram(struct page *page, const struct surveyor *surveyor
         return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "a node draws one diagram at a time: reload in a moment");
     page->held = &page->watch->diagrams;
     (void)setpriority(PRIO_PROCESS, 0, DIAGRAM_NICENESS); /* under Linux, of this thread alone */
-    int error = recent_diagram_write(page->out, surveyor, nodes, group != NULL ? group : "default", (uint32_t)seconds,
+    int error = recent_diagram_write(page->out, login, nodes, group != NULL ? group : "default", (uint32_t)seconds,
                                      why);
     if (error != OK)
         return refuse_for(page, error, why);

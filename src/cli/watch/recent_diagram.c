@@ -16,33 +16,41 @@
 enum { CLOCK_QUESTIONS = 5 };
 
 struct drawing {
-    const struct surveyor *surveyor;
+    const struct cluster_login *login;
     uint32_t group, seconds, count;
     int64_t zero_ns;
     struct trace whole;
-    struct trace_part parts[SURVEY_NODES_MAX];
-    struct resp_value answers[SURVEY_NODES_MAX];
+    struct trace_part parts[CLUSTER_NODES_MAX];
+    struct resp_value answers[CLUSTER_NODES_MAX];
 };
 
-static int ask(struct resp_client *client, uint32_t group, uint32_t seconds, struct resp_value *answer, char *why)
+static int failure(const struct cluster_link *link, enum cluster_outcome outcome, char *why)
+{
+    snprintf(why, CLUSTER_WHY_SIZE, "%s", link->why);
+    return outcome == CLUSTER_DENIED ? ERROR_PERMISSION : ERROR_IO;
+}
+
+static int ask(struct cluster_link *link, uint32_t group, uint32_t seconds, struct resp_value *answer, char *why)
 {
     struct amount numbers[] = {amount_of_count(group), amount_of_count(seconds)};
-    const char *const words[] = {"LOCKSTEP", "JOURNAL", numbers[0].text, numbers[1].text};
-    int error = survey_command(client, 4, words, answer, why);
-    if (error != OK || (answer->count == 2 && answer->items[0].integer >= 0))
-        return error;
+    const char *const words[] = {"LOCKSTEP", "JOURNAL", numbers[0].text, numbers[1].text, NULL};
+    enum cluster_outcome outcome = cluster_ask(link, words, answer);
+    if (outcome != CLUSTER_OK)
+        return failure(link, outcome, why);
+    if (answer->count == 2 && answer->items[0].integer >= 0)
+        return OK;
     resp_value_free(answer);
-    snprintf(why, SURVEY_WHY_SIZE, "its answer is no journal");
+    snprintf(why, CLUSTER_WHY_SIZE, "its answer is no journal");
     return ERROR_INVALID;
 }
 
-static int compare_clocks(const struct drawing *drawing, struct resp_client *client, int64_t *zero_ns, char *why)
+static int compare_clocks(const struct drawing *drawing, struct cluster_link *link, int64_t *zero_ns, char *why)
 {
     int64_t quickest_ns = INT64_MAX;
     for (int i = 0; i < CLOCK_QUESTIONS; i++) {
         struct resp_value answer;
         int64_t asked_ns = clock_monotone_ns();
-        int error = ask(client, drawing->group, 0, &answer, why);
+        int error = ask(link, drawing->group, 0, &answer, why);
         if (error != OK)
             return error;
         int64_t took_ns = clock_monotone_ns() - asked_ns;
@@ -58,22 +66,23 @@ static int compare_clocks(const struct drawing *drawing, struct resp_client *cli
 static int fetch(struct drawing *drawing, const json_t *node, char *why)
 {
     struct trace_part *part = &drawing->parts[drawing->count];
-    struct resp_client *client;
-    int error = survey_connect(drawing->surveyor, figure_text(node, "address"), &client, why);
-    if (error != OK)
-        return error;
+    struct cluster_link link;
+    cluster_link_init(&link, *drawing->login, figure_text(node, "address"));
+    enum cluster_outcome outcome = cluster_open(&link);
+    if (outcome != CLUSTER_OK)
+        return failure(&link, outcome, why);
     part->node = figure_id(node, "node");
-    error = compare_clocks(drawing, client, &part->zero_ns, why);
+    int error = compare_clocks(drawing, &link, &part->zero_ns, why);
     if (error == OK)
-        error = ask(client, drawing->group, drawing->seconds, &drawing->answers[drawing->count], why);
+        error = ask(&link, drawing->group, drawing->seconds, &drawing->answers[drawing->count], why);
     drawing->count += error == OK;
-    resp_client_close(client);
+    cluster_close(&link);
     return error;
 }
 
 static void note_missing(struct drawing *drawing, uint32_t node, const char *why)
 {
-    char text[SURVEY_WHY_SIZE + 100];
+    char text[CLUSTER_WHY_SIZE + 100];
     snprintf(text, sizeof text, TRACE_PRINTED "no journal, so only what others received from it is shown: %.500s", why);
     trace_add_mark(&drawing->whole, 0, node, WORLD_MARK_NOTE, text);
 }
@@ -129,13 +138,13 @@ static void set_title(struct drawing *drawing, const json_t *group)
     trace_set_title(&drawing->whole, title, figure_text(group, "protocol"));
 }
 
-static int draw(FILE *out, const struct surveyor *surveyor, const json_t *nodes, const json_t *group, uint32_t seconds,
+static int draw(FILE *out, const struct cluster_login *login, const json_t *nodes, const json_t *group, uint32_t seconds,
                 char *why)
 {
     struct heap *heap = heap_create_system((size_t)RECENT_HEAP_MIB << 20);
     if (heap == NULL)
         return ERROR_NO_MEMORY;
-    struct drawing drawing = {surveyor, figure_id(group, "group"), seconds,
+    struct drawing drawing = {login, figure_id(group, "group"), seconds,
                               .zero_ns = clock_monotone_ns() - seconds * NS_PER_S};
     trace_init(&drawing.whole, heap);
     set_title(&drawing, group);
@@ -147,19 +156,19 @@ static int draw(FILE *out, const struct surveyor *surveyor, const json_t *nodes,
     return error;
 }
 
-int recent_diagram_write(FILE *out, const struct surveyor *surveyor, const json_t *nodes, const char *name,
-                         uint32_t seconds, char why[SURVEY_WHY_SIZE])
+int recent_diagram_write(FILE *out, const struct cluster_login *login, const json_t *nodes, const char *name,
+                         uint32_t seconds, char why[CLUSTER_WHY_SIZE])
 {
     const json_t *group = group_named(nodes, name);
     if (group == NULL) {
-        snprintf(why, SURVEY_WHY_SIZE, "no node that answers has a group of that name; GROUP.LIST names them");
+        snprintf(why, CLUSTER_WHY_SIZE, "no node that answers has a group of that name; GROUP.LIST names them");
         return ERROR_NOT_FOUND;
     }
     int error = ERROR_NO_MEMORY;
     for (; error == ERROR_NO_MEMORY && seconds > 0 && !ferror(out); seconds /= 3)
-        error = draw(out, surveyor, nodes, group, seconds, why);
+        error = draw(out, login, nodes, group, seconds, why);
     if (error == ERROR_NO_MEMORY)
-        snprintf(why, SURVEY_WHY_SIZE, "there is no memory for a diagram, which takes up to %d MiB: ask another node",
+        snprintf(why, CLUSTER_WHY_SIZE, "there is no memory for a diagram, which takes up to %d MiB: ask another node",
                  RECENT_HEAP_MIB);
     return error;
 }

@@ -5,22 +5,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/error.h"
-
 json_t *terminal_survey(const char *command, const struct terminal_wish *wish)
 {
-    struct surveyor surveyor = surveyor_of_process();
-    char local[32], why[SURVEY_WHY_SIZE];
+    struct cluster_login login = cluster_login_of_process(SURVEY_TIMEOUT_MS);
+    char local[32], why[CLUSTER_WHY_SIZE];
     json_t *nodes;
     snprintf(local, sizeof local, "127.0.0.1:%u", wish->port);
     const char *address = wish->address != NULL ? wish->address : local;
-    int error = survey_cluster(&surveyor, address, &nodes, why);
-    if (error == ERROR_PERMISSION)
-        fprintf(stderr, "lockstep %s: %s refuses: %s\nPut the password into REDISCLI_AUTH; --user names a user.\n",
-                command, address, why);
-    else if (error != OK && strstr(why, "TLS") != NULL) /* a node is there, and `why` says what to do */
-        fprintf(stderr, "lockstep %s: %s\n", command, why + (strncmp(why, "ERR ", 4) == 0 ? 4 : 0));
-    else if (error != OK)
+    enum cluster_outcome outcome = cluster_survey(login, address, survey_node, &nodes, why);
+    if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS) /* a node is there, and `why` says what to do */
+        fprintf(stderr, "lockstep %s: %s\n", command, why);
+    else if (outcome != CLUSTER_OK)
         fprintf(stderr, "lockstep %s: %s; is a node running at %s? -p PORT or -a HOST:PORT names another\n", command,
                 why, address);
     return nodes;

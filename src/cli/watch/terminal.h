@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "cli/reach_options.h"
 #include "cli/watch/survey.h"
 
 struct terminal_wish {

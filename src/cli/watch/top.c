@@ -9,7 +9,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/error.h"
 #include "base/time.h"
 #include "cli/cli.h"
 #include "cli/watch/overview.h"
@@ -219,14 +218,14 @@ static bool screen_wait(struct screen *screen, int64_t interval_ns)
 /* Begins with any node that answered last time, else with any other. If none answers, all stay, as silent ones. */
 static json_t *survey_again(json_t *nodes)
 {
-    struct surveyor surveyor = surveyor_of_process();
+    struct cluster_login login = cluster_login_of_process(SURVEY_TIMEOUT_MS);
     json_t *fresh = NULL, *silent = json_array();
     for (int answered = 1; answered >= 0; answered--)
         FOR_EACH (node, nodes) {
-            char why[SURVEY_WHY_SIZE];
+            char why[CLUSTER_WHY_SIZE];
             const char *address = figure_text(node, "address");
             if (fresh == NULL && survey_answered(node) == answered &&
-                survey_cluster(&surveyor, address, &fresh, why) != OK)
+                cluster_survey(login, address, survey_node, &fresh, why) != CLUSTER_OK)
                 json_array_append_new(silent, json_pack("{s:O, s:s, s:o}", "node", figure_at(node, "node"), "address",
                                                         address, "silent", printable(why, strlen(why))));
         }

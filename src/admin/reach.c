@@ -1,5 +1,5 @@
 /* The way to servers (reach.h). */
-#include "cli/reach.h"
+#include "admin/reach.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -32,19 +32,6 @@ struct reach *reach_of_process(void)
                            .user = variable("LOCKSTEP_CLI_USER")};
     known = true;
     return &reach;
-}
-
-const char *reach_take(void *field, const struct option *option, const char *value)
-{
-    struct reach *reach = reach_of_process();
-    const char *const names[] = {"cacert", "cert", "key", "sni", "user"};
-    const char **const fields[] = {&reach->cacert, &reach->cert, &reach->key, &reach->sni, &reach->user};
-    (void)field;
-    reach->tls = reach->tls || strcmp(option->name, "tls") == 0;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(option->name, names[i]) == 0)
-            *fields[i] = value;
-    return NULL;
 }
 
 bool reach_has_tls(const struct reach *reach)

@@ -1,17 +1,18 @@
 /* What a running node says of itself (LOCKSTEP STATUS), for those who show it to people. */
-#ifndef LOCKSTEP_CLI_NODE_VIEW_H
-#define LOCKSTEP_CLI_NODE_VIEW_H
+#ifndef LOCKSTEP_ADMIN_NODE_VIEW_H
+#define LOCKSTEP_ADMIN_NODE_VIEW_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "admin/cluster.h"
 
 enum {
     NODE_VIEW_GROUPS_MAX = 1024,
     NODE_VIEW_PEERS_MAX = 64,
     NODE_VIEW_TRANSACTIONS_MAX = 16,
     NODE_VIEW_TEXT_SIZE_MAX = 64,
-    NODE_VIEW_ADDRESS_SIZE_MAX = 264,
     NODE_VIEW_SENTENCE_SIZE_MAX = 512,
 };
 
@@ -27,7 +28,7 @@ struct group_view {
 
 struct peer_view {
     uint32_t node;
-    char address[NODE_VIEW_ADDRESS_SIZE_MAX]; /* of its clients; "" as long as it never connected */
+    char address[CLUSTER_ADDRESS_SIZE]; /* of its clients; "" as long as it never connected */
     bool connected;
     uint32_t suspicion;
     bool cut_off;           /* its detector misses the peer, which others hear */
@@ -43,10 +44,9 @@ struct transaction_view {
 };
 
 struct node_view {
-    char address[NODE_VIEW_ADDRESS_SIZE_MAX];
+    char address[CLUSTER_ADDRESS_SIZE];
     bool reachable;
-    bool refuses;  /* not reachable, but something runs there */
-    char why[256]; /* not reachable: what happened */
+    char why[CLUSTER_WHY_SIZE]; /* not reachable: what happened */
     char trouble[NODE_VIEW_SENTENCE_SIZE_MAX]; /* that strangers made on its port for nodes; "": none */
     char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */
     uint32_t node; /* 0: not known */
@@ -64,7 +64,7 @@ struct node_view {
 /* Asks the node at "host:port". Always fills in the view; false if it was not reachable. */
 bool node_view_ask(struct node_view *out, const char *address, int timeout_ms);
 
-/* Reads the JSON of LOCKSTEP STATUS into the view; false, with a sentence in `why`, when it is none. */
-bool node_view_read(struct node_view *out, const char *json, size_t size);
+/* Fills in the view from an object of cluster_status or cluster_survey. */
+void node_view_read(struct node_view *out, const json_t *root);
 
 #endif

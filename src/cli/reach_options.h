@@ -1,20 +1,9 @@
-/* How this process reaches the servers of its cluster: with TLS or without, and as which user.
- *
- * A subcommand puts `REACH_OPTIONS,` into its table, and resp_client_open follows them. What no option says the
- * environment does: LOCKSTEP_CLI_CACERT for --cacert. A password is never an option, since process lists show those. */
-#ifndef LOCKSTEP_CLI_REACH_H
-#define LOCKSTEP_CLI_REACH_H
+/* The options that say how a subcommand reaches its cluster (admin/reach.h). Put `REACH_OPTIONS,` into its table. */
+#ifndef LOCKSTEP_CLI_REACH_OPTIONS_H
+#define LOCKSTEP_CLI_REACH_OPTIONS_H
 
+#include "admin/reach.h"
 #include "cli/option.h"
-#include "host/real/tls/tls_stream.h"
-
-struct reach {
-    bool tls; /* any of the next four means it too */
-    const char *cacert, *cert, *key, *sni;
-    const char *user;
-    char prefix[8];   /* of these options' names, for sentences */
-    SSL_CTX *context; /* from the first connection on */
-};
 
 /* clang-format off */
 #define REACH_OPTIONS                                                                                                  \
@@ -28,14 +17,5 @@ struct reach {
      .help = "to log in as, or LOCKSTEP_CLI_USER; the password is taken from REDISCLI_AUTH"}
 /* clang-format on */
 const char *reach_take(void *field, const struct option *option, const char *value);
-
-/* What options and environment have said. */
-struct reach *reach_of_process(void);
-bool reach_has_tls(const struct reach *reach);
-
-/* Shakes hands on a socket that is connected to "host:port". With a sentence: ERROR_PERMISSION where files or
- * certificates are wrong, ERROR_IO where another try may succeed. */
-int reach_secure(struct reach *reach, int fd, const char *address, int timeout_ms, struct tls_stream **out, char *why,
-                 size_t why_size);
 
 #endif

@@ -1,17 +1,18 @@
 /* What a running node says of itself (node_view.h). */
-#include "cli/node_view.h"
+#include "admin/node_view.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include <jansson.h>
-
-#include "base/error.h"
-#include "cli/resp_client.h"
+static int64_t integer_of(const json_t *object, const char *name)
+{
+    double value = json_number_value(json_object_get(object, name));
+    return value > -0x1p63 && value < 0x1p63 ? (int64_t)value : 0;
+}
 
 static uint64_t number_of(const json_t *object, const char *name)
 {
-    json_int_t value = json_integer_value(json_object_get(object, name));
+    int64_t value = integer_of(object, name);
     return value > 0 ? (uint64_t)value : 0;
 }
 
@@ -77,21 +78,18 @@ static void build_read(const json_t *root, struct node_view *out)
     out->level_held_by = (uint32_t)number_of(root, "level_held_by");
 }
 
-bool node_view_read(struct node_view *out, const char *json, size_t size)
+void node_view_read(struct node_view *out, const json_t *root)
 {
-    json_error_t error;
-    json_t *root = json_loadb(json, size, 0, &error);
-    if (!json_is_object(root)) {
-        snprintf(out->why, sizeof out->why, "its status is not readable: %s", root == NULL ? error.text : "no object");
-        json_decref(root);
-        return false;
-    }
+    memset(out, 0, sizeof *out);
+    text_of(root, "address", out->address, sizeof out->address);
+    text_of(root, "silent", out->why, sizeof out->why);
+    out->reachable = out->why[0] == '\0';
     out->node = (uint32_t)number_of(root, "node");
     out->pid = (int64_t)number_of(root, "pid");
     build_read(root, out);
     text_of(root, "waits", out->waits, sizeof out->waits);
     text_of(root, "trouble", out->trouble, sizeof out->trouble);
-    out->clock_error_ms = json_integer_value(json_object_get(root, "clock_error_ms"));
+    out->clock_error_ms = integer_of(root, "clock_error_ms");
     const json_t *sync = json_object_get(root, "last_fsync_us");
     out->last_fsync_us = json_is_number(sync) ? (int64_t)json_number_value(sync) : -1;
     const json_t *groups = json_object_get(root, "groups");
@@ -103,36 +101,18 @@ bool node_view_read(struct node_view *out, const char *json, size_t size)
     const json_t *lasting = json_object_get(root, "transactions");
     for (size_t i = 0; i < json_array_size(lasting) && out->transaction_count < NODE_VIEW_TRANSACTIONS_MAX; i++)
         transaction_read(json_array_get(lasting, i), &out->transactions[out->transaction_count++]);
-    json_decref(root);
-    return true;
 }
 
 bool node_view_ask(struct node_view *out, const char *address, int timeout_ms)
 {
-    memset(out, 0, sizeof *out);
-    snprintf(out->address, sizeof out->address, "%s", address);
-    out->last_fsync_us = -1;
-    struct resp_client *client;
-    int status = resp_client_open(&client, address, timeout_ms, out->why, sizeof out->why);
-    out->refuses = status == ERROR_PERMISSION;
-    if (status != OK)
-        return false;
-    const char *const command[] = {"LOCKSTEP", "STATUS"};
-    struct resp_value answer;
-    status = resp_client_command(client, 2, command, &answer);
-    out->refuses = status == OK && resp_value_is_error(&answer) && strncmp(answer.text, "ERR unknown", 11) != 0;
-    if (status != OK)
-        snprintf(out->why, sizeof out->why, "%s does not answer: %s", address, error_text(status));
-    else if (resp_value_is_error(&answer))
-        snprintf(out->why, sizeof out->why, "%s answers: %.120s%s", address, answer.text,
-                 strncmp(answer.text, "NOAUTH", 6) == 0 ? " Put the password into REDISCLI_AUTH; --user names a user."
-                                                        : "");
-    else if (answer.text == NULL)
-        snprintf(out->why, sizeof out->why, "%s answers something else than its status", address);
-    else
-        out->reachable = node_view_read(out, answer.text, answer.size);
-    if (status == OK)
-        resp_value_free(&answer);
-    resp_client_close(client);
+    struct cluster_link link;
+    json_t *status;
+    cluster_link_init(&link, cluster_login_of_process(timeout_ms), address);
+    if (cluster_status(&link, &status) != CLUSTER_OK)
+        status = json_pack("{s:s}", "silent", link.why);
+    cluster_close(&link);
+    node_view_read(out, status);
+    json_decref(status);
+    memcpy(out->address, link.address, sizeof out->address);
     return out->reachable;
 }

@@ -1,5 +1,5 @@
 /* A small synchronous RESP client (resp_client.h). */
-#include "cli/resp_client.h"
+#include "admin/resp_client.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -32,7 +32,6 @@ struct bytes {
 struct resp_client {
     int fd;
     struct tls_stream *tls;
-    const struct reach *reach;
     int timeout_ms;
     struct bytes out;
     struct bytes in;
@@ -77,56 +76,23 @@ static int connect_finish(struct resp_client *client, const struct socket_addres
     return -socket_error(client->fd);
 }
 
-const char *resp_client_password(void)
-{
-    static const char *const names[] = {"REDISCLI_AUTH", "LOCKSTEP_REQUIREPASS"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const char *password = getenv(names[i]);
-        if (password != NULL && password[0] != '\0')
-            return password;
-    }
-    return NULL;
-}
-
-/* Asks something that tells whether the server takes this client. Other errors are as good as a yes: a server that
- * wants no password answers one. */
-static int introduce(struct resp_client *client, int count, const char *const *words, const char *address, char *why,
-                     size_t why_size)
-{
-    struct resp_value answer;
-    int status = resp_client_command(client, count, words, &answer);
-    bool wrong = resp_value_is_error(&answer) && strncmp(answer.text, "WRONGPASS", 9) == 0;
-    bool plain = resp_value_is_error(&answer) && strstr(answer.text, "takes TLS only") != NULL;
-    resp_value_free(&answer);
-    if (status == ERROR_CLOSED && client->tls != NULL)
-        (void)tls_stream_receive(client->tls, (char[256]){0}, 256); /* the alert that says why */
-    const char *failure = tls_stream_failure(client->tls);
-    if (failure != NULL)
-        snprintf(why, why_size, "no TLS with %s: %s; check --%scert", address, failure, client->reach->prefix);
-    else if (status != OK)
-        snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
-    else if (plain)
-        snprintf(why, why_size, "%s takes TLS only; connect with --tls", address);
-    else if (wrong && count == 3)
-        snprintf(why, why_size, "%s has no enabled user %s with the password in REDISCLI_AUTH", address, words[1]);
-    else if (wrong)
-        snprintf(why, why_size, "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says", address);
-    return wrong || plain || failure != NULL ? ERROR_PERMISSION : status;
-}
-
-static int log_in(struct resp_client *client, const char *address, char *why, size_t why_size)
-{
-    const char *user = reach_of_process()->user, *password = resp_client_password();
-    const char *const words[] = {"AUTH", user != NULL ? user : password, password != NULL ? password : ""};
-    return words[1] == NULL ? OK : introduce(client, user != NULL ? 3 : 2, words, address, why, why_size);
-}
-
 /* Only an answer shows that the server has accepted our certificate. HELLO is open to who has not logged in. */
 static int secure(struct resp_client *client, struct reach *reach, const char *address, char *why, size_t why_size)
 {
-    static const char *const words[] = {"HELLO"};
     int status = reach_secure(reach, client->fd, address, client->timeout_ms, &client->tls, why, why_size);
-    return status != OK ? status : introduce(client, 1, words, address, why, why_size);
+    if (status != OK)
+        return status;
+    struct resp_value answer;
+    status = resp_client_command(client, 1, (const char *const[]){"HELLO"}, &answer);
+    resp_value_free(&answer);
+    if (status == ERROR_CLOSED)
+        (void)tls_stream_receive(client->tls, (char[256]){0}, 256); /* the alert that says why */
+    const char *failure = tls_stream_failure(client->tls);
+    if (failure != NULL)
+        snprintf(why, why_size, "no TLS with %s: %s; check --%scert", address, failure, reach->prefix);
+    else if (status != OK)
+        snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
+    return failure != NULL ? ERROR_PERMISSION : status;
 }
 
 int resp_client_connect(struct resp_client **out, struct reach *reach, const char *address, int timeout_ms, char *why,
@@ -140,7 +106,6 @@ int resp_client_connect(struct resp_client **out, struct reach *reach, const cha
     if (client == NULL)
         return ERROR_NO_MEMORY;
     client->timeout_ms = timeout_ms;
-    client->reach = reach;
     status = connect_finish(client, &where);
     if (status != 0) {
         snprintf(why, why_size, "cannot connect to %s: %s", address, strerror(-status));
@@ -148,20 +113,6 @@ int resp_client_connect(struct resp_client **out, struct reach *reach, const cha
     } else if (reach_has_tls(reach)) {
         status = secure(client, reach, address, why, why_size);
     }
-    if (status != OK) {
-        resp_client_close(client);
-        return status;
-    }
-    *out = client;
-    return OK;
-}
-
-int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size)
-{
-    struct resp_client *client = NULL;
-    int status = resp_client_connect(&client, reach_of_process(), address, timeout_ms, why, why_size);
-    if (status == OK)
-        status = log_in(client, address, why, why_size);
     if (status != OK) {
         resp_client_close(client);
         return status;

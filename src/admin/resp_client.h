@@ -1,12 +1,12 @@
 /* A small synchronous RESP client, for the command line: one connection, one reader, time-outs on everything. */
-#ifndef LOCKSTEP_CLI_RESP_CLIENT_H
-#define LOCKSTEP_CLI_RESP_CLIENT_H
+#ifndef LOCKSTEP_ADMIN_RESP_CLIENT_H
+#define LOCKSTEP_ADMIN_RESP_CLIENT_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/reach.h"
+#include "admin/reach.h"
 
 struct resp_client;
 
@@ -20,14 +20,8 @@ struct resp_value {
     size_t count;
 };
 
-/* The password for servers, as redis-cli takes it from REDISCLI_AUTH; else that of nodes started from here,
- * LOCKSTEP_REQUIREPASS. NULL: none. */
-const char *resp_client_password(void);
-
-/* Connects to "host:port" as reach.h says, and logs in where there is a password. `timeout_ms` bounds connecting, and
+/* Connects to "host:port" as `reach` says, without logging in; cluster.h does that. `timeout_ms` bounds connecting, and
  * later each send and each wait for an answer. 0, or a negative error with a sentence in `why`. */
-int resp_client_open(struct resp_client **out, const char *address, int timeout_ms, char *why, size_t why_size);
-/* The same by another way, and without logging in: for a server that is not to learn that password. */
 int resp_client_connect(struct resp_client **out, struct reach *reach, const char *address, int timeout_ms, char *why,
                         size_t why_size);
 void resp_client_close(struct resp_client *client);

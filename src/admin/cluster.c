@@ -1,0 +1,188 @@
+/* Talks to one node of a cluster (cluster.h). */
+#include "admin/cluster.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+
+static const char *password_of_process(void)
+{
+    static const char *const names[] = {"REDISCLI_AUTH", "LOCKSTEP_REQUIREPASS"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const char *password = getenv(names[i]);
+        if (password != NULL && password[0] != '\0')
+            return password;
+    }
+    return NULL;
+}
+
+struct cluster_login cluster_login_of_process(int timeout_ms)
+{
+    struct reach *reach = reach_of_process();
+    return (struct cluster_login){reach, reach->user, password_of_process(), timeout_ms, .from_environment = true};
+}
+
+void cluster_link_init(struct cluster_link *link, struct cluster_login login, const char *address)
+{
+    *link = (struct cluster_link){.login = login};
+    snprintf(link->address, sizeof link->address, "%s", address);
+}
+
+void cluster_close(struct cluster_link *link)
+{
+    resp_client_close(link->client);
+    link->client = NULL;
+}
+
+/* ---- failures ---- */
+
+/* Texts from a server end up on terminals and in JSON. */
+static void make_printable(char *text)
+{
+    for (; *text != '\0'; text++)
+        if (*text < ' ' || *text > '~')
+            *text = '?';
+}
+
+__attribute__((format(printf, 3, 4))) static enum cluster_outcome fail(struct cluster_link *link,
+                                                                       enum cluster_outcome outcome, const char *format,
+                                                                       ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(link->why, sizeof link->why, format, arguments);
+    va_end(arguments);
+    make_printable(link->why);
+    return outcome;
+}
+
+bool cluster_error_is(const struct cluster_link *link, const char *beginning)
+{
+    return strncmp(link->error, beginning, strlen(beginning)) == 0;
+}
+
+static enum cluster_outcome outcome_of_error(const struct cluster_link *link)
+{
+    static const struct {
+        const char *beginning;
+        enum cluster_outcome outcome;
+    } kinds[] = {
+        {"TRYAGAIN", CLUSTER_BUSY},       {"CLUSTERDOWN", CLUSTER_BUSY},
+        {"INDETERMINATE", CLUSTER_BUSY},  {"LOADING", CLUSTER_BUSY},
+        {"NOAUTH", CLUSTER_DENIED},       {"WRONGPASS", CLUSTER_DENIED},
+        {"NOPERM", CLUSTER_DENIED},       {"ERR this port takes TLS only", CLUSTER_BAD_TLS},
+        {"ERR unknown", CLUSTER_UNKNOWN},
+    };
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        if (cluster_error_is(link, kinds[i].beginning))
+            return kinds[i].outcome;
+    return CLUSTER_REFUSED;
+}
+
+enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_value *answer)
+{
+    link->error[0] = '\0';
+    if (!resp_value_is_error(answer))
+        return CLUSTER_OK;
+    snprintf(link->error, sizeof link->error, "%s", answer->text);
+    make_printable(link->error);
+    enum cluster_outcome outcome = outcome_of_error(link);
+    const char *advice = "";
+    if (outcome == CLUSTER_BAD_TLS)
+        return fail(link, outcome, "%s takes TLS only; connect with --tls", link->address);
+    if (outcome == CLUSTER_UNKNOWN)
+        advice = "; it is not lockstep, or needs an upgrade";
+    else if (link->login.from_environment && cluster_error_is(link, "NOAUTH"))
+        advice = " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER.";
+    return fail(link, outcome, "%.100s answers: %.320s%s", link->address, link->error, advice);
+}
+
+/* ---- asking ---- */
+
+static enum cluster_outcome exchange(struct cluster_link *link, const char *const *words, struct resp_value *out)
+{
+    int count = 0;
+    while (words[count] != NULL)
+        count++;
+    int status = resp_client_command(link->client, count, words, out);
+    if (status != OK) {
+        link->error[0] = '\0';
+        cluster_close(link);
+        return fail(link, status == ERROR_TIMEOUT ? CLUSTER_TIMEOUT : CLUSTER_UNREACHABLE, "%s does not answer: %s",
+                    link->address, error_text(status));
+    }
+    enum cluster_outcome outcome = cluster_judge(link, out);
+    if (outcome != CLUSTER_OK)
+        resp_value_free(out);
+    return outcome;
+}
+
+static enum cluster_outcome log_in(struct cluster_link *link)
+{
+    const struct cluster_login *login = &link->login;
+    bool named = login->user != NULL && login->user[0] != '\0';
+    if (!named && login->password == NULL)
+        return CLUSTER_OK;
+    const char *password = login->password != NULL ? login->password : "";
+    const char *const words[] = {"AUTH", named ? login->user : password, named ? password : NULL, NULL};
+    struct resp_value answer;
+    enum cluster_outcome outcome = exchange(link, words, &answer);
+    resp_value_free(&answer);
+    /* The first wants no password. The second knows no users yet, and gives its status to anyone. */
+    if (cluster_error_is(link, "ERR AUTH") || cluster_error_is(link, "CLUSTERDOWN") || outcome == CLUSTER_UNKNOWN)
+        return CLUSTER_OK;
+    if (!login->from_environment || !cluster_error_is(link, "WRONGPASS"))
+        return outcome;
+    if (named)
+        return fail(link, outcome, "%s has no enabled user %s with the password in REDISCLI_AUTH", link->address,
+                    login->user);
+    return fail(link, outcome, "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says",
+                link->address);
+}
+
+enum cluster_outcome cluster_open(struct cluster_link *link)
+{
+    if (link->client != NULL)
+        return CLUSTER_OK;
+    link->error[0] = '\0';
+    int status = resp_client_connect(&link->client, link->login.reach, link->address, link->login.timeout_ms, link->why,
+                                     sizeof link->why);
+    if (status != OK) {
+        make_printable(link->why);
+        return status == ERROR_PERMISSION ? CLUSTER_BAD_TLS
+               : status == ERROR_INVALID  ? CLUSTER_BAD_ADDRESS
+                                          : CLUSTER_UNREACHABLE;
+    }
+    enum cluster_outcome outcome = log_in(link);
+    if (outcome != CLUSTER_OK)
+        cluster_close(link);
+    return outcome;
+}
+
+enum cluster_outcome cluster_ask(struct cluster_link *link, const char *const *words, struct resp_value *out)
+{
+    *out = (struct resp_value){.type = '_'};
+    enum cluster_outcome outcome = cluster_open(link);
+    return outcome == CLUSTER_OK ? exchange(link, words, out) : outcome;
+}
+
+enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
+{
+    struct resp_value answer;
+    *out = NULL;
+    enum cluster_outcome outcome = cluster_ask(link, (const char *const[]){"LOCKSTEP", "STATUS", NULL}, &answer);
+    if (outcome != CLUSTER_OK)
+        return outcome;
+    /* Incarnations take all 64 bits, which jansson's integers cannot hold. */
+    json_t *status = answer.text != NULL ? json_loadb(answer.text, answer.size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
+    resp_value_free(&answer);
+    if (json_is_number(json_object_get(status, "node"))) {
+        *out = status;
+        return CLUSTER_OK;
+    }
+    json_decref(status);
+    return fail(link, CLUSTER_UNKNOWN, "the answer of %s is not the status of a node", link->address);
+}

@@ -1,0 +1,83 @@
+/* The client with which operators' tools talk to a cluster. It logs in, sorts errors by what a caller can do about
+ * them, reads a node's status, and finds the other nodes from it. All calls block, and all have a timeout.
+ *
+ *     struct cluster_link link;
+ *     cluster_link_init(&link, cluster_login_of_process(1000), "127.0.0.1:7001");
+ *     if (cluster_ask(&link, (const char *const[]){"GROUP.LIST", NULL}, &answer) != CLUSTER_OK)
+ *         puts(link.why);
+ *     cluster_close(&link); */
+#ifndef LOCKSTEP_ADMIN_CLUSTER_H
+#define LOCKSTEP_ADMIN_CLUSTER_H
+
+#include <jansson.h>
+
+#include "admin/resp_client.h"
+
+enum { CLUSTER_NODES_MAX = 128, CLUSTER_ADDRESS_SIZE = 264, CLUSTER_WHY_SIZE = 512 };
+
+enum cluster_outcome {
+    CLUSTER_OK,
+    /* These may pass by themselves. */
+    CLUSTER_UNREACHABLE, /* there is no connection, or it broke */
+    CLUSTER_TIMEOUT,     /* the node did not answer in time */
+    CLUSTER_BUSY,        /* it answered TRYAGAIN, CLUSTERDOWN, INDETERMINATE or LOADING */
+    /* These need the operator. */
+    CLUSTER_BAD_ADDRESS,
+    CLUSTER_BAD_TLS,
+    CLUSTER_DENIED,  /* the login is wrong or missing, or the user lacks the permission */
+    CLUSTER_UNKNOWN, /* the server does not know the command */
+    CLUSTER_REFUSED, /* any other error */
+};
+
+static inline bool cluster_may_pass(enum cluster_outcome outcome)
+{
+    return outcome == CLUSTER_UNREACHABLE || outcome == CLUSTER_TIMEOUT || outcome == CLUSTER_BUSY;
+}
+
+/* Who asks, and how. The pointers are borrowed. */
+struct cluster_login {
+    struct reach *reach;
+    const char *user, *password; /* NULL: none */
+    int timeout_ms;              /* for connecting, and for each answer */
+    bool from_environment;       /* messages may name the variables that hold user and password */
+};
+
+/* A connection to one node, which is opened when it is needed. */
+struct cluster_link {
+    struct cluster_login login;
+    struct resp_client *client; /* NULL while it is closed */
+    char address[CLUSTER_ADDRESS_SIZE];
+    char why[CLUSTER_WHY_SIZE];   /* a sentence about the last failure */
+    char error[CLUSTER_WHY_SIZE]; /* the server's error in it, or ""; both hold printable ASCII only */
+};
+
+/* From the options and the environment of this process. The password is REDISCLI_AUTH, as for redis-cli, or else
+ * LOCKSTEP_REQUIREPASS, which nodes started from here use. */
+struct cluster_login cluster_login_of_process(int timeout_ms);
+
+void cluster_link_init(struct cluster_link *link, struct cluster_login login, const char *address);
+/* Connects and logs in, unless the link is open. */
+enum cluster_outcome cluster_open(struct cluster_link *link);
+void cluster_close(struct cluster_link *link);
+
+/* Sends a command whose words end with NULL. With CLUSTER_OK the caller frees the answer; otherwise it is empty. The
+ * link stays open after an error of the server, and is closed when no answer came. */
+enum cluster_outcome cluster_ask(struct cluster_link *link, const char *const *words, struct resp_value *out);
+/* Sorts an answer as cluster_ask does, for a caller that pipelines on `link->client`. */
+enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_value *answer);
+bool cluster_error_is(const struct cluster_link *link, const char *beginning);
+
+/* Reads LOCKSTEP STATUS into an object that the caller frees. All its numbers are reals. */
+enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out);
+
+/* cluster_status, or a function that adds to its object. It is called on several threads at once. */
+typedef enum cluster_outcome cluster_reader(struct cluster_link *link, json_t **out);
+
+/* Reads the node at `address` and then all nodes that it names, up to CLUSTER_NODES_MAX. `out` becomes an array in the
+ * order of their ids, and each object gets its "address". For a node that could not be read it has only "node",
+ * "address", "gateway", and the reason in "silent". The outcome and `why` are those of the first node; if that fails,
+ * `out` is NULL. */
+enum cluster_outcome cluster_survey(struct cluster_login login, const char *address, cluster_reader *read, json_t **out,
+                                    char why[CLUSTER_WHY_SIZE]);
+
+#endif
