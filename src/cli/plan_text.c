@@ -5,6 +5,7 @@
 
 #include "cli/plan_report.h"
 #include "cli/scenario_folder.h"
+#include "lab/measure/table.h"
 #include "lab/plan/plan_duration.h"
 
 enum { WIDTH = 110, PROTOCOL_INDENT = 45, TOP_INDENT = 10, TEXT_SIZE = 1024, NUMBER_SIZE = 96 };
@@ -243,16 +244,19 @@ static void print_sizes(const struct plan_report *report)
     if (report->size_count == 0)
         return;
     plan_duration_print(mission, report->outlook.mission_s);
-    printf("\n  %2s  %7s  %6s  %-22s %-19s %-19s LOSS IN %s\n", "K", "MEMBERS", "QUORUM", "AVAILABILITY",
-           "TO FIRST OUTAGE", "TO LOSS OF DATA", mission);
+    struct table table = {.alignment = "rrr", .indent = 2};
+    table_row(&table, "K\tMEMBERS\tQUORUM\tAVAILABILITY\tTO FIRST OUTAGE\tTO LOSS OF DATA\tLOSS IN %s", mission);
     for (uint32_t i = 0; i < report->size_count; i++) {
         const struct plan_size *size = &report->sizes[i];
         percent(available, size->outlook.unavailability);
         plan_duration_print(outage, size->outlook.quorum_loss_s);
         plan_duration_print(loss, size->outlook.data_loss_s);
-        printf("  %2llu  %7u  %6u  %-22s %-19s %-19s %.3g\n", (unsigned long long)size->k, size->group.members,
+        table_row(&table, "%llu\t%u\t%u\t%s\t%s\t%s\t%.3g", (unsigned long long)size->k, size->group.members,
                size->group.quorum, available, outage, loss, size->outlook.mission_data_loss);
     }
+    putchar('\n');
+    table_write(&table, false, stdout);
+    table_clear(&table);
 }
 
 static void print_group(const struct plan_report *report)

@@ -4,6 +4,7 @@
 
 #include "cli/cli.h"
 #include "lab/exhibit/exhibit.h"
+#include "lab/measure/table.h"
 #include "protocol/registry.h"
 
 static const char *yes_no(bool value)
@@ -13,14 +14,16 @@ static const char *yes_no(bool value)
 
 static void print_table(void)
 {
-    const char *format = "%-24s %-10s %-7s %-7s %-8s %-10s %-8s %-11s %s\n";
-    printf(format, "PROTOCOL", "QUESTION", "ORDER", "ATOMIC", "DURABLE", "MASKS", "MEMBERS", "MATURITY", "SUMMARY");
+    struct table table = {.alignment = ""};
+    table_row(&table, "PROTOCOL\tQUESTION\tORDER\tATOMIC\tDURABLE\tMASKS\tMEMBERS\tMATURITY\tSUMMARY");
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
         const struct protocol *protocol = *at;
-        printf(format, protocol->name, protocol->question, order_name(protocol->order), yes_no(protocol->atomic),
+        table_row(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", protocol->name, protocol->question, order_name(protocol->order), yes_no(protocol->atomic),
                yes_no(protocol->durable), failure_model_name(protocol->masks),
                members_for_k_name(protocol->members_for_k), maturity_name(protocol->maturity), protocol->summary);
     }
+    table_write(&table, false, stdout);
+    table_clear(&table);
 }
 
 /* A JSON string. The texts are our own literals: quotes and backslashes are all that could hurt. */

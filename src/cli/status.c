@@ -12,6 +12,7 @@
 #include "admin/node_view.h"
 #include "cli/cli.h"
 #include "cli/reach_options.h"
+#include "lab/measure/table.h"
 
 enum { TIMEOUT_MS = 1000 };
 enum { ROWS_MAX = 17, TROUBLED_ROWS_MAX = 5 }; /* of a node; of one that has more groups than that */
@@ -38,20 +39,19 @@ static void suspects_print(const struct cluster *cluster, uint32_t node, char *o
     }
 }
 
-static void print_row(const struct cluster *cluster, const struct node_view *node, const struct group_view *group)
+static void add_row(struct table *table, const struct cluster *cluster, const struct node_view *node, const struct group_view *group)
 {
     char suspects[128], sync[32] = "-";
     suspects_print(cluster, node->node, suspects, sizeof suspects);
     if (node->last_fsync_us >= 0)
         snprintf(sync, sizeof sync, "%" PRId64 " us", node->last_fsync_us);
-    printf("%-5" PRIu32 " %-22s %-8" PRId64 " %-8s %-10s %-7" PRIu64 " %-12" PRIu64 " %-12" PRIu64 " %-8" PRIu64
-           " %-10s %s%s\n",
+    table_row(table, "%" PRIu32 "\t%s\t%" PRId64 "\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s%s",
            node->node, node->address, node->pid, group->name, group->role, group->term, group->commit, group->applied,
            group->lag, sync, suspects, group->voter ? "" : " (does not vote)");
 }
 
 /* The first group, some that are in trouble, and a line for all. */
-static void print_summary(const struct cluster *cluster, const struct node_view *node)
+static void add_summary(struct table *table, const struct cluster *cluster, const struct node_view *node)
 {
     uint32_t leads = 0, leaderless = 0, silent = 0, rows = 0;
     for (const struct group_view *group = node->groups; group < node->groups + node->group_count; group++) {
@@ -59,30 +59,32 @@ static void print_summary(const struct cluster *cluster, const struct node_view 
         leaderless += group->leader == 0;
         silent += !group->voter;
         if (group == node->groups || ((group->leader == 0 || !group->voter) && rows++ < TROUBLED_ROWS_MAX))
-            print_row(cluster, node, group);
+            add_row(table, cluster, node, group);
     }
-    printf("%-5" PRIu32 " has %" PRIu32 " groups: leads %" PRIu32 ", knows no leader of %" PRIu32
-           ", does not vote in %" PRIu32 "; --group NAME shows one\n",
+    table_row(table, "%" PRIu32 "\thas %" PRIu32 " groups: leads %" PRIu32 ", knows no leader of %" PRIu32
+           ", does not vote in %" PRIu32 "; --group NAME shows one",
            node->node, node->group_count, leads, leaderless, silent);
 }
 
 static void print_table(const struct cluster *cluster)
 {
-    printf("%-5s %-22s %-8s %-8s %-10s %-7s %-12s %-12s %-8s %-10s %s\n", "NODE", "ADDRESS", "PID", "GROUP", "ROLE",
-           "TERM", "COMMIT", "APPLIED", "LAG", "FSYNC", "SUSPECTED BY");
+    struct table table = {.alignment = ""};
+    table_row(&table, "NODE\tADDRESS\tPID\tGROUP\tROLE\tTERM\tCOMMIT\tAPPLIED\tLAG\tFSYNC\tSUSPECTED BY");
     for (size_t i = 0; i < cluster->count; i++) {
         const struct node_view *node = &cluster->nodes[i];
         char suspects[128];
         suspects_print(cluster, node->node, suspects, sizeof suspects);
         if (!node->reachable)
-            printf("%-5" PRIu32 " %-22s down      %s (suspected by %s)\n", node->node,
+            table_row(&table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", node->node,
                    node->address[0] != '\0' ? node->address : "?", node->why, suspects);
         else if (node->group_count > ROWS_MAX)
-            print_summary(cluster, node);
+            add_summary(&table, cluster, node);
         else
             for (uint32_t j = 0; j < node->group_count; j++)
-                print_row(cluster, node, &node->groups[j]);
+                add_row(&table, cluster, node, &node->groups[j]);
     }
+    table_write(&table, false, stdout);
+    table_clear(&table);
 }
 
 static void print_builds(const struct cluster *cluster)

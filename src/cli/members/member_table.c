@@ -5,6 +5,8 @@
 
 #include <jansson.h>
 
+#include "lab/measure/table.h"
+
 static const char *standing(const struct listed_group *first, uint32_t node)
 {
     return node_set_has(&first->members, node) ? "member" : node_set_has(&first->leaving, node) ? "leaving" : "learner";
@@ -18,20 +20,25 @@ static const char *or_dash(const char *text)
 static void print_table(const struct pursuit *pursuit, const struct member_view *view)
 {
     const struct listed_group *group;
-    printf("%-5s %-22s %-22s %-9s %s\n", "NODE", "ADDRESS", "PEER ADDRESS", "STANDING", "UP");
+    struct table table = {.alignment = ""};
+    table_row(&table, "NODE\tADDRESS\tPEER ADDRESS\tSTANDING\tUP");
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
-        printf("%-5u %-22s %-22s %-9s %s\n", node->seat.node, or_dash(node->client_address),
+        table_row(&table, "%u\t%s\t%s\t%s\t%s", node->seat.node, or_dash(node->client_address),
                or_dash(node->seat.address), standing(&view->groups[0], node->seat.node),
                node->connected ? "yes" : "no");
-    printf("\n%-12s %-9s %-2s %-7s %-15s %-15s %s\n", "GROUP", "PROTOCOL", "K", "LEADER", "MEMBERS", "PLANNED",
-           "LEAVING");
+    table_write(&table, false, stdout);
+    table_clear(&table);
+    putchar('\n');
+    table_row(&table, "GROUP\tPROTOCOL\tK\tLEADER\tMEMBERS\tPLANNED\tLEAVING");
     for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++) {
         char texts[4][NODE_SET_TEXT_SIZE];
         struct node_set leader = {group->leader != 0, {group->leader}};
-        printf("%-12s %-9s %-2u %-7s %-15s %-15s %s\n", group->name, group->protocol, group->k,
+        table_row(&table, "%s\t%s\t%u\t%s\t%s\t%s\t%s", group->name, group->protocol, group->k,
                node_set_print(&leader, texts[0]), node_set_print(&group->members, texts[1]),
                node_set_print(&group->planned, texts[2]), node_set_print(&group->leaving, texts[3]));
     }
+    table_write(&table, false, stdout);
+    table_clear(&table);
     for (view = pursuit->census.views; view < pursuit->census.views + pursuit->census.count; view++)
         for (group = view->groups; group < view->groups + view->group_count; group++)
             if (group->stays_for > 0)

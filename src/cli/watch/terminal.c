@@ -27,10 +27,15 @@ bool terminal_is_screen(void)
     return isatty(STDOUT_FILENO) == 1 && (kind == NULL || strcmp(kind, "dumb") != 0);
 }
 
-void terminal_styled(FILE *out, const char *style, const char *text)
+bool terminal_has_styles(void)
 {
     const char *plain = getenv("NO_COLOR");
-    if (terminal_is_screen() && (plain == NULL || plain[0] == '\0'))
+    return terminal_is_screen() && (plain == NULL || plain[0] == '\0');
+}
+
+void terminal_styled(FILE *out, const char *style, const char *text)
+{
+    if (terminal_has_styles())
         fprintf(out, "\033[%sm%s\033[m", style, text);
     else
         fputs(text, out);

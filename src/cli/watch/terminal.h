@@ -28,6 +28,8 @@ struct terminal_wish {
 json_t *terminal_survey(const char *command, const struct terminal_wish *wish);
 /* Is standard output a terminal that takes escape sequences? */
 bool terminal_is_screen(void);
+/* True on a screen, unless NO_COLOR is set. */
+bool terminal_has_styles(void);
 /* The text in a style such as "1;31", where standard output shows styles. */
 void terminal_styled(FILE *out, const char *style, const char *text);
 /* One line, without what to do. */

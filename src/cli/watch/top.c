@@ -13,8 +13,9 @@
 #include "cli/cli.h"
 #include "cli/watch/overview.h"
 #include "cli/watch/terminal.h"
+#include "lab/measure/table.h"
 
-enum { COLUMNS_MAX = 10 };
+enum { COLUMNS_MAX = 10, CELL_SIZE_MAX = 1024 };
 
 struct wish {
     struct terminal_wish target;
@@ -65,40 +66,38 @@ static const char *cell_of(const struct column *column, const json_t *row, struc
     return room->text;
 }
 
-static void print_row(FILE *out, const struct column *columns, const json_t *rows, const json_t *row)
+static void add_row(struct table *table, const struct column *columns, const json_t *row)
 {
+    char line[COLUMNS_MAX * CELL_SIZE_MAX];
+    size_t size = 0;
     for (const struct column *column = columns; column->title != NULL; column++) {
         struct amount room;
-        size_t width = strlen(column->title);
-        FOR_EACH (other, rows)
-            if (strlen(cell_of(column, other, &room)) > width)
-                width = strlen(cell_of(column, other, &room));
         const char *cell = cell_of(column, row, &room);
-        int padding = (int)(width - strlen(cell));
-        fprintf(out, "%*s", column->amount != NULL ? padding : 0, "");
-        terminal_styled(out, row == NULL ? "1" : "", cell);
-        if (column[1].title != NULL)
-            fprintf(out, "%*s  ", column->amount != NULL ? 0 : padding, "");
+        size_t length = strcspn(cell, "\t");
+        size += (size_t)snprintf(line + size, sizeof line - size, "\t%.*s",
+                                 length < CELL_SIZE_MAX ? (int)length : CELL_SIZE_MAX - 1, cell);
     }
-    putc('\n', out);
+    table_row(table, "%s", line + 1);
 }
 
 /* The screen is short. */
 static void print_table(FILE *out, const struct column *columns, const json_t *rows)
 {
     enum { ROWS_MAX = 32 };
-    json_t *shown = json_array();
+    char alignment[COLUMNS_MAX] = "";
+    struct table table = {.alignment = alignment, .head_style = terminal_has_styles() ? "1" : NULL};
+    if (json_array_size(rows) == 0)
+        return;
+    for (size_t i = 0; columns[i].title != NULL; i++)
+        alignment[i] = columns[i].amount != NULL ? 'r' : 'l';
+    add_row(&table, columns, NULL);
     for (size_t i = 0; i < json_array_size(rows) && i < ROWS_MAX; i++)
-        json_array_append(shown, json_array_get(rows, i));
-    if (json_array_size(shown) > 0) {
-        putc('\n', out);
-        print_row(out, columns, shown, NULL);
-    }
-    FOR_EACH (row, shown)
-        print_row(out, columns, shown, row);
+        add_row(&table, columns, json_array_get(rows, i));
+    putc('\n', out);
+    table_write(&table, false, out);
+    table_clear(&table);
     if (json_array_size(rows) > ROWS_MAX)
         fprintf(out, "and %zu more\n", json_array_size(rows) - ROWS_MAX);
-    json_decref(shown);
 }
 
 /* A line for each node, not for each pair: the screen is short. */

@@ -239,6 +239,7 @@ static const char *run(const struct measure_options *options)
             first_wrong = first_wrong != NULL ? first_wrong : wrong;
         }
     table_write(&table, options->markdown, options->tables);
+    table_clear(&table);
     if (options->plot != NULL)
         plot_write(plots, 2, options->plot);
     return first_wrong;

@@ -177,6 +177,7 @@ static const char *run(const struct measure_options *options)
         equal = equal && (i > 0 || (shared == model.count && projected.count == model.count));
     }
     table_write(&table, options->markdown, options->tables);
+    table_clear(&table);
     return equal ? NULL : "the projected states are not those of the model";
 }
 

@@ -86,7 +86,7 @@ static void write_table(struct report *report, const char *title)
     fprintf(report->options->tables, "%s\n\n", title);
     table_write(&report->table, report->options->markdown, report->options->tables);
     fputc('\n', report->options->tables);
-    report->table.row_count = 0;
+    table_clear(&report->table);
 }
 
 static void draw(struct plot *plot, enum detection_kind kind, double x, double found, double theory)

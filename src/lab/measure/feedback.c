@@ -190,6 +190,7 @@ static const char *run(const struct measure_options *options)
     }
     measure_progress(options, "%s", "");
     table_write(&table, options->markdown, options->tables);
+    table_clear(&table);
     if (options->plot != NULL)
         plot_write(plots, COUNT_OF(SITES), options->plot);
     return first_wrong;

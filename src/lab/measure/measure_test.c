@@ -37,8 +37,23 @@ static void a_table_aligns_figures_to_the_right(void **state)
     FILE *out = paper();
     table_write(&table, false, out);
     table_write(&table, true, out);
+    table_clear(&table);
     fclose(out);
     assert_string_equal(written, "name  count\nφ        12\n| name | count |\n|---|---:|\n| φ | 12 |\n");
+}
+
+static void a_short_row_runs_across_the_columns(void **state)
+{
+    (void)state;
+    struct table table = {.alignment = "lr", .indent = 1};
+    table_row(&table, "id\tterm\trole");
+    table_row(&table, "1\t7\tleader");
+    table_row(&table, "200\tdoes not answer");
+    FILE *out = paper();
+    table_write(&table, false, out);
+    table_clear(&table);
+    fclose(out);
+    assert_string_equal(written, " id   term  role\n 1       7  leader\n 200  does not answer\n");
 }
 
 static void a_log_axis_gives_each_decade_the_same_room(void **state)
@@ -62,6 +77,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_mean_knows_its_standard_error),
         cmocka_unit_test(a_table_aligns_figures_to_the_right),
+        cmocka_unit_test(a_short_row_runs_across_the_columns),
         cmocka_unit_test(a_log_axis_gives_each_decade_the_same_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include "lab/measure/table.h"
 
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/panic.h"
@@ -18,12 +19,23 @@ struct cell {
 
 void table_row(struct table *table, const char *format, ...)
 {
-    invariant(table->row_count < TABLE_ROWS_MAX, "a table has at most TABLE_ROWS_MAX rows");
     va_list arguments;
     va_start(arguments, format);
-    int size = vsnprintf(table->rows[table->row_count++], TABLE_ROW_SIZE_MAX, format, arguments);
+    size_t size = (size_t)vsnprintf(NULL, 0, format, arguments) + 1;
     va_end(arguments);
-    invariant(size < TABLE_ROW_SIZE_MAX, "a row is shorter than TABLE_ROW_SIZE_MAX");
+    table->rows = realloc(table->rows, table->size + size);
+    invariant(table->rows != NULL, "there is memory for a table");
+    va_start(arguments, format);
+    vsnprintf(table->rows + table->size, size, format, arguments);
+    va_end(arguments);
+    table->size += size;
+}
+
+void table_clear(struct table *table)
+{
+    free(table->rows);
+    table->rows = NULL;
+    table->size = 0;
 }
 
 /* Moves `rest` on; to NULL behind the last cell. */
@@ -36,38 +48,57 @@ static struct cell next_cell(const char **rest)
     return cell;
 }
 
-static void write_row(const char *rest, const struct column *column, bool markdown, FILE *out)
+static size_t cell_count(const char *row)
+{
+    size_t count = 0;
+    for (; row != NULL; count++)
+        next_cell(&row);
+    return count;
+}
+
+static void measure_columns(const struct table *table, struct column *columns)
+{
+    for (size_t at = 0; at < table->size; at += strlen(table->rows + at) + 1) {
+        const char *rest = table->rows + at;
+        size_t count = cell_count(rest);
+        invariant(count <= TABLE_COLUMNS_MAX, "a table has at most TABLE_COLUMNS_MAX columns");
+        count -= count < cell_count(table->rows);
+        for (struct column *column = columns; column < columns + count; column++) {
+            struct cell cell = next_cell(&rest);
+            column->width = cell.width > column->width ? cell.width : column->width;
+            column->right |= table->alignment == NULL && cell.text[0] >= '0' && cell.text[0] <= '9';
+        }
+    }
+    for (size_t i = 0; table->alignment != NULL && table->alignment[i] != '\0' && i < TABLE_COLUMNS_MAX; i++)
+        columns[i].right = table->alignment[i] == 'r';
+}
+
+static void write_cells(const char *rest, const struct column *column, bool markdown, FILE *out)
 {
     for (; rest != NULL; column++) {
         struct cell cell = next_cell(&rest);
-        int gap = column->width - cell.width;
+        int gap = column->width > cell.width ? column->width - cell.width : 0;
         if (markdown)
             fprintf(out, "| %.*s %s", cell.size, cell.text, rest == NULL ? "|" : "");
         else
             fprintf(out, "%*s%.*s%*s", column->right ? gap : 0, "", cell.size, cell.text,
                     rest == NULL ? 0 : 2 + (column->right ? 0 : gap), "");
     }
-    fputc('\n', out);
 }
 
 void table_write(const struct table *table, bool markdown, FILE *out)
 {
     struct column columns[TABLE_COLUMNS_MAX] = {0};
-    for (uint32_t row = 0; row < table->row_count; row++) {
-        struct column *column = columns;
-        for (const char *rest = table->rows[row]; rest != NULL; column++) {
-            invariant(column < columns + TABLE_COLUMNS_MAX, "a table has at most TABLE_COLUMNS_MAX columns");
-            struct cell cell = next_cell(&rest);
-            column->width = cell.width > column->width ? cell.width : column->width;
-            column->right |= cell.text[0] >= '0' && cell.text[0] <= '9';
-        }
-    }
-    for (uint32_t row = 0; row < table->row_count; row++) {
-        write_row(table->rows[row], columns, markdown, out);
-        const struct column *column = columns;
-        for (const char *rest = table->rows[0]; markdown && row == 0 && rest != NULL; column++) {
-            next_cell(&rest);
-            fprintf(out, "|---%s%s", column->right ? ":" : "", rest == NULL ? "|\n" : "");
-        }
+    measure_columns(table, columns);
+    for (size_t at = 0; at < table->size; at += strlen(table->rows + at) + 1) {
+        bool styled = at == 0 && table->head_style != NULL;
+        fprintf(out, "%*s", table->indent, "");
+        if (styled)
+            fprintf(out, "\033[%sm", table->head_style);
+        write_cells(table->rows + at, columns, markdown, out);
+        fputs(styled ? "\033[m\n" : "\n", out);
+        size_t rules = markdown && at == 0 ? cell_count(table->rows) : 0;
+        for (size_t i = 0; i < rules; i++)
+            fprintf(out, "|---%s%s", columns[i].right ? ":" : "", i + 1 == rules ? "|\n" : "");
     }
 }
