@@ -20,16 +20,16 @@ string(REGEX REPLACE "/$" "" library_prefix_from_pc "${library_prefix_from_pc}")
 
 # Makes and installs lib<name>.so as the target <PREFIX>_shared or lockstep::<SHARED>, and lib<name>.a as
 # <PREFIX>_archive or lockstep::<STATIC>. Sets <PREFIX>_needs to what a program needs beside the archive. Of MODULES the
-# archive takes all, of PARTS only what those use.
+# archive takes all, of PARTS only what those use. OBJECTS is an object library that is linked before both.
 function(lockstep_library name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "PREFIX;SHARED;STATIC;HEADER;DESCRIPTION" "SOURCE;MODULES;PARTS;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "PREFIX;SHARED;STATIC;HEADER;DESCRIPTION;OBJECTS" "SOURCE;MODULES;PARTS;NEEDS")
   list(TRANSFORM arg_MODULES PREPEND lockstep_)
   list(TRANSFORM arg_PARTS PREPEND lockstep_)
   set(shared ${arg_PREFIX}_shared)
   set(map ${PROJECT_SOURCE_DIR}/packaging/lockstep.map)
   list(TRANSFORM arg_SOURCE PREPEND ${PROJECT_SOURCE_DIR}/)
   add_library(${shared} SHARED ${arg_SOURCE})
-  target_link_libraries(${shared} PRIVATE ${arg_MODULES})
+  target_link_libraries(${shared} PRIVATE ${arg_OBJECTS} ${arg_MODULES})
   target_include_directories(${shared} PUBLIC
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_link_options(${shared} PRIVATE -Wl,--version-script=${map})
@@ -44,15 +44,16 @@ function(lockstep_library name)
   set(object ${PROJECT_BINARY_DIR}/lib${name}.o)
   list(TRANSFORM arg_MODULES REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
   list(TRANSFORM arg_PARTS REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE parts)
+  list(TRANSFORM arg_OBJECTS REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE objects)
   add_custom_command(OUTPUT ${archive}
-    COMMAND ${CMAKE_LINKER} -r -o ${object} --whole-archive ${archives} --no-whole-archive ${parts}
+    COMMAND ${CMAKE_LINKER} -r -o ${object} ${objects} --whole-archive ${archives} --no-whole-archive ${parts}
     COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=lockstep_*
       --remove-section=.gnu.lto_* --remove-section=.gnu.debuglto_* ${object}
     COMMAND ${CMAKE_COMMAND} -E rm -f ${archive}
     COMMAND ${CMAKE_AR} qc ${archive} ${object}
     COMMAND ${CMAKE_RANLIB} ${archive}
     COMMAND ${CMAKE_COMMAND} -E rm -f ${object}
-    DEPENDS ${arg_MODULES} ${arg_PARTS} VERBATIM)
+    DEPENDS ${arg_OBJECTS} ${objects} ${arg_MODULES} ${arg_PARTS} VERBATIM)
   add_custom_target(${arg_PREFIX}_archive ALL DEPENDS ${archive})
 
   list(TRANSFORM CMAKE_C_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE searched_anyway)
@@ -79,11 +80,17 @@ endfunction()
 set_source_files_properties(${PROJECT_SOURCE_DIR}/src/host/real/library.c
   PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_VERSION="${PROJECT_VERSION}")
 
+# This registry lacks the protocols for study. It is linked first, so nothing refers to them and they stay out.
+add_library(lockstep_embedded_registry OBJECT ${PROJECT_SOURCE_DIR}/src/protocol/registry.c)
+target_compile_definitions(lockstep_embedded_registry PRIVATE LOCKSTEP_EMBEDDED)
+target_link_libraries(lockstep_embedded_registry PRIVATE lockstep_contract)
+
 lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   DESCRIPTION "replicated data and coordination inside a program"
+  OBJECTS lockstep_embedded_registry
   HEADER lockstep.h SOURCE src/host/real/library.c src/host/real/cpg/cpg.c src/host/stations/simulate.c
     src/group/calls_use.c src/group/marshal.c
-  MODULES base contract protocol service storage node access front group host_stations host_real PARTS check
+  MODULES base contract service storage node access front group host_stations host_real PARTS protocol check
   NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
     ${SSL_STATIC_LDFLAGS} -lpthread -lm)
 lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_static

@@ -13,6 +13,9 @@
 #include "base/random.h"
 #include "contract/text.h"
 
+#define LOCKSTEP_EMBEDDED
+#include "protocol/protocol_list.h"
+
 static void names_are_found_and_differ(void **state)
 {
     (void)state;
@@ -24,6 +27,22 @@ static void names_are_found_and_differ(void **state)
             assert_string_not_equal(all[i]->name, all[j]->name);
     }
     assert_null(protocol_find("no such protocol"));
+}
+
+static void the_library_has_exactly_the_protocols_for_production(void **state)
+{
+    (void)state;
+#define DECLARE(name) extern const struct protocol name##_protocol;
+#define ADDRESS(name) &name##_protocol,
+    PROTOCOL_LIST(DECLARE)
+    const struct protocol *const embedded[] = {PROTOCOL_LIST(ADDRESS) NULL}, *const *next = embedded;
+    for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
+        bool kept = *next == *at;
+        if (kept != ((*at)->maturity == MATURITY_PRODUCTION))
+            fail_msg("%s: FOR_STUDY in protocol_list.h must mark the protocols of MATURITY_LAB", (*at)->name);
+        next += kept;
+    }
+    assert_null(*next);
 }
 
 static void tables_are_whole(void **state)
@@ -288,6 +307,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_found_and_differ),
+        cmocka_unit_test(the_library_has_exactly_the_protocols_for_production),
         cmocka_unit_test(tables_are_whole),
         cmocka_unit_test(names_of_messages_and_timers_differ_across_slots),
         cmocka_unit_test(messages_and_records_go_there_and_back),
