@@ -84,6 +84,9 @@ def no_test_code(prefix):
         assert "heap.c" in files, f"{library} does not name its source files"
         found = [file for file in files if file in doubles or file.endswith(("_test.c", "_testing.c", "_fuzz.c"))]
         assert not found, f"{library} holds test code: {found}"
+        assert ("raft.c" in files) == ("check" not in library), library
+        study = {"pbft.c", "synod.c", "two_phase_commit.c", "anti_entropy.c"} & set(files)
+        assert not study, f"{library} holds protocols for study: {study}"
 
 
 def judges(program, is_shared):

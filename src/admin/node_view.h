@@ -21,7 +21,7 @@ struct group_view {
     char name[NODE_VIEW_TEXT_SIZE_MAX];
     char role[NODE_VIEW_TEXT_SIZE_MAX];
     uint64_t instance, term; /* each change of members begins an instance, whose terms start anew */
-    uint32_t leader; /* 0: it knows of none */
+    uint32_t leader;         /* 0: it knows of none */
     uint64_t commit, applied, lag;
     bool voter;
 };
@@ -31,8 +31,8 @@ struct peer_view {
     char address[CLUSTER_ADDRESS_SIZE]; /* of its clients; "" as long as it never connected */
     bool connected;
     uint32_t suspicion;
-    bool cut_off;           /* its detector misses the peer, which others hear */
-    uint64_t wrong_answers; /* that a gateway outvoted */
+    bool cut_off;                              /* its detector misses the peer, which others hear */
+    uint64_t wrong_answers;                    /* that a gateway outvoted */
     char trouble[NODE_VIEW_SENTENCE_SIZE_MAX]; /* with the connection to it; "": none */
 };
 
@@ -46,15 +46,15 @@ struct transaction_view {
 struct node_view {
     char address[CLUSTER_ADDRESS_SIZE];
     bool reachable;
-    char why[CLUSTER_WHY_SIZE]; /* not reachable: what happened */
+    char why[CLUSTER_WHY_SIZE];                /* not reachable: what happened */
     char trouble[NODE_VIEW_SENTENCE_SIZE_MAX]; /* that strangers made on its port for nodes; "": none */
     char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */
-    uint32_t node; /* 0: not known */
+    uint32_t node;                             /* 0: not known */
     int64_t pid;
     char release[NODE_VIEW_TEXT_SIZE_MAX], commit[NODE_VIEW_TEXT_SIZE_MAX];
     uint32_t level, level_newest, level_held_by; /* 0: none, or not told */
     int64_t clock_error_ms;                      /* ahead of the others' clocks; 0: by less than a second */
-    int64_t last_fsync_us; /* negative: none yet */
+    int64_t last_fsync_us;                       /* negative: none yet */
     uint32_t group_count, peer_count, transaction_count;
     struct group_view groups[NODE_VIEW_GROUPS_MAX];
     struct peer_view peers[NODE_VIEW_PEERS_MAX];

@@ -252,7 +252,7 @@ static void print_sizes(const struct plan_report *report)
         plan_duration_print(outage, size->outlook.quorum_loss_s);
         plan_duration_print(loss, size->outlook.data_loss_s);
         table_row(&table, "%llu\t%u\t%u\t%s\t%s\t%s\t%.3g", (unsigned long long)size->k, size->group.members,
-               size->group.quorum, available, outage, loss, size->outlook.mission_data_loss);
+                  size->group.quorum, available, outage, loss, size->outlook.mission_data_loss);
     }
     putchar('\n');
     table_write(&table, false, stdout);

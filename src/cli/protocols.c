@@ -18,9 +18,10 @@ static void print_table(void)
     table_row(&table, "PROTOCOL\tQUESTION\tORDER\tATOMIC\tDURABLE\tMASKS\tMEMBERS\tMATURITY\tSUMMARY");
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
         const struct protocol *protocol = *at;
-        table_row(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", protocol->name, protocol->question, order_name(protocol->order), yes_no(protocol->atomic),
-               yes_no(protocol->durable), failure_model_name(protocol->masks),
-               members_for_k_name(protocol->members_for_k), maturity_name(protocol->maturity), protocol->summary);
+        table_row(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", protocol->name, protocol->question,
+                  order_name(protocol->order), yes_no(protocol->atomic), yes_no(protocol->durable),
+                  failure_model_name(protocol->masks), members_for_k_name(protocol->members_for_k),
+                  maturity_name(protocol->maturity), protocol->summary);
     }
     table_write(&table, false, stdout);
     table_clear(&table);

@@ -39,15 +39,17 @@ static void suspects_print(const struct cluster *cluster, uint32_t node, char *o
     }
 }
 
-static void add_row(struct table *table, const struct cluster *cluster, const struct node_view *node, const struct group_view *group)
+static void add_row(struct table *table, const struct cluster *cluster, const struct node_view *node,
+                    const struct group_view *group)
 {
     char suspects[128], sync[32] = "-";
     suspects_print(cluster, node->node, suspects, sizeof suspects);
     if (node->last_fsync_us >= 0)
         snprintf(sync, sizeof sync, "%" PRId64 " us", node->last_fsync_us);
-    table_row(table, "%" PRIu32 "\t%s\t%" PRId64 "\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s%s",
-           node->node, node->address, node->pid, group->name, group->role, group->term, group->commit, group->applied,
-           group->lag, sync, suspects, group->voter ? "" : " (does not vote)");
+    table_row(table,
+              "%" PRIu32 "\t%s\t%" PRId64 "\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s%s",
+              node->node, node->address, node->pid, group->name, group->role, group->term, group->commit,
+              group->applied, group->lag, sync, suspects, group->voter ? "" : " (does not vote)");
 }
 
 /* The first group, some that are in trouble, and a line for all. */
@@ -61,9 +63,10 @@ static void add_summary(struct table *table, const struct cluster *cluster, cons
         if (group == node->groups || ((group->leader == 0 || !group->voter) && rows++ < TROUBLED_ROWS_MAX))
             add_row(table, cluster, node, group);
     }
-    table_row(table, "%" PRIu32 "\thas %" PRIu32 " groups: leads %" PRIu32 ", knows no leader of %" PRIu32
-           ", does not vote in %" PRIu32 "; --group NAME shows one",
-           node->node, node->group_count, leads, leaderless, silent);
+    table_row(table,
+              "%" PRIu32 "\thas %" PRIu32 " groups: leads %" PRIu32 ", knows no leader of %" PRIu32
+              ", does not vote in %" PRIu32 "; --group NAME shows one",
+              node->node, node->group_count, leads, leaderless, silent);
 }
 
 static void print_table(const struct cluster *cluster)
@@ -76,7 +79,7 @@ static void print_table(const struct cluster *cluster)
         suspects_print(cluster, node->node, suspects, sizeof suspects);
         if (!node->reachable)
             table_row(&table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", node->node,
-                   node->address[0] != '\0' ? node->address : "?", node->why, suspects);
+                      node->address[0] != '\0' ? node->address : "?", node->why, suspects);
         else if (node->group_count > ROWS_MAX)
             add_summary(&table, cluster, node);
         else
@@ -290,8 +293,8 @@ static bool read_cluster(const char *address, struct cluster *out)
 {
     char why[CLUSTER_WHY_SIZE];
     json_t *nodes;
-    enum cluster_outcome outcome =
-        cluster_survey(cluster_login_of_process(TIMEOUT_MS), address, cluster_status, &nodes, why);
+    enum cluster_outcome outcome = cluster_survey(cluster_login_of_process(TIMEOUT_MS), address, cluster_status, &nodes,
+                                                  why);
     if (outcome != CLUSTER_OK) {
         bool runs = outcome == CLUSTER_BUSY || outcome == CLUSTER_BAD_TLS || outcome == CLUSTER_DENIED ||
                     outcome == CLUSTER_REFUSED;

@@ -154,7 +154,7 @@ static inline bool service_command_takes(const struct service_command *command, 
 struct service {
     const char *name;
     const struct service_command *commands; /* ends with a NULL name; may be NULL */
-    enum order needs_order; /* ORDER_TOTAL: it needs one log (traits.h) */
+    enum order needs_order;                 /* ORDER_TOTAL: it needs one log (traits.h) */
     bool needs_atomic;
     bool needs_durable;
     enum reads_manner needs_reads; /* READS_WITH_BYTES: it has no state, since the protocol keeps the data */

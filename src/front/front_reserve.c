@@ -106,7 +106,8 @@ const char *reserve_error_request(struct front *front, uint64_t size)
 const char *reserve_error_answer(struct connection *connection, uint64_t size)
 {
     struct front *front = connection->front;
-    uint64_t limit = size > reserve_answer_max(connection) ? reserve_answer_max(connection) : front->access.command_bytes_max;
+    uint64_t limit = size > reserve_answer_max(connection) ? reserve_answer_max(connection)
+                                                           : front->access.command_bytes_max;
     const char *name = limit == connection->output_bytes_max ? limits_output_name(connection)
                        : limit == front->reserve.single_max  ? "an eighth of this node's memory,"
                                                              : "the limit of one answer here,";

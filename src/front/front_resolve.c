@@ -83,11 +83,12 @@ static const struct service_command *declared_command(const struct front *front,
     if (words->count < 2)
         return NULL;
     const struct directory *directory = node_directory(front->node);
-    const struct directory_group *group =
-        directory_find_number(directory, route_group_of_key(directory, resp_argument(words, 1)));
+    const struct directory_group *group = directory_find_number(directory,
+                                                                route_group_of_key(directory, resp_argument(words, 1)));
     const struct service *service = group != NULL ? service_find(group->service) : NULL;
-    const struct service_command *command =
-        service != NULL ? service_command_find(service->commands, resp_argument(words, 0)) : NULL;
+    const struct service_command *command = service != NULL
+                                                ? service_command_find(service->commands, resp_argument(words, 0))
+                                                : NULL;
     return command != NULL && command->for_resp ? command : NULL;
 }
 

@@ -58,7 +58,7 @@ struct driver_message {
     uint64_t incarnation, to_incarnation, after;
     uint8_t slot;
     uint16_t type;
-    struct span bytes; /* owned */
+    struct span bytes;                  /* owned */
     uint32_t lives[DRIVER_MEMBERS_MAX]; /* by hand: those that its sender knew when it left */
 };
 
@@ -94,8 +94,8 @@ struct driver_member {
     struct driver_record *records;      /* by rising position */
     uint32_t record_count, record_capacity;
     uint64_t last_position, stored, stored_told;
-    bool full, full_told; /* full: STORED says that the log has no room for new work */
-    bool auto_store;      /* driver_pump() finishes its writes and checkpoints */
+    bool full, full_told;        /* full: STORED says that the log has no room for new work */
+    bool auto_store;             /* driver_pump() finishes its writes and checkpoints */
     struct driver_message *held; /* by hand: until their position is stored */
     uint32_t held_count, held_capacity;
     struct driver_input *inputs;
@@ -109,7 +109,7 @@ struct driver_member {
     uint32_t delivered, checkpoints, sends, views, reads_done, reads_again, again_count, refused_count;
     uint32_t orderer, suspicions, counted; /* of the last VIEW, SUSPECT and REPLY_COUNT */
     char refusal[128];                     /* the last one */
-    uint32_t looks; /* of clients that were answered */
+    uint32_t looks;                        /* of clients that were answered */
     /* the durable checkpoint */
     bool has_checkpoint;
     enum part_origin origin;
@@ -140,7 +140,7 @@ struct driver {
     bool cut[DRIVER_MEMBERS_MAX][DRIVER_MEMBERS_MAX]; /* by places: nothing from the first reaches the second */
     int64_t now_ns, wall_ahead_ns;
     uint32_t level; /* of the group; 0: the newest */
-    void *context; /* the test's */
+    void *context;  /* the test's */
     /* True takes a message out of the network as it is about to arrive; NULL loses nothing. */
     bool (*lose)(struct driver *driver, const struct driver_message *message);
     /* Told of each step, then of each of its effects before that is interpreted; may be NULL. */

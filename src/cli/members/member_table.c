@@ -24,8 +24,8 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
     table_row(&table, "NODE\tADDRESS\tPEER ADDRESS\tSTANDING\tUP");
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
         table_row(&table, "%u\t%s\t%s\t%s\t%s", node->seat.node, or_dash(node->client_address),
-               or_dash(node->seat.address), standing(&view->groups[0], node->seat.node),
-               node->connected ? "yes" : "no");
+                  or_dash(node->seat.address), standing(&view->groups[0], node->seat.node),
+                  node->connected ? "yes" : "no");
     table_write(&table, false, stdout);
     table_clear(&table);
     putchar('\n');
@@ -34,8 +34,8 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
         char texts[4][NODE_SET_TEXT_SIZE];
         struct node_set leader = {group->leader != 0, {group->leader}};
         table_row(&table, "%s\t%s\t%u\t%s\t%s\t%s\t%s", group->name, group->protocol, group->k,
-               node_set_print(&leader, texts[0]), node_set_print(&group->members, texts[1]),
-               node_set_print(&group->planned, texts[2]), node_set_print(&group->leaving, texts[3]));
+                  node_set_print(&leader, texts[0]), node_set_print(&group->members, texts[1]),
+                  node_set_print(&group->planned, texts[2]), node_set_print(&group->leaving, texts[3]));
     }
     table_write(&table, false, stdout);
     table_clear(&table);

@@ -138,8 +138,8 @@ static void set_title(struct drawing *drawing, const json_t *group)
     trace_set_title(&drawing->whole, title, figure_text(group, "protocol"));
 }
 
-static int draw(FILE *out, const struct cluster_login *login, const json_t *nodes, const json_t *group, uint32_t seconds,
-                char *why)
+static int draw(FILE *out, const struct cluster_login *login, const json_t *nodes, const json_t *group,
+                uint32_t seconds, char *why)
 {
     struct heap *heap = heap_create_system((size_t)RECENT_HEAP_MIB << 20);
     if (heap == NULL)

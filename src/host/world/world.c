@@ -220,7 +220,8 @@ static void draw_distance(struct world *world)
     spec_defaults(&usual);
     world->tuning.election_timeout_ns = usual.election_timeout_ns;
     world->tuning.heartbeat_ns = usual.heartbeat_ns;
-    /* A link that carries less in a round trip than the clients write in that time could never let a follower catch up. */
+    /* A link that carries less in a round trip than the clients write in that time could never let a follower catch up.
+     */
     while (world->tuning.append_bytes_max * world->tuning.append_inflight_max < DISTANT_INFLIGHT_BYTES_MIN)
         world->tuning.append_bytes_max *= 2;
     uint64_t layout = random_below(&random, 4), far = random_below(&random, world->node_count);

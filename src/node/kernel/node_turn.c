@@ -368,7 +368,8 @@ static void step_timeouts(struct member *member)
          fired++, hastened = false) {
         uint32_t first = 0;
         for (uint32_t i = 1; i < member->timer_count; i++)
-            if (member->timers[i].at_ns < member->timers[first].at_ns) first = i;
+            if (member->timers[i].at_ns < member->timers[first].at_ns)
+                first = i;
         /* A gateway that stopped waiting for a large answer would make every member send it a second time. */
         if (member->spec->served_by != NULL && node_awaits_bulk(member->node)) {
             member->timers[first].at_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;

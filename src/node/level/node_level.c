@@ -21,7 +21,7 @@ struct level_note {
 };
 
 struct level_proposal {
-    uint32_t raised, seen; /* for the check: the level that a command has set last, and the one that it saw */
+    uint32_t raised, seen;  /* for the check: the level that a command has set last, and the one that it saw */
     int64_t level_again_ns; /* no level is proposed before */
     bool level_asked;       /* node_level_ask */
 };

@@ -10,7 +10,7 @@ struct member_grant {
     int64_t again_ns;             /* and when it may be repeated; 0: there was none in this start */
     uint64_t lower_to;            /* another group needs room, so this one is to get only so much; 0: no */
     uint64_t grows_at;            /* data of this size is worth looking for a larger grant */
-    uint64_t frees_below;          /* another group lacks room, and may ask again when the data here is less; 0: no */
+    uint64_t frees_below;         /* another group lacks room, and may ask again when the data here is less; 0: no */
     uint64_t wanted_index;        /* of the want that is being answered, */
     int64_t wanted_ns;            /* since then */
     int64_t next_ns;              /* when there is something to do; INT64_MAX: nothing */

@@ -11,7 +11,7 @@ static bool is_gateway(const struct node *node)
 static uint64_t memory_of(const struct peer *peer)
 {
     return peer->id != 0 && peer_is_node(peer) && peer->card.memory_kib != 0 ? (uint64_t)peer->card.memory_kib << 10
-                                                                        : UINT64_MAX;
+                                                                             : UINT64_MAX;
 }
 
 /* The least memory among a gateway's members. Where members may lie, the k smallest are ignored. */

@@ -18,7 +18,7 @@ enum workload_model {
 struct workload {
     const char *service; /* its name */
     enum workload_model model;
-    bool speaks_resp; /* clients connect to the front; otherwise they hand commands to the node (world_raw.c) */
+    bool speaks_resp;        /* clients connect to the front; otherwise they hand commands to the node (world_raw.c) */
     uint32_t latency_factor; /* slows the network down, for a service that is never idle; 0 means 1 */
 
     /* Makes the client's next requests to `node` with workload_say. Clients that speak RESP use `ask`, which returns
