@@ -567,11 +567,14 @@ static struct answer_promise widening(const struct connection *connection, const
     return (struct answer_promise){left_of(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
 }
 
-/* The group cuts the room of a node that is no member to the size of a command (kv_answer_take_room). */
+/* The group cuts the room of a node that is no member to the size of a command (kv_answer_take_room). A gateway may
+ * not know that size, if the member with the lowest limit is down. It then learns it from a request that is deferred
+ * although it had the room that it needs. */
 bool reserve_never_fits(const struct connection *connection, const struct slot *slot, uint64_t needed)
 {
-    return needed > reserve_answer_max(connection) ||
-           (needed > connection->front->access.command_bytes_max && needed <= kv_room_bytes(slot->room));
+    const struct front *front = connection->front;
+    uint64_t never_cut = front->reserve.of_gateway ? 0 : front->access.command_bytes_max;
+    return needed > reserve_answer_max(connection) || (needed > never_cut && needed <= kv_room_bytes(slot->room));
 }
 
 bool reserve_awaits_reader(const struct connection *connection, const struct slot *slot)

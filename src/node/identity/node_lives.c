@@ -132,11 +132,12 @@ static struct node_card card_of(const struct talk_card *body)
         card.starts[i] = load_u64(body->starts.data + i * 8);
     card.holds_level = body->starts.size > AT_HOLDS_LEVEL && body->starts.data[AT_HOLDS_LEVEL] != 0;
     card.vote = body->starts.size > AT_VOTE ? body->starts.data[AT_VOTE] : 0;
-    if (body->starts.size >= STARTS_FIELD_SIZE) {
+    if (body->starts.size >= AT_MEMORY_KIB) {
         card.founders = load_u32(body->starts.data + AT_FOUNDERS);
         card.command_mib = load_u16(body->starts.data + AT_COMMAND_MIB);
-        card.memory_kib = load_u32(body->starts.data + AT_MEMORY_KIB);
     }
+    if (body->starts.size >= STARTS_FIELD_SIZE)
+        card.memory_kib = load_u32(body->starts.data + AT_MEMORY_KIB);
     return card;
 }
 

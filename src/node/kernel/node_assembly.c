@@ -31,15 +31,17 @@ static size_t within(size_t value, size_t low, size_t high)
     return value < low ? low : value > high ? high : value;
 }
 
-/* Finds a message within these sizes that is arriving, or that waits for the turn. */
-static const struct assembly *find(const struct node *node, size_t size_min, size_t size_max)
+/* The messages that are arriving, and then those that wait for the turn. NULL if there is none at that place. */
+static const struct assembly *assembly_at(const struct node *node, uint32_t place)
 {
-    for (uint32_t i = 0; i < node->peer_count + node->input_count; i++) {
-        const struct assembly *assembly = i < node->peer_count ? node->peers[i].assembling
-                                                               : node->inputs[i - node->peer_count].assembly;
-        if (assembly != NULL && assembly->block->size >= size_min && assembly->block->size <= size_max)
-            return assembly;
-    }
+    return place < node->peer_count ? node->peers[place].assembling : node->inputs[place - node->peer_count].assembly;
+}
+
+static const struct assembly *find_of_size(const struct node *node, size_t size)
+{
+    for (uint32_t i = 0; i < node->peer_count + node->input_count; i++)
+        if (assembly_at(node, i) != NULL && assembly_at(node, i)->block->size == size)
+            return assembly_at(node, i);
     return NULL;
 }
 
@@ -56,7 +58,7 @@ struct assembly *assembly_begin(struct node *node, uint64_t stream, size_t size)
     struct assembly *assembly = heap_alloc(node->heap, sizeof *assembly);
     if (assembly == NULL)
         return NULL;
-    const struct assembly *twin = size > NODE_FRAME_SIZE_MAX ? find(node, size, size) : NULL;
+    const struct assembly *twin = size > NODE_FRAME_SIZE_MAX ? find_of_size(node, size) : NULL;
     assembly->block = twin != NULL ? twin->block : block_make(node, size);
     if (assembly->block == NULL) {
         heap_free(node->heap, assembly);
@@ -158,9 +160,22 @@ void node_note_bulk(struct node *node)
     bulk->came = false;
 }
 
-bool node_awaits_bulk(const struct node *node)
+static bool is_bulk_of(const struct assembly *assembly, uint32_t group)
+{
+    struct header header;
+    if (assembly == NULL || assembly->block->size < BULK_BYTES || assembly->have < HEADER_SIZE)
+        return false;
+    header_decode(assembly->head, &header);
+    return header.group == group;
+}
+
+bool node_awaits_bulk(const struct node *node, uint32_t group)
 {
     const struct bulk *bulk = &node->bulk;
-    return node->now_ns - bulk->last_ns <= STALLED_NS && (node->now_ns - bulk->since_ns) % PERIOD_NS < HELD_NS &&
-           find(node, BULK_BYTES, SIZE_MAX) != NULL;
+    if (node->now_ns - bulk->last_ns > STALLED_NS || (node->now_ns - bulk->since_ns) % PERIOD_NS >= HELD_NS)
+        return false;
+    for (uint32_t i = 0; i < node->peer_count + node->input_count; i++)
+        if (is_bulk_of(assembly_at(node, i), group))
+            return true;
+    return false;
 }

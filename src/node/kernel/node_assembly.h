@@ -21,7 +21,8 @@ void assembly_free(struct node *node, struct assembly *assembly);
 /* Called at the beginning of a turn before which a fragment of a very large message has arrived. */
 void node_note_bulk(struct node *node);
 
-/* Returns true while the node should not ask others for a request or an answer, because it is probably arriving. */
-bool node_awaits_bulk(const struct node *node);
+/* Returns true while the node should not ask others for a request or an answer of that group, because it is
+ * probably arriving. */
+bool node_awaits_bulk(const struct node *node, uint32_t group);
 
 #endif

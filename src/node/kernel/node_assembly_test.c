@@ -111,8 +111,21 @@ static bool fetches(struct bench *bench, uint32_t fragments)
     return puppet_count(asked, EVENT_MESSAGE, from) > 0;
 }
 
+static void arrive_for(uint32_t group)
+{
+    header_seal(0, &(struct header){.group = group}, (struct span){0}, (struct span){0}, sent[0]);
+}
+
+static void questions_do_not_wait_for_another_group(void **state)
+{
+    arrive_for(BENCH_GROUP + 1);
+    for (int second = 0; second < 4; second++)
+        assert_true(fetches(*state, 1));
+}
+
 static void questions_wait_for_what_arrives_but_not_for_ever(void **state)
 {
+    arrive_for(BENCH_GROUP);
     for (int second = 0; second < 4; second++)
         assert_true(fetches(*state, 0));
     for (int second = 0; second < 15; second++)
@@ -153,6 +166,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(messages_that_differ_at_their_edges_take_one_copy),
         TEST(one_other_byte_changes_no_other_message),
+        TEST(questions_do_not_wait_for_another_group),
         TEST(questions_wait_for_what_arrives_but_not_for_ever),
         TEST(a_bundle_is_not_repeated_while_it_leaves),
     };

@@ -371,7 +371,7 @@ static void step_timeouts(struct member *member)
             if (member->timers[i].at_ns < member->timers[first].at_ns)
                 first = i;
         /* A gateway that stopped waiting for a large answer would make every member send it a second time. */
-        if (member->spec->served_by != NULL && node_awaits_bulk(member->node)) {
+        if (member->spec->served_by != NULL && node_awaits_bulk(member->node, member->spec->group)) {
             member->timers[first].at_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
             member_timer_refresh(member);
             continue;

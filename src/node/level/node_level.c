@@ -124,8 +124,8 @@ static void note_level(struct node *node, uint32_t level)
         return;
     struct identity identity = node->identity;
     identity.level = level;
-    if (node_identity_write(node, &identity) != OK)
-        note_of(node)->level_again_ns = node->now_ns + NOTE_AGAIN_S * NS_PER_S;
+    bool written = node_identity_write(node, &identity) == OK;
+    note_of(node)->level_again_ns = written ? 0 : node->now_ns + NOTE_AGAIN_S * NS_PER_S;
 }
 
 static void member_level_turn(struct member *member)
