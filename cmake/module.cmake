@@ -1,12 +1,12 @@
 # How a folder becomes a library, its tests, a program or fuzz targets. Files are found by name, so adding one needs no
 # line here; a folder that does not exist is skipped.
 
-# Splits the C files below DIR into sources and tests (*_test.c).
+# Splits the C files below DIR into sources and tests (*_test.c). Fuzz targets (*_fuzz.c) are neither.
 function(lockstep_files dir sources_out tests_out)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${dir}/*.c)
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.c$")
-  list(FILTER sources EXCLUDE REGEX "_test\\.c$")
+  list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.c$")
   set(${sources_out} ${sources} PARENT_SCOPE)
   set(${tests_out} ${tests} PARENT_SCOPE)
 endfunction()

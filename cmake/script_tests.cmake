@@ -1,5 +1,6 @@
-# Turns the scripts of tests/ into tests. ctest reads this file when it starts, so a new script or a changed "# test:"
-# line takes effect without configuring again. CONTRIBUTING.md, "Add a test", explains the words of such a line.
+# Turns the scripts of tests/, and those in the folder of a front, into tests. ctest reads this file when it starts, so
+# a new script or a changed "# test:" line takes effect without configuring again.
+# CONTRIBUTING.md, "Add a test", explains the words of such a line.
 #
 # tests/CMakeLists.txt sets the variables source, build, compiler, sanitizers and targets.
 cmake_policy(VERSION 3.25)
@@ -94,7 +95,7 @@ function(script_test file line)
     FIXTURES_SETUP ${name} FIXTURES_REQUIRED "${fixtures}" ${skipping} ${properties})
 endfunction()
 
-file(GLOB files ${source}/tests/*.py ${source}/tests/*.sh)
+file(GLOB files ${source}/tests/*.py ${source}/tests/*.sh ${source}/src/*/*_test.py)
 foreach(file IN LISTS files)
   file(STRINGS ${file} lines REGEX "^# test: " ENCODING UTF-8)
   if(NOT lines AND file MATCHES "_test\\.(py|sh)$")

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # test: long alone unsanitized with=fuzz timeout=900
-"""Runs each fuzz target of fuzz/ on its checked-in corpus, and the canary, which must be found.
+"""Runs each fuzz target, of fuzz/ and of the fronts, on its checked-in corpus, and the canary, which must be found.
 
 The large targets get FUZZ_SECONDS (30) each, and the others a tenth of that. New inputs are kept in the build folder,
 which is that of the preset `fuzz`.
@@ -16,8 +16,8 @@ SOURCE = pathlib.Path(os.environ.get("LOCKSTEP_SOURCE") or pathlib.Path(__file__
 BUILD = pathlib.Path(os.environ.get("LOCKSTEP_BUILD") or SOURCE / "build-fuzz")
 SECONDS = int(os.environ.get("FUZZ_SECONDS", "30"))
 LARGE_TARGETS = ["resp", "peer", "peer_paxos", "peer_pbft", "wal", "kv"]
-SMALL_TARGETS = sorted({path.name.removesuffix("_fuzz.c") for path in SOURCE.glob("fuzz/*_fuzz.c")}
-                       - {*LARGE_TARGETS, "canary"})
+TARGET_FILES = [*SOURCE.glob("fuzz/*_fuzz.c"), *SOURCE.glob("src/*/*_fuzz.c")]
+SMALL_TARGETS = sorted({path.name.removesuffix("_fuzz.c") for path in TARGET_FILES} - {*LARGE_TARGETS, "canary"})
 CANARY_SECONDS = 60
 
 

@@ -15,6 +15,11 @@ import tempfile
 
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
+# The folders of the fronts. The self-test has one of its own.
+with open(os.path.join(SOURCE, "src/host/fronts/front_list.h"), encoding="utf-8") as front_list:
+    FRONTS = re.findall(r'^FRONT\(\w+, "(\w+)"\)', front_list.read(), re.MULTILINE)
+FRONTS += ["pigeon"] if "--self-test" in sys.argv[1:] else []
+
 # From the ground up. What stands in one line shares a floor.
 FLOORS = [
     ["base"],
@@ -24,7 +29,7 @@ FLOORS = [
     ["storage", "group"],
     ["node"],
     ["access"],
-    ["front"],
+    FRONTS,
     ["host"],
     ["lab", "admin"],
     ["cli"],
@@ -37,6 +42,7 @@ HEIGHT = {name: height for height, names in enumerate(FLOORS) for name in names}
 STRANGERS = [
     ["protocol", "service"],
     ["lab", "admin"],
+    FRONTS,
     ["host/world", "host/real", "host/replay", "host/explore"],
     ["host/light", "host/real", "host/replay", "host/explore"],
 ]
@@ -162,6 +168,8 @@ def complaints_about(root, path):
             yield f"{place}: {floor} must not include {match[2]}, because {target_floor} stands above it"
         elif target_floor not in ALONE.get(floor, HEIGHT):
             yield f"{place}: {floor} must not include {match[2]}, but only {' and '.join(ALONE[floor])}"
+        elif target_floor in FRONTS[1:] and HEIGHT[floor] > HEIGHT[target_floor]:
+            yield f"{place}: {floor} must not include {match[2]}: it knows that front by the list of fronts alone"
         if why := node_complaint(root, path, target):
             yield f"{place}: {why}"
         if names_a_service(path, target):
@@ -196,6 +204,10 @@ def self_test():
         {"host/world/w.h": '#include "lab/l.h"\n'},
         {"check/c.c": '#include "node/n.h"\n'},
         {"check/c.c": '#include "contract/c.h"\n', "contract/c.h": ""},
+        {"access/a.c": '#include "front/f.h"\n'},
+        {"pigeon/p.c": '#include "front/f.h"\n'},
+        {"front/f.c": '#include "pigeon/p.h"\n'},
+        {"host/real/r.c": '#include "pigeon/p.h"\n'},
         {"node/kernel/k.c": '#include "node/speech/speech.h"\n'},
         {"node/kernel/k.c": "void *state = node->parts[PART_speech];\n"},
         {"node/backup/b.c": "void *state = member->parts[PART_speech];\n"},

@@ -116,7 +116,9 @@ NAMED_INSTEAD = {"config": "--data", "tls-key-file": "private key"}
 
 
 def listed_options():
-    return re.findall(r"^  (?:-\w, )?--([a-z][a-z0-9-]*)", run("server", "--help"), re.MULTILINE)
+    """A front for study tests its own options, in its folder."""
+    text = run("server", "--help").partition("\nFronts for study")[0]
+    return re.findall(r"^  (?:-\w, )?--([a-z][a-z0-9-]*)", text, re.MULTILINE)
 
 
 def is_free(port):

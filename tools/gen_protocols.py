@@ -54,7 +54,8 @@ def table(protocols: list[Protocol]) -> str:
 def card(protocol: Protocol) -> str:
     name = protocol["name"]
     code = files_with("src/protocol/**/*.c", f"const struct protocol {name.replace('-', '_')}_protocol = ")
-    scenarios = files_with("scenarios/*.lua", f'protocol = "{name}"')
+    of_fronts = files_with("scenarios/*.lua", "fronts = ")  # the page of each front lists its own
+    scenarios = [path for path in files_with("scenarios/*.lua", f'protocol = "{name}"') if path not in of_fronts]
     delivery = [f"order: {protocol['order']}"]
     delivery += [quality if protocol[quality] else f"not {quality}" for quality in ("atomic", "durable")]
     return f"{protocol['summary']}\n\n" + markdown([name, "{question}, {maturity}".format(**protocol)], [

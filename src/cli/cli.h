@@ -21,4 +21,7 @@ extern const struct subcommand cli_doctor, cli_top;
 extern const struct subcommand cli_member, cli_leader;
 extern const struct subcommand cli_backup, cli_restore, cli_recover;
 
+/* Adds the options that the fronts declare (access/front_kind.h) to those of a node. Once, before any is read. */
+void config_options_add_fronts(void);
+
 #endif

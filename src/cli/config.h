@@ -18,7 +18,7 @@ struct config;
 
 enum { CONFIG_OPTIONS_MAX = 96 };
 /* For struct host_options. */
-extern const struct option config_options[];
+extern struct option config_options[CONFIG_OPTIONS_MAX];
 void config_defaults(struct host_options *out);
 
 /* Reads all three; arguments and environment are borrowed. 0 and the configuration, or ERROR_INVALID with a sentence

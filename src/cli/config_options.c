@@ -2,7 +2,9 @@
  * one entry here and one field of struct host_options. */
 #include <string.h>
 
+#include "base/panic.h"
 #include "base/time.h"
+#include "cli/cli.h"
 #include "cli/config.h"
 #include "host/real/crew.h"
 
@@ -28,7 +30,7 @@ static const char *take_participant(void *field, const struct option *option, co
     return NULL;
 }
 
-const struct option config_options[] = {
+struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"id", 0, OPTION_NUMBER, "N", AT(id), 1, 999999999, .help = "number of this node, from 1 on, different on every node"},
     {"listen", 0, OPTION_TEXT, "HOST:PORT", AT(listen), .help = "for clients"},
     {"advertise", 0, OPTION_TEXT, "HOST:PORT", AT(advertise),
@@ -168,4 +170,46 @@ const struct option config_options[] = {
      .help = "average duration of a log write from which all go to a thread"},
     {"config", 0, OPTION_TEXT, "FILE", AT(config_file), .help = "file with these options, one `name value` a line"},
     {0}};
-_Static_assert(sizeof config_options / sizeof config_options[0] <= CONFIG_OPTIONS_MAX, "who reads them has room");
+
+static struct option *add_front_option(const struct front_kind *kind, const struct front_option *declared,
+                                       enum option_kind type, size_t offset, size_t size)
+{
+    struct option *option = config_options;
+    while (option->name != NULL)
+        option++;
+    invariant(option + 1 < config_options + CONFIG_OPTIONS_MAX,
+              "the table of options has room for those of the fronts");
+    *option = (struct option){.name = declared->name,
+                              .kind = type,
+                              .value = declared->value,
+                              .offset = offset,
+                              .size = size,
+                              .help = declared->help,
+                              .only = kind->lab ? "server" : NULL};
+    return option;
+}
+
+static void add_fronts(bool lab, const char *heading)
+{
+    for (uint32_t place = 1; front_kind_at(place) != NULL; place++) {
+        const struct front_kind *kind = front_kind_at(place);
+        if (kind->lab != lab)
+            continue;
+        size_t at = offsetof(struct host_options, fronts) + place * sizeof(struct host_front_options);
+        struct option *port = add_front_option(kind, &kind->port, OPTION_NUMBER,
+                                               at + offsetof(struct host_front_options, port), sizeof(uint32_t));
+        port->max = UINT16_MAX;
+        port->heading = heading;
+        heading = NULL;
+        at += offsetof(struct host_front_options, values);
+        for (uint32_t i = 0; i < front_kind_option_count(kind); i++)
+            (void)add_front_option(kind, &kind->options[i], OPTION_TEXT, at + i * sizeof(char *), sizeof(char *));
+    }
+}
+
+/* Fronts for study stand apart in --help, and their own pages describe them instead of the manual page. */
+void config_options_add_fronts(void)
+{
+    add_fronts(false, NULL);
+    add_fronts(true, "Fronts for study, which need --lab yes:");
+}

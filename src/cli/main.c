@@ -111,6 +111,7 @@ static int check_output(const char *name, int status)
 
 int main(int argc, char **argv)
 {
+    config_options_add_fronts();
     if (argc < 2) {
         print_commands(stderr);
         return CLI_USAGE;

@@ -87,6 +87,11 @@ static const char *take_workload(void *field, const struct option *option, const
     return world_workload_find(value, field) ? NULL : "strings or all";
 }
 
+static const char *take_fronts(void *field, const struct option *option, const char *value)
+{
+    return (size_t)snprintf(field, option->size, "%s", value) < option->size ? NULL : "a list of at most 159 bytes";
+}
+
 static const char *take_detector(void *field, const struct option *option, const char *value)
 {
     const struct detector **detector = field;
@@ -139,7 +144,7 @@ static const char *take_breaks(void *field, const struct option *option, const c
 #define AT(field) OPTION_AT(struct sim_options, field)
 
 enum {
-    REPLAYED = 14
+    REPLAYED = 15
 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
@@ -156,6 +161,9 @@ static const struct option sim_table[] = {
      .help = "desk, in the place of kv: clients wait and listen, and the service calls another group and a connector"},
     {"workload", 0, OPTION_OWN, "NAME", AT(campaign.world.workload), .take = take_workload,
      .help = "what clients of kv ask: strings (the default), or all, which draws commands of all families"},
+    {"fronts", 0, OPTION_OWN, "LIST", AT(campaign.world.fronts), .take = take_fronts,
+     .help = "fronts that each node runs beside RESP, separated by commas, each followed by any OPTION=VALUE; clients "
+             "send some of their reads through them"},
     {"detector", 0, OPTION_OWN, "NAME", AT(campaign.world.detector), .take = take_detector,
      .help = "the failure detector that each node lives by, as that of `lockstep server` (default: silence)"},
     {"with", 0, OPTION_OWN, "NAME=VALUE", AT(campaign.world.settings), .take = take_setting,
@@ -200,7 +208,7 @@ static void check_together(const struct sim_options *options)
     bool one = campaign->seed_first == campaign->seed_last, resumed = campaign->journal_path != NULL;
     bool drawn = pictures_wanted(&options->pictures), shrunk = options->shrink_path != NULL;
     bool told = options->history.path != NULL;
-    char gateways[SIM_REASON_SIZE];
+    char gateways[SIM_REASON_SIZE], fronts[320] = "";
     const struct {
         bool wrong;
         const char *why;
@@ -219,6 +227,7 @@ static void check_together(const struct sim_options *options)
         {world->k > world->node_count, "--k is more than there are nodes"},
         {world->dead > world->node_count, "--dead is more than there are nodes"},
         {!world_gateways_fit(world, gateways, sizeof gateways), gateways},
+        {!world_fronts_fit(world, fronts, sizeof fronts), fronts},
     };
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
         if (rules[i].wrong)

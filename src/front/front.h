@@ -22,6 +22,7 @@
 
 struct front;
 struct connection;
+struct users;
 
 /* A parameter of CONFIG GET and SET that somebody else owns (the host's options). */
 struct front_parameter {
@@ -127,6 +128,8 @@ bool front_users_begin(struct front *front, bool overwrite, char *why, size_t wh
 /* What the host was last given to keep; empty: it never was. */
 void front_users_recall(struct front *front, struct span kept);
 
+/* The copy of the users that it keeps up to date, for the other fronts of its node. */
+const struct users *front_users(const struct front *front);
 /* Must clients log in? */
 bool front_has_password(const struct front *front);
 

@@ -1,6 +1,7 @@
 /* What the files of the front share.
  *
  *     front.c              making one, accepting, turns
+ *     front_kind.c         the same as a host sees every front
  *     front_receive.c      from bytes to commands
  *     connection.c         lists, slots, answers in order, output
  *     connection_free.c    what each feature holds of a connection that has ended

@@ -28,6 +28,11 @@ static struct known_user *default_user(const struct front *front)
 
 static const uint8_t no_hash[USER_HASH_SIZE];
 
+const struct users *front_users(const struct front *front)
+{
+    return &front->rights.users;
+}
+
 bool front_has_password(const struct front *front)
 {
     return users_demand_login(&front->rights.users);

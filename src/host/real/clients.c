@@ -11,6 +11,7 @@
 
 #include <linux/sockios.h>
 
+#include "access/users.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "front/front_preview.h"
@@ -36,12 +37,12 @@ struct client {
     struct client_door door;
     struct clients *clients;
     struct client *next, **link_in;
-    struct connection *connection;
+    void *connection; /* the front's */
     int fd;
     struct tls_stream *tls; /* NULL: it is plain */
     int events;
     bool blocked; /* the socket takes no more: wait until it is writable */
-    bool paused;  /* front/ does not want its bytes now */
+    bool paused;  /* the front does not want its bytes now */
     bool over;    /* it sends no more, and its answers are on the way */
     bool closed;
     bool heard; /* it has sent something */
@@ -80,8 +81,9 @@ struct clients {
     struct client_ports ports;
     struct tls_lobby lobby;
     bool stopped;
-    bool protected; /* without a password only this machine is served */
-    struct front *front;
+    const struct users *guard; /* NULL: other machines are served even without a password */
+    struct open_front front;
+    struct front *resp; /* the same, if it is the RESP front; else NULL */
     const struct node *node;
     struct report *report;
     struct client *first;
@@ -93,6 +95,11 @@ struct clients {
 static struct client *client_of(struct client_door *door)
 {
     return (struct client *)((char *)door - offsetof(struct client, door));
+}
+
+static const struct front_kind *kind_of(const struct client *client)
+{
+    return client->clients->front.kind;
 }
 
 /* ---- closing ---- */
@@ -110,7 +117,7 @@ static void client_close(struct client *client)
     *client->link_in = client->next;
     if (client->next != NULL)
         client->next->link_in = client->link_in;
-    front_disconnected(client->clients->front, client->connection);
+    kind_of(client)->disconnected(client->connection);
     uv_poll_stop(&client->poll);
     uv_close((uv_handle_t *)&client->poll, on_closed);
     tls_stream_close(client->tls);
@@ -150,7 +157,7 @@ static void transfer_do(struct transfer *transfer)
 /* Its `from` is NULL when there is nothing to send. */
 static struct transfer sending(struct client *client)
 {
-    struct span output = connection_output(client->connection);
+    struct span output = kind_of(client)->output(client->connection);
     return (struct transfer){.client = client, .from = output.data, .size = output.size};
 }
 
@@ -167,9 +174,9 @@ static bool has_failed(const struct transfer *transfer)
 static void client_sent(struct client *client, const struct transfer *transfer)
 {
     if (transfer->count > 0)
-        connection_output_sent(client->connection, (size_t)transfer->count);
+        kind_of(client)->output_sent(client->connection, (size_t)transfer->count);
     client->blocked = transfer->count < (ssize_t)transfer->size;
-    if (has_failed(transfer) || (!client->blocked && connection_closing(client->connection)))
+    if (has_failed(transfer) || (!client->blocked && kind_of(client)->closing(client->connection)))
         client_close(client);
     else
         client_poll(client);
@@ -232,21 +239,21 @@ static bool client_take(struct client *client, const struct transfer *transfer)
         client_close(client);
     if (transfer->count == 0) {
         client->over = true;
-        connection_input_over(client->connection);
+        kind_of(client)->input_over(client->connection);
     }
     if (transfer->count <= 0)
         return false;
     struct span bytes = span_of(transfer->into, (size_t)transfer->count);
-    if (!client->heard && (refuse_node(client, bytes) || refuse_hello(client, bytes)))
+    struct front *resp = client->clients->resp;
+    if (!client->heard && resp != NULL && (refuse_node(client, bytes) || refuse_hello(client, bytes)))
         return false;
     client->heard = true;
-    struct front *front = client->clients->front;
     struct gathering *gathering = &client->clients->gathering;
     if (transfer->previews != NULL)
-        gathering->previewed += front_receive_previewed(front, client->connection, bytes, transfer->previews);
+        gathering->previewed += front_receive_previewed(resp, client->connection, bytes, transfer->previews);
     else
-        front_receive(front, client->connection, bytes.data, bytes.size);
-    client->paused = !connection_wants_read(client->connection);
+        kind_of(client)->receive(client->connection, bytes);
+    client->paused = !kind_of(client)->wants_read(client->connection);
     return !client->paused && (client->tls == NULL ? bytes.size == READ_SIZE : tls_stream_has_more(client->tls));
 }
 
@@ -371,7 +378,7 @@ static void client_ready(struct client_door *door)
 {
     struct client *client = client_of(door);
     /* While the socket is blocked, becoming writable takes the rest along; but who never reads must be closed too. */
-    if (!client->closed && (!client->blocked || connection_closing(client->connection)))
+    if (!client->closed && (!client->blocked || kind_of(client)->closing(client->connection)))
         gather(client, true);
 }
 
@@ -380,21 +387,21 @@ static void client_resumed(struct client_door *door)
     struct client *client = client_of(door);
     if (client->closed)
         return;
-    client->paused = !connection_wants_read(client->connection);
+    client->paused = !kind_of(client)->wants_read(client->connection);
     client_poll(client);
 }
 
-uint32_t clients_flush(struct clients *clients, struct front *front)
+uint32_t clients_flush(struct clients *clients, struct open_front front)
 {
     uint32_t count = 0;
-    struct connection *connection;
-    while ((connection = front_next_resumed(front)) != NULL) {
-        struct client_door *door = connection_host_data(connection);
+    void *connection;
+    while ((connection = front.kind->next_resumed(front.state)) != NULL) {
+        struct client_door *door = front.kind->host_data(connection);
         door->resumed(door);
     }
     for (;;) {
-        for (; (connection = front_next_ready(front)) != NULL; count++) {
-            struct client_door *door = connection_host_data(connection);
+        for (; (connection = front.kind->next_ready(front.state)) != NULL; count++) {
+            struct client_door *door = front.kind->host_data(connection);
             door->ready(door);
         }
         if (clients == NULL || clients->gathering.count == 0)
@@ -412,24 +419,30 @@ static void complain(void *context, const char *what)
         report(clients->report, REPORT_WARNING, "%s", what);
 }
 
-/* Whether the client still gets to read why is up to it. */
-static void turn_away(int fd, struct tls_stream *tls, const char *error)
+/* Whether the client still gets to read why is up to it. Only a RESP client would understand the error. */
+static void turn_away(const struct clients *clients, int fd, struct tls_stream *tls, const char *error)
 {
-    (void)wire_send(fd, tls, error, strlen(error));
+    if (clients->resp != NULL)
+        (void)wire_send(fd, tls, error, strlen(error));
     tls_stream_close(tls);
     close(fd);
 }
 
 static void refuse(struct clients *clients, int fd, struct tls_stream *tls)
 {
-    complain(clients, "refused a client: there are as many as --max-connections allows");
-    turn_away(fd, tls, front_full_error);
+    const struct front_kind *kind = clients->front.kind;
+    if (clients->resp != NULL)
+        complain(clients, "refused a client: there are as many as --max-connections allows");
+    else if (due(&clients->complained_ns))
+        report(clients->report, REPORT_WARNING, "refused a client of --%s, which takes at most %u connections",
+               kind->port.name, kind->connections_max);
+    turn_away(clients, fd, tls, front_full_error);
 }
 
 /* It may have been listened on another address because there was a password, which CONFIG SET has taken away. */
 static bool is_stranger(const struct clients *clients, const struct socket_address *from)
 {
-    return clients->protected && !front_has_password(clients->front) && !socket_address_is_loopback(from);
+    return clients->guard != NULL && !users_demand_login(clients->guard) && !socket_address_is_loopback(from);
 }
 
 static void deny(struct clients *clients, int fd, struct tls_stream *tls)
@@ -438,7 +451,7 @@ static void deny(struct clients *clients, int fd, struct tls_stream *tls)
         "-DENIED this node is in protected mode: no password is set, so only clients of its own machine are "
         "served. Set one (CONFIG SET requirepass), or start it with --protected-mode no\r\n";
     complain(clients, "refused a client of another machine: there is no password (CONFIG SET requirepass)");
-    turn_away(fd, tls, error);
+    turn_away(clients, fd, tls, error);
 }
 
 static void welcome(void *context, int fd, const struct socket_address *from, struct tls_stream *tls)
@@ -464,7 +477,7 @@ static void welcome(void *context, int fd, const struct socket_address *from, st
     client->fd = fd;
     client->tls = tls;
     client->door = (struct client_door){.ready = client_ready, .resumed = client_resumed};
-    client->connection = front_accept(clients->front, peer, local, &client->door);
+    client->connection = clients->front.kind->accept(clients->front.state, peer, local, &client->door);
     if (client->connection == NULL) {
         uv_close((uv_handle_t *)&client->poll, on_closed);
         refuse(clients, fd, tls);
@@ -490,7 +503,7 @@ static void accepted(void *context, int fd, const struct socket_address *from, b
     }
     /* Guests must leave the log its descriptors, as clients do. */
     uint64_t limit;
-    uint32_t most = process_clients_max(UINT32_MAX, &limit), present = front_counters(clients->front)->clients;
+    uint32_t most = process_clients_max(UINT32_MAX, &limit), present = front_counters(clients->resp)->clients;
     tls_lobby_enter(&clients->lobby, fd, from, most > present + GUESTS_MIN ? most - present : GUESTS_MIN);
 }
 
@@ -512,16 +525,17 @@ const struct tls_lobby *clients_lobby(const struct clients *clients)
     return &clients->lobby;
 }
 
-int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct front *front,
-                   struct report *report, const char *listen, bool protected, char *why, size_t why_size)
+int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct open_front front,
+                   struct report *report, const char *listen, const struct users *guard, char *why, size_t why_size)
 {
     struct clients *clients = calloc(1, sizeof *clients);
     if (clients == NULL)
         return ERROR_NO_MEMORY;
     clients->node = node;
     clients->front = front;
+    clients->resp = front.kind == front_kind_at(0) ? front.state : NULL;
     clients->report = report;
-    clients->protected = protected;
+    clients->guard = guard;
     clients->ports =
         (struct client_ports){.loop = loop, .context = clients, .accepted = accepted, .complain = complain};
     int status = client_ports_open(&clients->ports, listen, why, why_size);

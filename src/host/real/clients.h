@@ -1,8 +1,10 @@
-/* Client connections: sockets in front of front/.
+/* Client connections: the stream sockets of one front, of any kind (access/front_kind.h).
  *
  * Each connection is read into one shared buffer and written once a turn. A client that sends faster than it is served
- * is not read for a while; one that does not read its answers is closed by the limits of front/. With threads (crew.h),
- * all that are ready are read and parsed (front/front_preview.h) in one go, and written in another. */
+ * is not read for a while; one that does not read its answers is closed by the limits of its front.
+ *
+ * Three things are for RESP alone: TLS, handing connections to the next process, and threads (crew.h), with which all
+ * connections that are ready are read and parsed (front/front_preview.h) in one go, and written in another. */
 #ifndef LOCKSTEP_HOST_REAL_CLIENTS_H
 #define LOCKSTEP_HOST_REAL_CLIENTS_H
 
@@ -11,12 +13,13 @@
 #include <uv.h>
 
 #include "front/front.h"
+#include "host/fronts/fronts.h"
 #include "host/real/client_ports.h"
 #include "host/real/crew.h"
 #include "host/real/report.h"
 #include "host/real/tls/tls_lobby.h"
 
-/* What connection_host_data() of a connection of this host points to: sockets, and the library's own connection. */
+/* What the host data of a connection points to: sockets, and the library's own connection. */
 struct client_door {
     void (*ready)(struct client_door *door);   /* it has output, or must be closed */
     void (*resumed)(struct client_door *door); /* it may be read again */
@@ -24,10 +27,10 @@ struct client_door {
 
 struct clients;
 
-/* For those of "host:port". `protected`: while there is no password only this machine is served. 0, or a negative error
- * with a sentence in `why`. */
-int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct front *front,
-                   struct report *report, const char *listen, bool protected, char *why, size_t why_size);
+/* For those of "host:port". With `guard`, only this machine is served as long as these users demand no login: that is
+ * protected mode. 0, or a negative error with a sentence in `why`. */
+int clients_create(struct clients **out, uv_loop_t *loop, const struct node *node, struct open_front front,
+                   struct report *report, const char *listen, const struct users *guard, char *why, size_t why_size);
 /* Listens on the ports that the settings name, which are borrowed until the next ones; connections stay. After an error
  * all is as it was. */
 int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size);
@@ -49,7 +52,7 @@ struct connection *clients_adopt(struct clients *clients, int fd);
 /* After the poll: reads those that it has found ready. These two take NULL for a node without ports. */
 void clients_receive(struct clients *clients);
 /* Sends what is ready and reads again what was refused: once a turn. Returns how many connections were ready. */
-uint32_t clients_flush(struct clients *clients, struct front *front);
+uint32_t clients_flush(struct clients *clients, struct open_front front);
 /* Takes no new connections and reads no more from the present ones. */
 void clients_stop(struct clients *clients);
 /* Connections whose answers are still on the way out. */

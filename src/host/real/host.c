@@ -48,6 +48,9 @@ void host_options_default(struct host_options *out)
         .clients_max = front.clients_max,
         .threads = 1,
     };
+    for (uint32_t place = 0; front_kind_at(place) != NULL; place++)
+        for (uint32_t i = 0; i < FRONT_OPTIONS_MAX; i++)
+            out->fronts[place].values[i] = front_kind_at(place)->options[i].usual;
 }
 
 /* ---- checking what people asked for ---- */
@@ -176,6 +179,8 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
         status = host_tls_read(host, why, why_size);
     if (status == OK)
         status = host_choose_addresses(host, why, why_size);
+    if (status == OK)
+        status = host_fronts_check(host, why, why_size);
     return status;
 }
 
@@ -233,17 +238,24 @@ static void front_ignored(void *context, const char *parameter)
     report(&host->report, REPORT_NOTICE, "the parameter %s of Redis was set; it changes nothing here", parameter);
 }
 
+/* As process_clients_max, for what the other fronts leave to RESP. */
+static uint32_t resp_clients_max(const struct real_host *host, uint32_t wanted, uint64_t *limit)
+{
+    uint32_t all = process_clients_max(UINT32_MAX, limit), others = host_fronts_descriptors(&host->options);
+    uint32_t left = all > others ? all - others : 1;
+    return wanted < left ? wanted : left;
+}
+
 static uint32_t front_clients(void *context, uint32_t wanted)
 {
-    (void)context;
     uint64_t limit;
-    return process_clients_max(wanted, &limit);
+    return resp_clients_max(context, wanted, &limit);
 }
 
 static uint32_t clients_max(struct real_host *host)
 {
     uint64_t limit;
-    uint32_t wanted = host->options.clients_max, most = process_clients_max(wanted, &limit);
+    uint32_t wanted = host->options.clients_max, most = resp_clients_max(host, wanted, &limit);
     if (most < wanted && host->options.listen != NULL)
         report(&host->report, REPORT_WARNING,
                "maxclients is %" PRIu32 " instead of %" PRIu32 ": the process may have %" PRIu64
@@ -299,6 +311,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
         snprintf(why, why_size, "there is no memory for client connections");
         return ERROR_NO_MEMORY;
     }
+    host->fronts[host->front_count++] = (struct open_front){front_kind_at(0), host->front};
     heap_trim_above(host->front_heap, node_idle_bytes_max(&host->node_options));
     char reason[256];
     if (host_has_password(options) &&
@@ -372,14 +385,17 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK)
         status = make_transport(host, why, why_size);
     if (status == OK && host->options.listen != NULL)
-        status = clients_create(&host->clients, &host->loop, host->node, host->front, &host->report,
-                                host->options.listen, host->options.protected_mode, why, why_size);
+        status = clients_create(&host->clients, &host->loop, host->node, host->fronts[0], &host->report,
+                                host->options.listen, host_guard(host), why, why_size);
+    host->sockets[0].clients = host->clients;
     if (status == OK && host->clients != NULL && host->crew.threads != NULL)
         status = clients_use_crew(host->clients, host->crew.threads);
     if (status == OK && host->clients != NULL) {
         clients_ports(host->clients)->parcel = host->options.parcel;
         status = clients_listen(host->clients, host->tls, why, why_size);
     }
+    if (status == OK)
+        status = host_fronts_open(host, why, why_size);
     if (status == OK)
         host_tls_spread(host);
     if (status == OK && loop_open(host) != 0)
@@ -446,16 +462,14 @@ void real_host_destroy(struct real_host *host)
 {
     if (host->hands_over && host->stopping > STOP_LEAD)
         host_pack(host);
-    if (host->clients != NULL)
-        clients_close(host->clients);
+    host_fronts_close_ports(host);
     if (host->transport != NULL)
         transport_close(host->transport);
     host_participants_close(host);
     /* The threads read the node's memory, so they end first. */
     if (host->disk != NULL)
         real_disk_stop(host->disk);
-    if (host->front != NULL)
-        front_destroy(host->front);
+    host_fronts_destroy(host);
     if (host->node != NULL)
         node_destroy(host->node);
     if (host->disk != NULL)
@@ -463,8 +477,7 @@ void real_host_destroy(struct real_host *host)
     host_tls_close(host);
     loop_close(host);
     tls_settings_free(host->tls);
-    if (host->clients != NULL)
-        clients_free(host->clients);
+    host_fronts_free(host);
     crew_free(host->crew.threads);
     if (host->transport != NULL)
         transport_free(host->transport);

@@ -27,6 +27,12 @@ struct participant_options {
     uint32_t count;
 };
 
+/* Of one kind of front beside RESP. */
+struct host_front_options {
+    uint32_t port;                         /* 0: it does not run */
+    const char *values[FRONT_OPTIONS_MAX]; /* of the options that the kind declares; borrowed */
+};
+
 enum { HOST_MEMORY_MIN = 64 << 20 }; /* of memory_limit */
 
 struct host_options {
@@ -88,6 +94,7 @@ struct host_options {
     uint32_t threads;      /* for clients' sockets, parsing and groups, the loop's among them */
     uint32_t http_port;    /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
     const char *http_host; /* NULL: that of `listen`; borrowed */
+    struct host_front_options fronts[FRONT_KINDS_MAX]; /* by their places in host/fronts/front_list.h */
     const struct front_parameter *parameters; /* for CONFIG GET; borrowed */
     uint32_t parameter_count;
     const struct front_setting *settings; /* of the front, that stood in the configuration file */

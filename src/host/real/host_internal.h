@@ -9,6 +9,7 @@
 #include "host/real/adversary.h"
 #include "host/real/crash_file.h"
 #include "host/real/crew.h"
+#include "host/real/datagram.h"
 #include "host/real/demand.h"
 #include "host/real/descriptor.h"
 #include "host/real/disk.h"
@@ -56,6 +57,13 @@ struct host_crew {
     struct crew_account groups;
 };
 
+/* What the host has for one front that runs. Each may be NULL. */
+struct front_sockets {
+    struct clients *clients;
+    struct datagram_port *datagrams;
+    struct heap *heap;
+};
+
 struct real_host {
     uv_loop_t loop;
     uv_prepare_t prepare; /* before the poll: when to wake up at the latest */
@@ -96,9 +104,12 @@ struct real_host {
     struct record_file record;
     struct real_disk *disk;
     struct node *node;
-    struct front *front;
+    struct open_front fronts[FRONT_KINDS_MAX]; /* those that run */
+    struct front_sockets sockets[FRONT_KINDS_MAX];
+    uint32_t front_count;
+    struct front *front;     /* the first of them, RESP, */
+    struct clients *clients; /* and its sockets */
     struct transport *transport;
-    struct clients *clients;
     struct host_crew crew;
     struct tls_settings *tls;
     uv_signal_t hangup;
@@ -135,6 +146,31 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size);
 int host_choose_peer_listen(struct real_host *host, char *why, size_t why_size);
 /* Must clients of other machines give one? */
 bool host_has_password(const struct host_options *options);
+
+/* ---- host_fronts.c: those that return int give 0, or a negative error with a sentence ---- */
+
+/* Are the options of the fronts beside RESP right, and their ports free? */
+int host_fronts_check(const struct real_host *host, char *why, size_t why_size);
+/* File descriptors that their connections may take. */
+uint32_t host_fronts_descriptors(const struct host_options *options);
+/* Makes them and opens their ports, after RESP. */
+int host_fronts_open(struct real_host *host, char *why, size_t why_size);
+/* For clients_create and datagram_open. */
+static inline const struct users *host_guard(const struct real_host *host)
+{
+    return host->options.protected_mode ? front_users(host->front) : NULL;
+}
+/* The others are for all fronts, RESP included. After the poll: reads the connections that it has found ready. */
+void host_fronts_receive(struct real_host *host);
+/* Once a turn: sends what is ready, and returns for how many clients. */
+uint32_t host_fronts_flush(struct real_host *host);
+/* Takes no new connections and no new requests. */
+void host_fronts_stop(struct real_host *host);
+bool host_fronts_have_unsent(const struct real_host *host);
+/* In this order. The loop must run once more before the last. */
+void host_fronts_close_ports(struct real_host *host);
+void host_fronts_destroy(struct real_host *host);
+void host_fronts_free(struct real_host *host);
 
 /* host_crew.c */
 /* 0, or a negative error with a sentence. */

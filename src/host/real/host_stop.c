@@ -15,7 +15,8 @@ static bool owes_answers(const struct real_host *host)
     if (host->hands_over)
         return !handover_rests(host->front);
     /* The node asks for things itself too, which nobody waits for. */
-    return front_counters(host->front)->clients > 0 && node_group_status(host->node, host->spec.group, &status) &&
+    bool has_clients = front_counters(host->front)->clients > 0 || host->front_count > 1;
+    return has_clients && node_group_status(host->node, host->spec.group, &status) &&
            status.pending_updates + status.pending_reads > 0;
 }
 
@@ -34,8 +35,7 @@ static void take_no_requests(struct real_host *host)
         client_ports_pack(clients_ports(host->clients));
         handover_leave(host->front);
     }
-    if (host->clients != NULL)
-        clients_stop(host->clients);
+    host_fronts_stop(host);
     enter(host, STOP_ANSWERS, STEP_NS + (deadline_ns < ANSWERS_NS_MAX ? deadline_ns : ANSWERS_NS_MAX));
 }
 
@@ -58,7 +58,7 @@ void host_stop_turn(struct real_host *host)
         take_no_requests(host);
     } else if (host->stopping == STOP_ANSWERS && (late || !owes_answers(host))) {
         enter(host, STOP_OUTPUT, STEP_NS);
-    } else if (host->stopping == STOP_OUTPUT && (late || host->clients == NULL || clients_unsent(host->clients) == 0)) {
+    } else if (host->stopping == STOP_OUTPUT && (late || !host_fronts_have_unsent(host))) {
         host->stopped = true;
         uv_stop(&host->loop);
     } else if (node_wants_turn(host->node)) {

@@ -1,7 +1,7 @@
 /* The loop of a real node: turns.
  *
  * libuv's order within a pass is timers, idle, prepare, poll, check. Callbacks of the poll only gather inputs: bytes of
- * clients go to front/, bytes of peers and completions of the disk to node/. The check runs the turn.
+ * clients go to their front, bytes of peers and completions of the disk to node/. The check runs the turn.
  *
  * Invariants: the clocks are read after the inputs were gathered, so a pause of the process cannot make an old request
  * look younger than a lease. Peers are written first, so that the followers' disks work at the same time as this one's.
@@ -42,7 +42,7 @@ static void step(struct real_host *host)
         transport_compact(host->transport);
         host_follow_rosters(host);
         transport_follow(host->transport);
-        if (!front_turn(host->front, now_ns, wall_ns))
+        if (!fronts_turn(host->fronts, host->front_count, now_ns, wall_ns))
             return;
     }
 }
@@ -82,7 +82,7 @@ static int write_log(struct real_host *host)
 
 static void answer_clients(struct real_host *host)
 {
-    uint32_t answers = clients_flush(host->clients, host->front);
+    uint32_t answers = host_fronts_flush(host);
     host->demand.answers += answers;
     stopwatch_lap(&host->watch, WAY_ANSWER);
     vigil_answered(&host->vigil, answers, host->watch.lap_ns);
@@ -120,7 +120,7 @@ static void on_check(uv_check_t *check)
     struct real_host *host = check->data;
     if (host->failed)
         return;
-    clients_receive(host->clients);
+    host_fronts_receive(host);
     stopwatch_lap(&host->watch, WAY_RECEIVE);
     bool more = true;
     for (int i = 0; i < ROUNDS_PER_TURN_MAX && more; i++)
@@ -141,12 +141,10 @@ static void on_timer(uv_timer_t *timer)
     host->timer_at_ns = INT64_MAX; /* the turn after the poll does what is due */
 }
 
-/* Sets the loop's timer to when node and front want a turn at the latest. */
+/* Sets the loop's timer to when node and fronts want a turn at the latest. */
 static void set_timer(struct real_host *host)
 {
-    int64_t node_ns = node_next_timer_ns(host->node);
-    int64_t front_ns = front_next_timer_ns(host->front);
-    int64_t at_ns = node_ns < front_ns ? node_ns : front_ns;
+    int64_t at_ns = fronts_next_ns(host->fronts, host->front_count, host->node);
     if (host->stopping != STOP_NONE && host->stop_by_ns < at_ns)
         at_ns = host->stop_by_ns;
     if (at_ns == host->timer_at_ns)

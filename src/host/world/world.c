@@ -13,6 +13,7 @@
  *     world_attack    the door of attacks that know the protocol
  *     world_families  clients that ask commands of all families
  *     world_operator  members that change          world_moments  where a run could go another way
+ *     world_fronts    fronts beside RESP, and how clients ask them
  *     world_desk      runs of a service that answers later, pushes and calls
  *
  * Limits: at most 64 nodes and 64 clients. */
@@ -27,6 +28,7 @@
 #include "host/world/world_adversary.h"
 #include "host/world/world_attack.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_fronts.h"
 #include "host/world/world_greed.h"
 #include "host/world/world_state.h"
 
@@ -287,6 +289,7 @@ static struct world *make(void *region, size_t region_size, const struct world_o
     draw_disks(world);
     if (desk_is_shown(options))
         desk_begin(world);
+    fronts_begin(world);
     draw_clients(world);
     acts_init(world);
     faults_init(world);

@@ -156,6 +156,8 @@ enum world_workload { WORKLOAD_STRINGS, WORKLOAD_ALL };
 /* By its name, "strings" or "all"; false for another. */
 bool world_workload_find(const char *name, enum world_workload *out);
 
+enum { WORLD_FRONTS_TEXT_SIZE = 160 };
+
 struct world_options {
     uint64_t seed;
     const struct protocol *protocol;
@@ -177,6 +179,8 @@ struct world_options {
     uint32_t groups_max;             /* that a test may create, of the same protocol, where the service is kv+groups */
     uint32_t client_count;
     enum world_workload workload;
+    /* Fronts that each node runs beside RESP, each followed by its options: "dns,dns-prefix=txt:". Empty: none. */
+    char fronts[WORLD_FRONTS_TEXT_SIZE];
     bool greedy;        /* machines are small and slow (world_greed.h), also where that is not drawn */
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
     uint32_t faults;    /* enum world_fault, those that may be drawn */
@@ -236,6 +240,8 @@ bool world_has_keys(const struct world_options *options);
 
 /* Do founders, gateways, vote, settings and rules go together? False: why not, as a sentence without its end. */
 bool world_gateways_fit(const struct world_options *options, char *why, size_t why_size);
+/* The same of the fronts and their options. */
+bool world_fronts_fit(const struct world_options *options, char *why, size_t why_size);
 
 /* Bytes of address space that a run with these options needs. */
 size_t world_region_size(const struct world_options *options);

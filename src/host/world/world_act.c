@@ -249,11 +249,17 @@ static void do_later(struct world *world, const struct plan_item *item, int64_t 
     schedule_push_ranked(&world->schedule, RANK_ITEM, at_ns, WORLD_ITEM, 1, copy);
 }
 
+/* A request to another front takes a new connection, which must wait while an answer of the old one is being read. */
+static bool may_replace_wire(const struct world *world, const struct plan_item *item)
+{
+    return item->kind == PLAN_REQUEST && world->fronts != NULL && world->client_hears;
+}
+
 void world_do(struct world *world, const struct plan_item *item)
 {
     if (item->at_ns > world->now_ns && !plan_kind_is_fate(item->kind))
         do_later(world, item, item->at_ns);
-    else if (world->stepping != NULL && !safe_while_stepping(world, item))
+    else if ((world->stepping != NULL && !safe_while_stepping(world, item)) || may_replace_wire(world, item))
         do_later(world, item, world->now_ns);
     else
         act(world, item);

@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "host/world/workload/workload.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_fronts.h"
 #include "host/world/world_state.h"
 
 enum { RECONNECT_MS_MAX = 100, LEAVE_ONE_IN = 40, BACK_OFF_DOUBLINGS_MAX = 5, BACK_OFF_S_MAX = 2 };
@@ -79,7 +80,7 @@ static void disconnect(struct world *world, struct client *client, bool tell)
     if (wire == NULL)
         return;
     client_flush(world, client);
-    if (tell)
+    if (tell && !wire->client_gone)
         wire_send(world, wire, true, LETTER_CLOSE, (struct span){0});
     wire->client_gone = true;
     client->wire = NULL;
@@ -107,7 +108,7 @@ static void greet(struct world *world, struct client *client, const char *greeti
 
 static void connect_to(struct world *world, struct client *client, uint32_t place)
 {
-    client->wire = wire_open(world, client, place);
+    client->wire = wire_open(world, client, place, NULL);
     wire_send(world, client->wire, true, LETTER_OPEN, (struct span){0});
     if (client->resp3)
         greet(world, client, "*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n");
@@ -126,6 +127,28 @@ static void flush_soon(struct world *world, struct client *client)
     schedule_client(world, client, WORLD_CLIENT_FLUSH, 0);
 }
 
+/* `words` are those of the text but for the first, which names the front. */
+static bool request_exchange(struct world *world, struct client *client, const struct plan_item *item,
+                             const struct words *words, struct exchange *exchange)
+{
+    struct buffer bytes = {.heap = world->heap};
+    exchange->text = item->text;
+    exchange->number = client->requests + 1;
+    if (!exchange_encode(world, exchange, &bytes)) {
+        buffer_free(&bytes);
+        return false;
+    }
+    disconnect(world, client, true);
+    client->wire = wire_open(world, client, item->node - 1, exchange);
+    wire_send(world, client->wire, true, LETTER_OPEN, (struct span){0});
+    request_write(world, client, item->text, words);
+    buffer_clear(&client->out); /* the same request in RESP */
+    trace_client(world, client, "asks", item->text);
+    wire_send(world, client->wire, true, LETTER_BYTES, buffer_span(&bytes));
+    buffer_free(&bytes);
+    return true;
+}
+
 bool client_request(struct world *world, const struct plan_item *item)
 {
     struct words words;
@@ -135,7 +158,10 @@ bool client_request(struct world *world, const struct plan_item *item)
     struct client *client = &world->clients[item->client];
     if (world->raw)
         return raw_request(world, client, item->node - 1, item->text, &words);
-    if (client->wire != NULL && client->wire->place != item->node - 1)
+    struct exchange exchange;
+    if (exchange_begin(world, &words, &exchange))
+        return request_exchange(world, client, item, &words, &exchange);
+    if (client->wire != NULL && (client->wire->place != item->node - 1 || client->wire->exchange.text.size > 0))
         disconnect(world, client, true);
     if (client->wire == NULL)
         connect_to(world, client, item->node - 1);
@@ -199,7 +225,7 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
     uint32_t place = draw_place(world, client);
     if (client->wire != NULL)
         place = client->wire->place;
-    if (!world->workload->ask(world, client, place + 1)) {
+    if (!fronts_ask(world, client, place + 1) && !world->workload->ask(world, client, place + 1)) {
         act_later(world, client, world->think_ns);
         return;
     }
@@ -242,8 +268,19 @@ static void client_bytes(struct world *world, struct client *client, const struc
 {
     bool broken = false;
     invariant(buffer_append(&client->in, parcel->bytes, parcel->size), "the world's region has room for an answer");
-    trace_client(world, client, "hears", span_of(parcel->bytes, parcel->size));
+    struct wire *wire = client->wire;
+    if (wire->exchange.text.size == 0) {
+        trace_client(world, client, "hears", span_of(parcel->bytes, parcel->size));
+    } else if (exchange_decode(world, &wire->exchange, &client->in)) {
+        trace_client(world, client, "hears", buffer_span(&client->in));
+        wire_send(world, wire, true, LETTER_CLOSE, (struct span){0});
+        wire->client_gone = true; /* it has its one answer, and hears nothing more */
+    } else {
+        return;
+    }
+    world->client_hears = true;
     bool whole = reply_take(world, client, &broken);
+    world->client_hears = false;
     if (broken)
         give_up(world, client, true);
     else if (whole && by_itself(world))

@@ -31,6 +31,7 @@ enum world_purpose {
     KEY_BIRTH,         /* whether the cluster begins by itself */
     KEY_OUTSIDE,       /* fate of a connector's answer (place, number) */
     KEY_SLIP,          /* whether a start has a mistaken list of members (place, boot) */
+    KEY_DATAGRAM,      /* fate of a client's datagram (client and direction, its request) */
 };
 
 /* For who draws often: hash_mix() of this and an ordinal is world_key(). */

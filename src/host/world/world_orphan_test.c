@@ -81,7 +81,8 @@ static void attend(struct world *world)
         return;
     run.operate_ns = world->now_ns + NS_PER_S;
     if (run.story.removed && !run.lingers) /* a node stays only while each of its fronts has a client */
-        run.lingers = front_accept(world->processes[run.victim - 1].fronts[0], "10.2.0.1:2", "10.0.0.1:6379", NULL);
+        run.lingers = front_accept(world->processes[run.victim - 1].fronts[0].state, "10.2.0.1:2", "10.0.0.1:6379",
+                                   NULL);
     uint64_t others = ((UINT64_C(1) << spare) - 1) & ~(UINT64_C(1) << (run.victim - 1));
     if (!operator_seats(world, spare - 1) || !world->processes[spare - 1].up ||
         (run.story.removed && !has_no_vote(&world->processes[spare - 1])))

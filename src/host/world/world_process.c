@@ -14,6 +14,7 @@
 #include "contract/safeguard.h"
 #include "host/world/world_desk.h"
 #include "host/world/world_fatal_entry.h"
+#include "host/world/world_fronts.h"
 #include "host/world/world_greed.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
@@ -408,12 +409,14 @@ static void front_boot(struct process *process)
     options.host = (struct front_host){.context = process, .look = front_look};
     options.now_ns = process->options.now_ns;
     options.wall_ns = process->options.wall_ns;
-    process->front_count = world->desk != NULL ? WORLD_FRONTS_MAX : 1;
+    process->front_count = process->resp_count = world->desk != NULL ? WORLD_FRONTS_MAX : 1;
     for (; options.number < process->front_count; options.number++) {
         options.reserve_bytes = node_reserve_bytes(process->node);
-        process->fronts[options.number] = front_create(process->heap, process->node, &options);
-        invariant(process->fronts[options.number] != NULL, "the node's region has room for its fronts");
+        struct front *front = front_create(process->heap, process->node, &options);
+        invariant(front != NULL, "the node's region has room for its fronts");
+        process->fronts[options.number] = (struct open_front){front_kind_at(0), front};
     }
+    fronts_boot(process);
 }
 
 void process_boot(struct process *process)
@@ -555,9 +558,7 @@ static bool turn(struct process *process)
         at_ns = turn_time(process);
     }
     link_send(process, at_ns, NULL);
-    bool again = false;
-    for (uint32_t i = 0; i < process->front_count; i++)
-        again |= front_turn(process->fronts[i], mono_ns, wall_ns);
+    bool again = fronts_turn(process->fronts, process->front_count, mono_ns, wall_ns);
     wire_collect(process, NULL);
     int written = node_write(process->node);
     if (node_failure(process->node) != NULL) {
@@ -569,12 +570,7 @@ static bool turn(struct process *process)
 
 static int64_t next_timer_ns(const struct process *process)
 {
-    int64_t mono_ns = node_next_timer_ns(process->node);
-    for (uint32_t i = 0; i < process->front_count; i++) {
-        int64_t front_ns = front_next_timer_ns(process->fronts[i]);
-        mono_ns = front_ns < mono_ns ? front_ns : mono_ns;
-    }
-    return mono_ns;
+    return fronts_next_ns(process->fronts, process->front_count, process->node);
 }
 
 static void set_timer(struct process *process)

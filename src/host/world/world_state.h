@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "contract/spec.h"
 #include "front/front.h"
+#include "host/fronts/fronts.h"
 #include "host/world/world.h"
 #include "host/world/world_act.h"
 #include "host/world/world_disk.h"
@@ -26,7 +27,7 @@
 enum {
     WORLD_GROUP = 0,      /* the group that clients ask, and that is watched and traced */
     WORLD_GROUPS_MAX = 2, /* the other is one that it calls (world_desk.h) */
-    WORLD_FRONTS_MAX = 2,
+    WORLD_FRONTS_MAX = 2, /* that speak RESP */
     WORLD_CLIENTS_MAX = 64,
 };
 
@@ -67,12 +68,21 @@ static inline uint32_t world_twins_max(uint32_t node_count) { return (node_count
 
 static inline uint32_t world_pair(uint32_t first, uint32_t second) { return first << 8 | second; }
 
+/* The one request of a wire that leads to another front than RESP (world_fronts.h). */
+struct exchange {
+    uint32_t front; /* among those that the run has beside RESP */
+    bool datagram;
+    uint64_t number;  /* of the client's request */
+    struct span text; /* of the request; empty: the wire speaks RESP */
+};
+
 /* A client's connection. Both ends hold it, and so does each letter on its way. */
 struct wire {
     uint32_t references;
     uint32_t client, place;
     uint64_t life;                 /* of the process */
-    struct connection *connection; /* NULL before it is accepted and after it is gone */
+    void *connection;              /* NULL before it is accepted and after it is gone */
+    struct exchange exchange;
     bool refused, server_gone, client_gone;
     int64_t last_to_server_ns, last_to_client_ns; /* letters stay in order */
     bool listens;                                 /* at a desk, as its client knows, */
@@ -139,8 +149,8 @@ struct process {
     size_t region_size;
     struct heap *heap;
     struct node *node; /* NULL while it is down */
-    struct front *fronts[WORLD_FRONTS_MAX];
-    uint32_t front_count;
+    struct open_front fronts[WORLD_FRONTS_MAX + FRONT_KINDS_MAX]; /* those that speak RESP come first */
+    uint32_t front_count, resp_count;
     struct world_disk disk;
     struct clock clock;
     uint64_t life; /* counts starts */
@@ -290,7 +300,9 @@ struct world {
     int64_t think_ns, client_timeout_ns;
     const struct workload *workload;
     bool raw; /* clients hand commands to the node, without RESP */
-    struct world_desk *desk; /* NULL: the service is another */
+    struct world_desk *desk;     /* NULL: the service is another */
+    struct world_fronts *fronts; /* world_fronts.h; NULL: RESP is the only one */
+    bool client_hears;           /* a client is taking answers out of its input */
     struct history history;
     struct key_names keys;
     bool history_torn; /* something was asked that the history cannot tell */
@@ -369,7 +381,8 @@ void link_disk_done(struct process *process, struct world_disk_operation *operat
 void link_drop_inputs(struct process *process);
 
 /* ---- world_wire.c: connections of clients ---- */
-struct wire *wire_open(struct world *world, struct client *client, uint32_t place);
+/* `exchange` is copied, with its text; NULL: RESP. */
+struct wire *wire_open(struct world *world, struct client *client, uint32_t place, const struct exchange *exchange);
 void wire_send(struct world *world, struct wire *wire, bool to_server, enum letter_kind kind, struct span bytes);
 void wire_release(struct world *world, struct wire *wire);
 void wire_arrive(struct world *world, struct letter *letter);

@@ -2,16 +2,32 @@
  * keeps them.
  *
  * A wire belongs to one life of a process. When the process dies, most clients are told within milliseconds; the others
- * find out by their own patience. */
+ * find out by their own patience.
+ *
+ * A wire may also stand for one datagram and its answer. Then nobody is told of its end, and while faults are drawn,
+ * each of its letters may get lost or arrive twice. */
+#include <string.h>
+
 #include "base/panic.h"
 #include "base/time.h"
 #include "host/world/world_state.h"
 
-struct wire *wire_open(struct world *world, struct client *client, uint32_t place)
+enum { DATAGRAM_FAULT_ONE_IN = 16 };
+
+/* What the simulator keeps in a return_address. */
+struct sender {
+    uint64_t client, number;
+};
+
+struct wire *wire_open(struct world *world, struct client *client, uint32_t place, const struct exchange *exchange)
 {
-    struct wire *wire = heap_alloc(world->heap, sizeof *wire);
+    struct wire *wire = heap_alloc(world->heap, sizeof *wire + (exchange != NULL ? exchange->text.size : 0));
     invariant(wire != NULL, "the world's region has room for a client's connection");
     *wire = (struct wire){.references = 1, .client = client->number, .place = place};
+    if (exchange != NULL) {
+        wire->exchange = *exchange;
+        wire->exchange.text.data = memcpy(wire + 1, exchange->text.data, exchange->text.size);
+    }
     wire->life = world->processes[place].life;
     return wire;
 }
@@ -30,8 +46,8 @@ void letter_free(struct world *world, struct letter *letter)
     heap_free(world->heap, letter);
 }
 
-static void post(struct world *world, struct wire *wire, bool to_server, enum letter_kind kind, struct span bytes,
-                 int64_t from_ns)
+static void post_once(struct world *world, struct wire *wire, bool to_server, enum letter_kind kind, struct span bytes,
+                      int64_t from_ns)
 {
     struct letter *letter = heap_alloc(world->heap, sizeof *letter);
     invariant(letter != NULL, "the world's region has room for a client's bytes");
@@ -48,6 +64,23 @@ static void post(struct world *world, struct wire *wire, bool to_server, enum le
         at_ns = *last_ns;
     *last_ns = at_ns;
     schedule_push(&world->schedule, at_ns, to_server ? WORLD_TO_SERVER : WORLD_TO_CLIENT, 0, letter);
+}
+
+static uint32_t datagram_copies(const struct world *world, const struct wire *wire, bool to_server)
+{
+    if (world->options.calm || world->healed)
+        return 1;
+    uint64_t owner = (uint64_t)wire->client << 1 | to_server;
+    uint64_t drawn = world_key(world->options.seed, KEY_DATAGRAM, owner, wire->exchange.number) % DATAGRAM_FAULT_ONE_IN;
+    return drawn == 0 ? 0 : drawn == 1 ? 2 : 1;
+}
+
+static void post(struct world *world, struct wire *wire, bool to_server, enum letter_kind kind, struct span bytes,
+                 int64_t from_ns)
+{
+    uint32_t copies = !wire->exchange.datagram ? 1 : kind == LETTER_BYTES ? datagram_copies(world, wire, to_server) : 0;
+    for (; copies > 0; copies--)
+        post_once(world, wire, to_server, kind, bytes, from_ns);
 }
 
 void wire_send(struct world *world, struct wire *wire, bool to_server, enum letter_kind kind, struct span bytes)
@@ -73,16 +106,18 @@ void wire_arrive(struct world *world, struct letter *letter)
     process_wake(process, world->now_ns);
 }
 
-static struct front *front_of(const struct process *process, const struct wire *wire)
+static const struct open_front *front_of(const struct process *process, const struct wire *wire)
 {
-    return process->fronts[wire->client % process->front_count];
+    bool resp = wire->exchange.text.size == 0;
+    return &process->fronts[resp ? wire->client % process->resp_count : process->resp_count + wire->exchange.front];
 }
 
 static void accept_wire(struct process *process, struct wire *wire)
 {
     char peer[32];
     snprintf(peer, sizeof peer, "10.1.0.%u:%u", wire->client + 1, 40000 + wire->client);
-    wire->connection = front_accept(front_of(process, wire), peer, process->address, wire);
+    const struct open_front *front = front_of(process, wire);
+    wire->connection = front->kind->accept(front->state, peer, process->address, wire);
     if (wire->connection != NULL) {
         wire->references++;
         return;
@@ -94,7 +129,7 @@ static void accept_wire(struct process *process, struct wire *wire)
 /* The front has no more to do with it. */
 static void forget(struct process *process, struct wire *wire)
 {
-    front_disconnected(front_of(process, wire), wire->connection);
+    front_of(process, wire)->kind->disconnected(wire->connection);
     wire->connection = NULL;
     wire->server_gone = true;
     wire_release(process->world, wire);
@@ -104,15 +139,20 @@ static void forget(struct process *process, struct wire *wire)
 static bool feed_letter(struct process *process, struct letter *letter)
 {
     struct wire *wire = letter->wire;
-    if (letter->kind == LETTER_OPEN) {
+    const struct open_front *front = front_of(process, wire);
+    if (wire->exchange.datagram) {
+        struct datagram datagram = {.bytes = span_of(letter->parcel->bytes, letter->parcel->size)};
+        memcpy(datagram.address.bytes, &(struct sender){wire->client, wire->exchange.number}, sizeof(struct sender));
+        front->kind->datagram(front->state, &datagram);
+    } else if (letter->kind == LETTER_OPEN) {
         accept_wire(process, wire);
     } else if (wire->connection != NULL) {
         if (letter->kind == LETTER_CLOSE)
             forget(process, wire);
-        else if (!connection_wants_read(wire->connection))
+        else if (!front->kind->wants_read(wire->connection))
             return false;
         else
-            front_receive(front_of(process, wire), wire->connection, letter->parcel->bytes, letter->parcel->size);
+            front->kind->receive(wire->connection, span_of(letter->parcel->bytes, letter->parcel->size));
     }
     return true;
 }
@@ -122,8 +162,8 @@ static bool feed_letter(struct process *process, struct letter *letter)
 bool wire_feed(struct process *process)
 {
     bool fed = false;
-    for (uint32_t i = 0; i < process->front_count; i++)
-        while (front_next_resumed(process->fronts[i]) != NULL)
+    for (const struct open_front *front = process->fronts; front < process->fronts + process->front_count; front++)
+        while (front->kind->accept != NULL && front->kind->next_resumed(front->state) != NULL)
             continue;
     struct letter **link = &process->letters_first;
     while (*link != NULL) {
@@ -140,31 +180,48 @@ bool wire_feed(struct process *process)
     return fed;
 }
 
-static struct connection *next_ready(const struct process *process)
+static bool is_cut_off(struct cut *cut)
 {
-    struct connection *connection = NULL;
-    for (uint32_t i = 0; i < process->front_count && connection == NULL; i++)
-        connection = front_next_ready(process->fronts[i]);
-    return connection;
+    return cut != NULL && (random_chance(&cut->random, 1, 2) || cut->nothing);
 }
 
-/* Sends what the front has for its clients; a crash cuts that off for any of them. */
+static void collect_streams(struct process *process, const struct open_front *front, struct cut *cut, int64_t at_ns)
+{
+    const struct front_kind *kind = front->kind;
+    for (void *connection; (connection = kind->next_ready(front->state)) != NULL;) {
+        struct wire *wire = kind->host_data(connection);
+        struct span bytes = kind->output(connection);
+        if (!is_cut_off(cut) && bytes.size > 0)
+            post(process->world, wire, false, LETTER_BYTES, bytes, at_ns);
+        kind->output_sent(connection, bytes.size);
+        if (!kind->closing(connection))
+            continue;
+        post(process->world, wire, false, LETTER_CLOSE, (struct span){0}, at_ns);
+        forget(process, wire);
+    }
+}
+
+/* A client that has gone on to another request no longer listens for the answer. */
+static void collect_datagrams(struct process *process, const struct open_front *front, struct cut *cut, int64_t at_ns)
+{
+    for (struct datagram datagram; front->kind->next_datagram(front->state, &datagram);) {
+        struct sender sender;
+        memcpy(&sender, datagram.address.bytes, sizeof sender);
+        struct wire *wire = process->world->clients[sender.client].wire;
+        if (!is_cut_off(cut) && wire != NULL && wire->exchange.number == sender.number)
+            post(process->world, wire, false, LETTER_BYTES, datagram.bytes, at_ns);
+    }
+}
+
+/* Sends what the fronts have for their clients; a crash cuts that off for any of them. */
 void wire_collect(struct process *process, struct cut *cut)
 {
-    struct world *world = process->world;
-    int64_t at_ns = world->now_ns + process->disk.spent_ns;
-    struct connection *connection;
-    while ((connection = next_ready(process)) != NULL) {
-        struct wire *wire = connection_host_data(connection);
-        struct span bytes = connection_output(connection);
-        bool lost = cut != NULL && (random_chance(&cut->random, 1, 2) || cut->nothing);
-        if (bytes.size > 0 && !lost)
-            post(world, wire, false, LETTER_BYTES, bytes, at_ns);
-        connection_output_sent(connection, bytes.size);
-        if (!connection_closing(connection))
-            continue;
-        post(world, wire, false, LETTER_CLOSE, (struct span){0}, at_ns);
-        forget(process, wire);
+    int64_t at_ns = process->world->now_ns + process->disk.spent_ns;
+    for (const struct open_front *front = process->fronts; front < process->fronts + process->front_count; front++) {
+        if (front->kind->accept != NULL)
+            collect_streams(process, front, cut, at_ns);
+        if (front->kind->datagram != NULL)
+            collect_datagrams(process, front, cut, at_ns);
     }
 }
 

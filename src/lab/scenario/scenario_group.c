@@ -114,6 +114,13 @@ static void take_workload(lua_State *state, struct world_options *options)
         luaL_error(state, "a workload is \"strings\" or \"all\"");
 }
 
+static void take_fronts(lua_State *state, struct world_options *options)
+{
+    const char *list = luaL_checkstring(state, -1);
+    if ((size_t)snprintf(options->fronts, sizeof options->fronts, "%s", list) >= sizeof options->fronts)
+        luaL_error(state, "fronts is a list of at most %d bytes", (int)sizeof options->fronts - 1);
+}
+
 static void take_detector(lua_State *state, struct world_options *options)
 {
     options->detector = detector_find(luaL_checkstring(state, -1));
@@ -140,6 +147,8 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         options->client_count = take_count(state, name, 0, 64);
     else if (strcmp(name, "workload") == 0)
         take_workload(state, options);
+    else if (strcmp(name, "fronts") == 0)
+        take_fronts(state, options);
     else if (strcmp(name, "gateways") == 0)
         options->gateways = take_count(state, name, 0, WORLD_NODES_MAX - 1);
     else if (strcmp(name, "founders") == 0)
@@ -172,7 +181,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         luaL_error(
             state,
             "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
-            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload, with",
+            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload, fronts, with",
             name);
 }
 
@@ -212,8 +221,8 @@ static void take_settings(lua_State *state, struct stage *stage)
         take_setting(state, stage, lua_tostring(state, -2));
     }
     add_breaks_of_options(state, stage);
-    char why[256];
-    if (!world_gateways_fit(&stage->next, why, sizeof why))
+    char why[320];
+    if (!world_gateways_fit(&stage->next, why, sizeof why) || !world_fronts_fit(&stage->next, why, sizeof why))
         luaL_error(state, "group: %s", why);
     if (stage->options->seed != NULL)
         stage->next.seed = *stage->options->seed;

@@ -101,6 +101,8 @@ static void write_group(FILE *out, const struct world_options *options)
         write_u64(out, "vote", options->vote);
     if (options->workload == WORKLOAD_ALL)
         fputs(", workload = \"all\"", out);
+    if (options->fronts[0] != '\0')
+        fprintf(out, ", fronts = [==[%s]==]", options->fronts);
     write_u64(out, "seed", options->seed);
     write_breaks(out, options);
     fputs(",\n    drawn = ", out);

@@ -41,6 +41,8 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
     if (world->founders > 0)
         snprintf(out + strlen(out), size - strlen(out), ", %" PRIu32 " founders, off %" PRIx32, world->founders,
                  world->succession_ablations);
+    if (world->fronts[0] != '\0')
+        snprintf(out + strlen(out), size - strlen(out), ", fronts %s", world->fronts);
     if (world->safeguards_off != 0)
         snprintf(out + strlen(out), size - strlen(out), ", safeguards off %" PRIx32, world->safeguards_off);
     if (world->settings[0] != '\0')

@@ -1,0 +1,122 @@
+/* The contract between a host and a front.
+ *
+ * A front speaks one wire protocol to clients, and asks the node's groups on their behalf (access.h). It does no I/O:
+ * the real host gives it bytes from sockets, the simulator gives it bytes from simulated clients, and both know it only
+ * by its `struct front_kind`. A front takes stream connections, datagrams, or both, on one port number.
+ *
+ * In each turn a host does this for every front:
+ *
+ *     accept, receive, datagram       for what has arrived
+ *     (node_turn)                     asks get their answers
+ *     turn                            if it returns true, the node and the fronts turn again
+ *     next_resumed, next_ready,       for what may be read again, and for what is to be sent
+ *     next_datagram
+ *
+ * To add a front, give it a folder in src/ that defines NAME_front_kind and NAME_front_client, and a line in
+ * host/fronts/front_list.h. */
+#ifndef LOCKSTEP_ACCESS_FRONT_KIND_H
+#define LOCKSTEP_ACCESS_FRONT_KIND_H
+
+#include "access/access.h"
+
+enum { FRONT_OPTIONS_MAX = 6 };
+
+/* An option of `lockstep server`. Like all others it may also come from the environment or the configuration file. */
+struct front_option {
+    const char *name;  /* begins with the name of the front: "dns-prefix" */
+    const char *value; /* what --help calls the value: "PREFIX" */
+    const char *usual; /* the default; may be NULL */
+    const char *help;
+};
+
+struct front_setup {
+    struct access_setup access;
+    const char *const *values; /* of its options, in their order; borrowed for the life of the front */
+};
+
+/* Where the answer to a datagram goes. Only the host understands it; the front copies it. */
+struct return_address {
+    uint8_t bytes[64];
+};
+
+struct datagram {
+    struct span bytes;
+    struct return_address address;
+};
+
+/* `front` is what `create` has returned, and `connection` what `accept` has. */
+struct front_kind {
+    const char *name;
+    bool lab; /* it is there to be studied, and runs only under --lab yes */
+    /* The option that opens its port, on the host of --listen. Without that option the front does not run. */
+    struct front_option port;
+    struct front_option options[FRONT_OPTIONS_MAX]; /* up to the first without a name */
+    uint32_t connections_max;                       /* the host keeps so many file descriptors for it */
+
+    /* NULL, or a sentence that says which value is wrong and what is expected. */
+    const char *(*check)(const char *const *values);
+    /* With values that `check` has passed. NULL: the heap is full. */
+    void *(*create)(const struct front_setup *setup);
+    /* All connections are disconnected, and the node takes no further turn. The host frees the heap afterwards. */
+    void (*destroy)(void *front);
+
+    /* Returns true if it has handed something to the node. */
+    bool (*turn)(void *front, int64_t now_ns, int64_t wall_ns);
+    /* The monotone time at which `turn` must be called at the latest; INT64_MAX: none. */
+    int64_t (*next_ns)(const void *front);
+
+    /* ---- streams; all NULL for a front that has none ---- */
+
+    /* A new connection between these two addresses. NULL: the front has no room, and the host closes it. */
+    void *(*accept)(void *front, const char *peer, const char *local, void *host_data);
+    void *(*host_data)(const void *connection);
+    /* The bytes may be any part of the stream, and are borrowed for the call. */
+    void (*receive)(void *connection, struct span bytes);
+    /* The client sends no more, but may still read. */
+    void (*input_over)(void *connection);
+    /* False: the host stops reading, until next_resumed names the connection. */
+    bool (*wants_read)(const void *connection);
+    /* Takes the next connection that may be read again; NULL at the end. */
+    void *(*next_resumed)(void *front);
+    /* Takes the next connection that has new output or must be closed; NULL at the end. */
+    void *(*next_ready)(void *front);
+    /* The bytes to be sent, and how many of them the host has sent. */
+    struct span (*output)(void *connection);
+    void (*output_sent)(void *connection, size_t size);
+    /* True: the host closes it as soon as it has no output left. */
+    bool (*closing)(const void *connection);
+    /* Either side has closed it. The host does not name it again. */
+    void (*disconnected)(void *connection);
+
+    /* ---- datagrams; both NULL for a front that has none ---- */
+
+    /* Borrowed for the call. */
+    void (*datagram)(void *front, const struct datagram *datagram);
+    /* Takes the next one to be sent, which is valid until the next call; false at the end. It may get lost. */
+    bool (*next_datagram)(void *front, struct datagram *out);
+};
+
+/* ---- its client in the simulator ---- */
+
+/* One request in words, as a scenario writes it. It has a connection or a datagram to itself. */
+struct front_request {
+    const struct span *words;
+    uint32_t word_count;
+    bool datagram;
+    uint64_t number;           /* differs between the requests of one client */
+    const char *const *values; /* of the front's options */
+};
+
+/* Every client takes the request "GET key", and answers it as the Redis command would. Runs with drawn faults send such
+ * reads through the front, and check them for linearizability together with all other operations. */
+struct front_client {
+    /* Options that are different in the simulator unless a run sets them, as in world_options.fronts; may be NULL. */
+    const char *options;
+    /* Appends what the client sends. False: the words are no request of this protocol. */
+    bool (*encode)(const struct front_request *request, struct buffer *out);
+    /* Looks at all that the client has received. If the answer is whole, appends it as one RESP3 value and returns
+     * true. An answer that breaks the protocol becomes the error MALFORMED. */
+    bool (*decode)(const struct front_request *request, struct span bytes, struct buffer *value);
+};
+
+#endif

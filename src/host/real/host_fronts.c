@@ -1,0 +1,214 @@
+/* The fronts of a real node and their ports (host_internal.h). The first is RESP, which host.c makes; the others run
+ * where an option gives them a port. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "base/heap_system.h"
+#include "host/real/clock.h"
+#include "host/real/host_internal.h"
+
+/* Address space for each front beside RESP; touched as it is used. */
+static const size_t HEAP_BYTES = (size_t)1 << 30;
+
+/* ---- before anything is written ---- */
+
+static int address_of(const struct real_host *host, uint32_t place, struct socket_address *out, char *why,
+                      size_t why_size)
+{
+    int status = socket_address_resolve(host->options.listen, out, why, why_size);
+    socket_address_set_port(out, (uint16_t)host->options.fronts[place].port);
+    return status;
+}
+
+static int port_failed(const struct front_kind *kind, const struct socket_address *address, const char *transport,
+                       char *why, size_t why_size)
+{
+    int error = errno;
+    char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
+    socket_address_print(address, text, sizeof text);
+    if (error == EADDRINUSE)
+        snprintf(why, why_size, "%s port %u of %s is in use; stop the process that has it, or choose another --%s",
+                 transport, socket_address_port(address), text, kind->port.name);
+    else
+        snprintf(why, why_size, "cannot open the %s port %s: %s; choose another --%s", transport, text, strerror(error),
+                 kind->port.name);
+    return ERROR_BUSY;
+}
+
+static bool close_if_open(int fd)
+{
+    return fd >= 0 && close(fd) == 0;
+}
+
+static int check_front(const struct real_host *host, uint32_t place, char *why, size_t why_size)
+{
+    const struct front_kind *kind = front_kind_at(place);
+    if (kind->lab && !host->options.lab) {
+        snprintf(why, why_size, "--%s opens a front that is only there to be studied; add --lab yes, or leave it out",
+                 kind->port.name);
+        return ERROR_INVALID;
+    }
+    const char *fault = kind->check(host->options.fronts[place].values);
+    if (fault != NULL) {
+        snprintf(why, why_size, "%s", fault);
+        return ERROR_INVALID;
+    }
+    struct socket_address address;
+    int status = address_of(host, place, &address, why, why_size);
+    if (status == OK && kind->accept != NULL && !close_if_open(socket_listen(&address)))
+        status = port_failed(kind, &address, "TCP", why, why_size);
+    if (status == OK && kind->datagram != NULL && !close_if_open(datagram_bind(&address)))
+        status = port_failed(kind, &address, "UDP", why, why_size);
+    return status;
+}
+
+static bool is_wanted(const struct host_options *options, uint32_t place)
+{
+    return options->fronts[place].port != 0 && options->listen != NULL;
+}
+
+int host_fronts_check(const struct real_host *host, char *why, size_t why_size)
+{
+    int status = OK;
+    for (uint32_t place = 1; status == OK && front_kind_at(place) != NULL; place++)
+        if (is_wanted(&host->options, place))
+            status = check_front(host, place, why, why_size);
+    return status;
+}
+
+uint32_t host_fronts_descriptors(const struct host_options *options)
+{
+    uint32_t count = 0;
+    for (uint32_t place = 1; front_kind_at(place) != NULL; place++)
+        if (is_wanted(options, place))
+            count += front_kind_at(place)->connections_max;
+    return count;
+}
+
+/* ---- opening ---- */
+
+static int64_t read_clock(void *context)
+{
+    (void)context;
+    return clock_monotone_ns();
+}
+
+static int open_ports(struct real_host *host, uint32_t place, char *why, size_t why_size)
+{
+    struct open_front front = host->fronts[host->front_count - 1];
+    struct front_sockets *ports = &host->sockets[host->front_count - 1];
+    const struct users *guard = host_guard(host);
+    struct socket_address address;
+    int status = address_of(host, place, &address, why, why_size);
+    if (status == OK && front.kind->accept != NULL) {
+        status = clients_create(&ports->clients, &host->loop, host->node, front, &host->report, host->options.listen,
+                                guard, why, why_size);
+        if (status == OK &&
+            client_ports_set(clients_ports(ports->clients), socket_address_port(&address), 0, why, why_size) != OK)
+            status = port_failed(front.kind, &address, "TCP", why, why_size);
+    }
+    if (status == OK && front.kind->datagram != NULL &&
+        (ports->datagrams = datagram_open(&host->loop, &address, front, guard)) == NULL)
+        status = port_failed(front.kind, &address, "UDP", why, why_size);
+    return status;
+}
+
+static int open_front(struct real_host *host, uint32_t place, char *why, size_t why_size)
+{
+    const struct front_kind *kind = front_kind_at(place);
+    struct heap *heap = host_make_sparse_heap(HEAP_BYTES);
+    const struct front_setup setup = {.access = {.heap = heap,
+                                                 .node = host->node,
+                                                 .door = front_kind_door(place),
+                                                 .users = front_users(host->front),
+                                                 .now_ns = clock_monotone_ns(),
+                                                 .clock_ns = read_clock},
+                                      .values = host->options.fronts[place].values};
+    void *state = heap != NULL ? kind->create(&setup) : NULL;
+    if (state == NULL) {
+        heap_destroy_system(heap);
+        snprintf(why, why_size, "there is no memory for the front of --%s", kind->port.name);
+        return ERROR_NO_MEMORY;
+    }
+    host->sockets[host->front_count].heap = heap;
+    host->fronts[host->front_count++] = (struct open_front){kind, state};
+    return open_ports(host, place, why, why_size);
+}
+
+int host_fronts_open(struct real_host *host, char *why, size_t why_size)
+{
+    int status = OK;
+    for (uint32_t place = 1; status == OK && front_kind_at(place) != NULL; place++)
+        if (is_wanted(&host->options, place))
+            status = open_front(host, place, why, why_size);
+    return status;
+}
+
+/* ---- turns ---- */
+
+void host_fronts_receive(struct real_host *host)
+{
+    for (uint32_t i = 0; i < host->front_count; i++)
+        clients_receive(host->sockets[i].clients);
+}
+
+uint32_t host_fronts_flush(struct real_host *host)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < host->front_count; i++) {
+        if (host->fronts[i].kind->accept != NULL)
+            count += clients_flush(host->sockets[i].clients, host->fronts[i]);
+        if (host->sockets[i].datagrams != NULL)
+            count += datagram_flush(host->sockets[i].datagrams);
+    }
+    return count;
+}
+
+/* ---- the end ---- */
+
+void host_fronts_stop(struct real_host *host)
+{
+    for (struct front_sockets *at = host->sockets; at < host->sockets + host->front_count; at++) {
+        if (at->clients != NULL)
+            clients_stop(at->clients);
+        if (at->datagrams != NULL)
+            datagram_stop(at->datagrams);
+    }
+}
+
+bool host_fronts_have_unsent(const struct real_host *host)
+{
+    for (uint32_t i = 0; i < host->front_count; i++)
+        if (host->sockets[i].clients != NULL && clients_unsent(host->sockets[i].clients) > 0)
+            return true;
+    return false;
+}
+
+void host_fronts_close_ports(struct real_host *host)
+{
+    for (struct front_sockets *at = host->sockets; at < host->sockets + host->front_count; at++) {
+        if (at->clients != NULL)
+            clients_close(at->clients);
+        if (at->datagrams != NULL)
+            datagram_close(at->datagrams);
+    }
+}
+
+/* The first goes last, since the others read its users. */
+void host_fronts_destroy(struct real_host *host)
+{
+    for (uint32_t i = host->front_count; i-- > 0;)
+        host->fronts[i].kind->destroy(host->fronts[i].state);
+}
+
+void host_fronts_free(struct real_host *host)
+{
+    for (struct front_sockets *at = host->sockets; at < host->sockets + host->front_count; at++) {
+        if (at->clients != NULL)
+            clients_free(at->clients);
+        heap_destroy_system(at->heap);
+    }
+}
