@@ -209,6 +209,8 @@ int64_t ask_next_ns(const struct access *access)
     for (const struct open_ask *open = access->asks.first; open != NULL; open = open->next) {
         const struct patience *patience = &open->patience;
         int64_t due_ns = patience->again_ns > access->now_ns ? patience->again_ns : patience->until_ns;
+        if (!node_hosts(access->node, open->ask.group))
+            return access->now_ns;
         next_ns = due_ns < next_ns ? due_ns : next_ns;
     }
     return next_ns < access->now_ns ? access->now_ns : next_ns;

@@ -1,0 +1,239 @@
+/* Asks, against a node that only notes what is handed in. Each test gives the answers itself. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "access/access.h"
+#include "base/heap_system.h"
+#include "base/time.h"
+#include "contract/command.h"
+#include "node/node_members.h"
+#include "node/node_tie.h"
+#include "service/commands.h"
+#include "service/kv/kv_room.h"
+
+enum { GROUP = 5, DOOR = 3 };
+static const int64_t TIMEOUT_NS = NS_PER_S;
+
+struct node {
+    struct node_door door;
+    struct group_spec spec;
+    struct buffer bundle;
+    bool full, dropped;
+    uint32_t level, handed_in;
+    uint64_t cookie; /* of the last request, as are the next two */
+    uint16_t op;
+    bool read;
+};
+
+static struct {
+    struct heap *heap;
+    size_t heap_at_start;
+    struct node node;
+    struct access access;
+    uint32_t answers;
+    uint64_t note;
+    char answer[200];
+} the;
+
+/* ---- the node ---- */
+
+void node_set_door(struct node *node, const struct node_door *door)
+{
+    node->door = *door;
+}
+
+bool node_hosts(const struct node *node, uint32_t group)
+{
+    return group == 0 || !node->dropped;
+}
+
+bool node_group_status(const struct node *node, uint32_t group, struct node_group_status *out)
+{
+    *out = (struct node_group_status){.spec = &node->spec, .level = node->level};
+    return node_hosts(node, group);
+}
+
+void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t cookie)
+{
+    struct command command;
+    assert_int_equal(group, GROUP);
+    assert_false(node->full);
+    assert_true(command_open(buffer_span(&node->bundle), &command));
+    node->op = command.op;
+    node->read = read;
+    node->cookie = cookie;
+    node->handed_in++;
+    buffer_free(&node->bundle);
+}
+
+/* clang-format off */
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+bool node_request_room(const struct node *node, uint32_t group, bool read) { return !node->full; }
+struct buffer *node_request_begin(struct node *node, uint32_t group, bool read) { return &node->bundle; }
+int64_t node_request_timeout_ns(const struct node *node) { return TIMEOUT_NS; }
+/* It has no rosters, no distance, no copy to read, and no service that holds requests. */
+void node_request_abandon(struct node *node, uint32_t group, bool read) { fail(); }
+bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply) { return false; }
+uint64_t node_command_bytes_max(const struct node *node) { return UINT64_MAX; }
+int64_t node_travel_ns(const struct node *node) { return 0; }
+bool node_speaks(const struct node *node, uint32_t group) { return false; }
+bool node_request_tied(struct node *node, uint32_t group, uint64_t tie, struct span command, uint64_t cookie) { return false; }
+void node_tie_limit(struct node *node, uint32_t group, uint64_t tie, int64_t patience_ns) { fail(); }
+void node_untie(struct node *node, uint64_t tie) { fail(); }
+bool node_roster(const struct node *node, uint32_t group, struct roster *out) { return false; }
+uint64_t node_roster_changes(const struct node *node) { return 0; }
+bool node_group_number(const struct node *node, uint32_t place, uint32_t *group) { return false; }
+bool node_leaves_group(const struct node *node, uint32_t group) { return false; }
+const struct directory *node_directory(const struct node *node) { return NULL; }
+uint32_t node_id(const struct node *node) { return 1; }
+/* clang-format on */
+
+/* ---- asking and answering ---- */
+
+static int begin(void **state)
+{
+    memset(&the, 0, sizeof the);
+    the.heap = heap_create_system(1 << 20);
+    the.heap_at_start = heap_used(the.heap);
+    the.node = (struct node){.bundle.heap = the.heap, .level = LEVEL_TRANSACTIONS};
+    access_open(&the.access, &(struct access_setup){.heap = the.heap, .node = &the.node, .door = DOOR, .now_ns = 1});
+    return 0;
+}
+
+/* Fails if anything has leaked. */
+static int end(void **state)
+{
+    access_free(&the.access);
+    bool leaked = heap_used(the.heap) != the.heap_at_start;
+    heap_destroy_system(the.heap);
+    return leaked ? -1 : 0;
+}
+
+static void done(const struct ask *ask, const struct answer *answer)
+{
+    the.answers++;
+    the.note = ask->note;
+    snprintf(the.answer, sizeof the.answer, "%.*s", (int)answer->bytes.size, (const char *)answer->bytes.data);
+}
+
+static void ask_get(uint32_t level, uint16_t flags, uint64_t note)
+{
+    struct buffer command = {.heap = the.heap};
+    size_t at = command_begin(&command, OP_GET, flags, 1);
+    assert_true(command_argument(&command, span_string("key")));
+    command_end(&command, at);
+    struct ask ask = {.group = GROUP, .read = true, .level = level, .done = done, .note = note};
+    ask.command = buffer_span(&command);
+    assert_true(ask_begin(&the.access, &ask));
+    buffer_free(&command);
+}
+
+static void answer(uint64_t cookie, const char *value)
+{
+    assert_int_equal(cookie >> NODE_DOOR_SHIFT, DOOR);
+    assert_true(ask_has_cookie(cookie));
+    the.node.door.answer(the.node.door.context, cookie, &(struct answer){.bytes = span_string(value)});
+}
+
+static bool turn_when_due(void)
+{
+    assert_true(ask_next_ns(&the.access) < INT64_MAX);
+    return access_turn(&the.access, ask_next_ns(&the.access));
+}
+
+/* ---- tests ---- */
+
+static void answers_find_their_asks_in_any_order(void **state)
+{
+    ask_get(0, 0, 1);
+    uint64_t first = the.node.cookie;
+    ask_get(0, 0, 2);
+    answer(the.node.cookie, ":2\r\n");
+    assert_int_equal(the.note, 2);
+    ask_get(0, 0, 3); /* stays unanswered, and is freed at the end */
+    answer(first, ":1\r\n");
+    assert_int_equal(the.note, 1);
+    assert_string_equal(the.answer, ":1\r\n");
+    assert_int_equal(the.answers, 2);
+}
+
+static void an_ask_waits_for_room_and_for_its_level(void **state)
+{
+    the.node.full = true;
+    ask_get(LEVEL_BOUNDS, 0, 0);
+    assert_false(access_turn(&the.access, 2));
+    the.node.full = false;
+    assert_false(access_turn(&the.access, 3));
+    the.node.level = LEVEL_BOUNDS;
+    assert_true(access_turn(&the.access, 4));
+    assert_int_equal(the.node.handed_in, 1);
+    assert_true(the.node.read);
+    assert_int_equal(ask_next_ns(&the.access), INT64_MAX);
+}
+
+static void the_deadline_ends_the_waiting_with_its_reason(void **state)
+{
+    ask_get(LEVEL_BOUNDS, 0, 0);
+    assert_int_equal(ask_next_ns(&the.access), 1 + TIMEOUT_NS);
+    assert_false(turn_when_due());
+    assert_non_null(strstr(the.answer, "TRYAGAIN this needs a newer level"));
+    the.node.full = true;
+    ask_get(0, 0, 0);
+    assert_false(turn_when_due());
+    assert_non_null(strstr(the.answer, "TRYAGAIN the group had too many unanswered requests"));
+    assert_int_equal(the.answers, 2);
+    assert_int_equal(the.node.handed_in, 0);
+}
+
+static void a_deferred_read_goes_again_through_the_log_after_a_rest(void **state)
+{
+    ask_get(0, 0, 0);
+    for (uint32_t attempt = 2; attempt < 5; attempt++) {
+        answer(the.node.cookie, SERVICE_DEFERRED);
+        assert_false(access_turn(&the.access, the.access.now_ns));
+        assert_true(turn_when_due());
+        assert_int_equal(the.node.handed_in, attempt);
+        assert_int_equal(the.node.op, OP_TX_AWAIT);
+        assert_false(the.node.read);
+    }
+    assert_int_equal(the.answers, 0);
+    answer(the.node.cookie, "_\r\n");
+    assert_int_equal(the.answers, 1);
+}
+
+static void an_answer_that_needs_more_room_is_not_asked_for_again(void **state)
+{
+    ask_get(0, kv_room_flags(KV_ROOM_SMALLEST), 0);
+    answer(the.node.cookie, SERVICE_DEFERRED "100000");
+    assert_int_equal(await_room_needed(span_string(the.answer)), 100000);
+    assert_int_equal(ask_next_ns(&the.access), INT64_MAX);
+}
+
+static void an_ask_for_a_group_that_is_gone_is_refused_in_the_turn(void **state)
+{
+    the.node.dropped = true;
+    ask_get(0, 0, 0);
+    assert_int_equal(the.answers, 0);
+    assert_int_equal(ask_next_ns(&the.access), the.access.now_ns);
+    assert_false(turn_when_due());
+    assert_non_null(strstr(the.answer, "TRYAGAIN the group is no longer on this node"));
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+    const struct CMUnitTest tests[] = {
+        TEST(answers_find_their_asks_in_any_order),
+        TEST(an_ask_waits_for_room_and_for_its_level),
+        TEST(the_deadline_ends_the_waiting_with_its_reason),
+        TEST(a_deferred_read_goes_again_through_the_log_after_a_rest),
+        TEST(an_answer_that_needs_more_room_is_not_asked_for_again),
+        TEST(an_ask_for_a_group_that_is_gone_is_refused_in_the_turn),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
