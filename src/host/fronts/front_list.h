@@ -1,3 +1,4 @@
 /* The fronts: FRONT(name, "its folder in src/"). The hosts, the options of the server, CMake and the layout test all
  * read this list (access/front_kind.h). RESP stays the first. */
 FRONT(resp, "front")
+FRONT(dns, "dns")
