@@ -2,7 +2,7 @@
  *
  * A datagram is a header (contract/header.h) and one message of the protocol. Its `sequence` is a digest of the
  * cluster's name, and `synced` one of the options that all must share. */
-#include "base/array.h"
+#include "base/error.h"
 #include "base/panic.h"
 #include "contract/header.h"
 #include "group/station_internal.h"
@@ -144,18 +144,14 @@ void station_probe(struct lockstep_station *station, uint32_t node)
     station->counts.datagrams_sent++;
 }
 
-static void arm(struct lockstep_station *station, const struct effect_arm *timer)
+static void store(struct lockstep_station *station, const struct effect_store *record)
 {
-    for (uint32_t i = 0; i < station->timer_count; i++) {
-        struct effect_arm *armed = &station->timers[i];
-        if (armed->slot == timer->slot && armed->name == timer->name && armed->key == timer->key) {
-            *armed = station->timers[--station->timer_count];
-            break;
-        }
-    }
-    if (timer->at_ns != EFFECT_DISARM &&
-        !array_append(station->heap, &station->timers, &station->timer_count, &station->timer_capacity, *timer))
-        station_out_of_memory(station);
+    if (station->door.store == NULL)
+        station_fail(station, "the station's protocol stores records, but its host has no disk for them");
+    else if (station->door.store(station->door.context, record) != OK)
+        station_fail(station, "the station could not store a record; check its disk and start it again");
+    else
+        station->stored = record->position;
 }
 
 static bool hear(struct lockstep_station *station, uint32_t place, uint64_t number, const struct word *word)
@@ -197,14 +193,17 @@ static void deliver(struct lockstep_station *station, struct span bytes, bool le
             station->counts.refused_damaged++;
 }
 
-static void interpret(struct lockstep_station *station, const struct effect *effect)
+static bool interpret(void *owner, const struct effect *effect)
 {
+    struct lockstep_station *station = owner;
+    if (station->failure != NULL)
+        return false;
     switch (effect->kind) {
     case EFFECT_SEND:
         send_datagram(station, &effect->send);
         break;
-    case EFFECT_ARM:
-        arm(station, &effect->arm);
+    case EFFECT_STORE:
+        store(station, &effect->store);
         break;
     case EFFECT_DELIVER:
         deliver(station, effect->deliver.bundle, effect->deliver.index == 0);
@@ -214,33 +213,29 @@ static void interpret(struct lockstep_station *station, const struct effect *eff
         if (effect->view.member_count > 0)
             roll_view(station, &effect->view);
         break;
-    case EFFECT_AGAIN:
-        station->again = true;
-        break;
     case EFFECT_REPLY:
         invariant(effect->reply.kind != REPLY_AGAIN, "a member that has room takes a request");
         break;
+    case EFFECT_ARM:
+    case EFFECT_AGAIN:
     case EFFECT_SUSPECT:
     case EFFECT_NOTE:
         break;
-    case EFFECT_STORE:
     case EFFECT_CHECKPOINT:
     case EFFECT_ADOPT:
-        invariant(false, "virtual synchrony stores nothing");
+        invariant(false, "the protocol of a station takes no checkpoints");
     }
+    return true;
 }
 
 static void step(struct lockstep_station *station, struct event *event)
 {
     if (station->failure != NULL)
         return;
-    event->now_ns = station->now_ns;
-    event->wall_error_ns = INT64_MAX;
-    station->effects.count = 0;
-    station->effects.scratch_used = 0;
-    station->protocol.step(station->member, event, &station->effects);
-    for (uint32_t i = 0; i < station->effects.count && station->failure == NULL; i++)
-        interpret(station, &station->effects.list[i]);
+    runner_stamp(event, station->now_ns, 0, 0, 0);
+    runner_step(&station->runner, event, station->stored + 1, 0);
+    if (!runner_dispatch(&station->runner, interpret, station))
+        station_out_of_memory(station);
 }
 
 /* ---- inputs ---- */
@@ -292,7 +287,8 @@ static bool step_message(struct lockstep_station *station, const struct header *
 {
     if (header->slot == CALLS_SLOT)
         return receive_call(station, header, body);
-    if (backlog_is_full(&station->backlog) && synchrony_can_do_without(station->member, header->slot, header->type))
+    if (backlog_is_full(&station->backlog) &&
+        synchrony_can_do_without(station->runner.core, header->slot, header->type))
         return true;
     _Alignas(max_align_t) uint8_t decoded[MESSAGE_STRUCT_SIZE_MAX];
     const struct message_type *type = protocol_message(&station->protocol, header->slot, header->type);
@@ -320,13 +316,14 @@ static void begin_input(struct lockstep_station *station, int64_t now_ns)
 void station_begin(struct lockstep_station *station, uint64_t incarnation, uint64_t seed, int64_t now_ns)
 {
     struct heap *heap = heap_init(station->region, station->protocol.heap_size(&station->spec));
-    station->member = station->protocol.create(heap, &station->spec, seed);
-    invariant(station->member != NULL, "heap_size covers what a member takes");
+    runner_create(&station->runner, &station->spec, heap, seed);
     if (!station_breaks(station, STATION_LEFTOVERS_DROPPED))
-        synchrony_want_leftovers(station->member);
+        synchrony_want_leftovers(station->runner.core);
     station->incarnation = station->outbox.last.incarnation = incarnation;
     begin_input(station, now_ns);
-    step(station, &(struct event){.kind = EVENT_START, .start = {.kind = START_FIRST, .incarnation = incarnation}});
+    station->stored_told = station->stored;
+    const struct event_start start = {.kind = START_FIRST, .incarnation = incarnation, .position = station->stored};
+    step(station, &(struct event){.kind = EVENT_START, .start = start});
 }
 
 static void renew_calls(struct task *task)
@@ -337,7 +334,6 @@ static void renew_calls(struct task *task)
 /* The new member's first view has no past, which empties the outbox and joins the groups again. */
 void station_renew(struct lockstep_station *station, uint64_t incarnation, int64_t now_ns)
 {
-    station->timer_count = 0;
     station->sending = false;
     buffer_clear(&station->echoes);
     buffer_clear(&station->beat);
@@ -389,31 +385,27 @@ static void hear_echoes(struct lockstep_station *station)
     station->echoing = heard;
 }
 
-/* NULL: none is armed. */
-static struct effect_arm *next_timer(struct lockstep_station *station)
+static void tell_stored(struct lockstep_station *station)
 {
-    struct effect_arm *next = NULL;
-    for (uint32_t i = 0; i < station->timer_count; i++)
-        if (next == NULL || station->timers[i].at_ns < next->at_ns)
-            next = &station->timers[i];
-    return next;
+    if (station->stored_told == station->stored)
+        return;
+    station->stored_told = station->stored;
+    const struct event_stored stored = {.position = station->stored, .room_bytes = UINT32_MAX};
+    step(station, &(struct event){.kind = EVENT_STORED, .stored = stored});
 }
 
 static void fire_timers(struct lockstep_station *station)
 {
-    for (uint32_t most = station->timer_count; most > 0; most--) {
-        struct effect_arm *timer = next_timer(station);
-        if (timer == NULL || timer->at_ns > station->now_ns)
-            return;
-        struct event event = {.kind = EVENT_TIMEOUT, .timeout = {timer->slot, timer->name, timer->key}};
-        *timer = station->timers[--station->timer_count];
+    struct runner *runner = &station->runner;
+    for (uint32_t most = runner->timers.count; most > 0 && runner_next_ns(runner) <= station->now_ns; most--) {
+        struct event event = runner_take_earliest(runner);
         step(station, &event);
     }
 }
 
 static bool can_hand_in(struct lockstep_station *station, struct event_request *request)
 {
-    return outbox_first(&station->outbox, request) && synchrony_has_room(station->member, request->bytes.size);
+    return outbox_first(&station->outbox, request) && synchrony_has_room(station->runner.core, request->bytes.size);
 }
 
 /* One cut serves all joins and leaves of a turn. What callbacks queue meanwhile waits for the next turn, so that a
@@ -435,14 +427,16 @@ static void hand_in(struct lockstep_station *station)
 static bool has_work(struct lockstep_station *station)
 {
     struct event_request request;
-    return station->again || station->cut_wanted || station->echoes.size > 0 || can_hand_in(station, &request) ||
-           transfer_is_due(station) || (station->backlog.slow == NULL && !backlog_is_empty(&station->backlog));
+    return station->runner.again || station->stored_told < station->stored || station->cut_wanted ||
+           station->echoes.size > 0 || can_hand_in(station, &request) || transfer_is_due(station) ||
+           (station->backlog.slow == NULL && !backlog_is_empty(&station->backlog));
 }
 
 int64_t station_turn(struct lockstep_station *station, int64_t now_ns)
 {
     begin_input(station, now_ns);
-    station->again = false;
+    station->runner.again = false;
+    tell_stored(station);
     hear_echoes(station);
     fire_timers(station);
     keepers_turn(station);
@@ -459,8 +453,8 @@ int64_t station_turn(struct lockstep_station *station, int64_t now_ns)
     station->turn_due = false;
     if (has_work(station))
         return now_ns;
-    const struct effect_arm *timer = next_timer(station);
-    next_ns = timer != NULL && timer->at_ns < next_ns ? timer->at_ns : next_ns;
+    int64_t timer_ns = runner_next_ns(&station->runner);
+    next_ns = timer_ns < next_ns ? timer_ns : next_ns;
     return next_ns > now_ns ? next_ns : now_ns;
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/heap.h"
+#include "contract/effect.h"
 #include "group/journal.h"
 #include "lockstep_group.h"
 
@@ -68,6 +69,9 @@ struct station_door {
     /* Around what lockstep_state_write does to the station: keeps that other thread out. */
     void (*hold)(void *context);
     void (*release)(void *context);
+    /* Makes a record of the protocol durable before it returns, so messages that wait for the record leave at once.
+     * OK, or an error of base/error.h, which stops the station. Virtual synchrony itself stores nothing. */
+    int (*store)(void *context, const struct effect_store *record);
 };
 
 /* OK and a station that lives on the heap, and ends with it. ERROR_INVALID or ERROR_NO_MEMORY, and a sentence in `why`

@@ -92,14 +92,11 @@ static void specify(struct lockstep_station *station, const struct station_optio
 /* The member has a heap of its own, so that it never finds that full. */
 static bool make_room_for_member(struct lockstep_station *station)
 {
-    const struct protocol *protocol = &station->protocol;
-    struct effects *effects = &station->effects;
-    effects->capacity = protocol->effects_max(&station->spec);
-    effects->scratch_size = protocol->scratch_max(&station->spec);
-    effects->list = heap_alloc(station->heap, effects->capacity * sizeof *effects->list);
-    effects->scratch = heap_alloc(station->heap, effects->scratch_size);
-    station->region = heap_alloc(station->heap, protocol->heap_size(&station->spec));
-    return effects->list != NULL && effects->scratch != NULL && station->region != NULL;
+    station->runner.timers = (struct runner_timers){TIMERS_MOVE_LAST, .heap = station->heap};
+    if (!runner_allocate_effects(&station->runner, &station->spec, station->heap))
+        return false;
+    station->region = heap_alloc(station->heap, station->protocol.heap_size(&station->spec));
+    return station->region != NULL;
 }
 
 int station_create(struct heap *heap, const struct station_options *given, const struct station_door *door,

@@ -21,7 +21,7 @@
 #define LOCKSTEP_GROUP_STATION_INTERNAL_H
 
 #include "contract/header.h"
-#include "contract/protocol.h"
+#include "contract/runner.h"
 #include "group/backlog.h"
 #include "group/outbox.h"
 #include "group/station.h"
@@ -146,15 +146,13 @@ struct lockstep_station {
     uint64_t cluster_digest, options_digest;
     struct protocol protocol;
     struct group_spec spec;
-    void *member, *region; /* which holds the member's heap */
-    struct effects effects;
-    struct effect_arm *timers;
-    uint32_t timer_count, timer_capacity;
+    struct runner runner;
+    void *region;                  /* which holds the member's heap */
+    uint64_t stored, stored_told;  /* the position of its last record, and the last that it has heard is durable */
     struct buffer echoes, echoing; /* datagrams of the member to itself */
     struct buffer beat;            /* the detector's last one to all others */
     int64_t now_ns;
-    bool again;    /* the member wants another turn */
-    bool turn_due; /* the host knows that */
+    bool turn_due; /* the host knows that a turn is due */
     bool sending;
     struct outbox outbox;
     bool cut_wanted;

@@ -502,6 +502,60 @@ static void a_station_without_memory_stops_and_says_so(void **unused)
     expect_told(1, "=1=2+3; =1=2!3; ");
 }
 
+/* A protocol that logs: virtual synchrony, which also stores a record for each request. */
+static struct {
+    void (*step)(void *self, const struct event *event, struct effects *out);
+    uint64_t requests, written, told;
+    int error;
+} logging;
+
+static void logging_step(void *self, const struct event *event, struct effects *out)
+{
+    if (event->kind == EVENT_STORED) {
+        logging.told = event->stored.position;
+        return;
+    }
+    if (event->kind == EVENT_REQUEST) {
+        logging.requests++;
+        const struct effect_store record = {.position = out->next_position++, .tail = event->request.bytes};
+        out->list[out->count++] = (struct effect){.kind = EFFECT_STORE, .store = record};
+    }
+    logging.step(self, event, out);
+}
+
+static int logging_store(void *context, const struct effect_store *record)
+{
+    assert_ptr_equal(context, &trio.seats[0]);
+    assert_int_equal(record->position, ++logging.written);
+    return logging.error;
+}
+
+static void records_go_to_the_host_and_a_failed_write_stops_the_station(void **unused)
+{
+    (void)unused;
+    begin((struct station_options){0}, TRIO);
+    logging.step = station_of(1)->protocol.step;
+    station_of(1)->protocol.step = logging_step;
+    station_of(1)->door.store = logging_store;
+    for (uint64_t count = 1; count <= 3; count++) {
+        assert_int_equal(cast(1, 10), LOCKSTEP_OK);
+        trio_run(&trio, 5);
+        assert_int_equal(members[2].messages, count);
+        assert_true(logging.requests >= count);
+        assert_int_equal(logging.told, logging.requests);
+    }
+    logging.error = ERROR_IO;
+    assert_int_equal(cast(1, 10), LOCKSTEP_OK);
+    trio_run(&trio, 5);
+    assert_non_null(strstr(station_failure(station_of(1)), "could not store a record"));
+    assert_int_equal(members[2].messages, 3);
+
+    station_of(2)->protocol.step = logging_step;
+    assert_int_equal(cast(2, 10), LOCKSTEP_OK);
+    trio_run(&trio, 5);
+    assert_non_null(strstr(station_failure(station_of(2)), "has no disk"));
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof bytes; i += 61)
@@ -521,6 +575,7 @@ int main(void)
         cmocka_unit_test(what_is_not_ours_is_counted),
         cmocka_unit_test(bad_arguments_are_refused),
         cmocka_unit_test(a_station_without_memory_stops_and_says_so),
+        cmocka_unit_test(records_go_to_the_host_and_a_failed_write_stops_the_station),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

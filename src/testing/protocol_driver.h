@@ -16,7 +16,7 @@
 #include "base/buffer.h"
 #include "base/random.h"
 #include "contract/command.h"
-#include "contract/protocol.h"
+#include "contract/runner.h"
 
 enum {
     DRIVER_MEMBERS_MAX = 10,
@@ -68,10 +68,6 @@ struct driver_input {
     struct span bytes; /* owned; the span of the event */
 };
 
-struct driver_timer {
-    struct effect_arm arm;
-};
-
 struct driver_answer {
     uint32_t node;
     uint64_t number;
@@ -84,11 +80,11 @@ struct driver_member {
     struct group_spec spec;
     struct driver_memory memory;
     bool up;
-    void *self;
+    struct runner runner;
+    void *self; /* the runner's core, which stays for the test to read when the member is down */
     struct heap *heap;
     void *region;
     size_t region_size;
-    struct effects effects; /* of the last step */
     uint64_t incarnation;
     uint32_t lives[DRIVER_MEMBERS_MAX]; /* by place: the start with which that member's life began, as known here */
     struct driver_record *records;      /* by rising position */
@@ -100,11 +96,8 @@ struct driver_member {
     uint32_t held_count, held_capacity;
     struct driver_input *inputs;
     uint32_t input_count, input_capacity;
-    struct driver_timer *timers;
-    uint32_t timer_count, timer_capacity;
     _Alignas(16) uint8_t state[DRIVER_STATE_MAX];
     uint64_t index; /* of the last update delivered */
-    bool again;
     /* what was seen of it */
     uint32_t delivered, checkpoints, sends, views, reads_done, reads_again, again_count, refused_count;
     uint32_t orderer, suspicions, counted; /* of the last VIEW, SUSPECT and REPLY_COUNT */
@@ -167,7 +160,7 @@ struct group_spec driver_spec(const struct protocol *protocol, uint32_t self, ui
                               uint32_t ablations);
 /* Makes `self`, anew if there is one, by `spec` and in `memory`; the other fields are zero at first. */
 void driver_member_create(struct driver_member *member, uint64_t seed);
-/* The event as it is; `effects` and `last_position` tell what came of it. */
+/* The event as it is; `runner.effects` and `last_position` tell what came of it. */
 void driver_member_step(struct driver_member *member, const struct event *event);
 void driver_member_free(struct driver_member *member);
 

@@ -15,6 +15,7 @@
 #include "base/heap_system.h"
 #include "base/panic.h"
 #include "contract/command.h"
+#include "contract/runner.h"
 #include "host/world/world_schedule.h"
 
 static const size_t HEAP_RESERVE = (size_t)64 << 30;
@@ -30,12 +31,10 @@ struct packet {
 };
 
 struct member {
-    void *state; /* NULL: down */
+    struct runner runner; /* it has no core while the member is down */
     int64_t paused_until_ns;
     uint64_t incarnation;
     uint32_t stored_count, record_count, record_capacity;
-    uint32_t timer_count, timer_capacity;
-    struct effect_arm *timers; /* in the order of arming */
     size_t *record_ends;       /* in `log`, by position - 1 */
     struct buffer log;         /* records with their prefixes */
     uint64_t request_count;
@@ -51,8 +50,6 @@ struct light {
     struct light_network *network;
     struct schedule schedule;
     int64_t now_ns;
-    struct effects effects;
-    bool again;
     uint64_t *results; /* tags that the member which is being stepped waits for */
     uint32_t result_count, result_capacity;
     struct light_count *counts[PROTOCOL_SLOTS]; /* by type */
@@ -143,58 +140,42 @@ static void transmit(struct light *light, const struct member *member, const str
         heap_free(light->heap, packet);
 }
 
-static void drop_timer(struct member *member, uint32_t place)
-{
-    member->timer_count--;
-    memmove(&member->timers[place], &member->timers[place + 1], (member->timer_count - place) * sizeof *member->timers);
-}
+/* One step of one member. */
+struct stepping {
+    struct light *light;
+    struct member *member;
+    const struct event *event;
+};
 
-static void arm(struct light *light, struct member *member, const struct effect_arm *timer)
+static bool interpret(void *owner, const struct effect *effect)
 {
-    for (uint32_t i = 0; i < member->timer_count; i++)
-        if (member->timers[i].key == timer->key && member->timers[i].name == timer->name &&
-            member->timers[i].slot == timer->slot)
-            drop_timer(member, i);
-    if (timer->at_ns == EFFECT_DISARM)
-        return;
-    need_room(array_append(light->heap, &member->timers, &member->timer_count, &member->timer_capacity, *timer));
-    int64_t at_ns = timer->at_ns > light->now_ns ? timer->at_ns : light->now_ns;
-    schedule_push(&light->schedule, at_ns, DUE_WAKE, member->spec.self, NULL);
-}
-
-static void interpret(struct light *light, struct member *member, const struct effect *effect)
-{
+    const struct stepping *stepping = owner;
+    struct light *light = stepping->light;
+    struct member *member = stepping->member;
+    if (light->options.watch != NULL)
+        light->options.watch(light->options.watch_arg, member->spec.self, stepping->event, effect);
     if (effect->kind == EFFECT_SEND)
         transmit(light, member, &effect->send);
-    else if (effect->kind == EFFECT_ARM)
-        arm(light, member, &effect->arm);
+    else if (effect->kind == EFFECT_ARM && effect->arm.at_ns != EFFECT_DISARM)
+        schedule_push(&light->schedule, effect->arm.at_ns > light->now_ns ? effect->arm.at_ns : light->now_ns, DUE_WAKE,
+                      member->spec.self, NULL);
     else if (effect->kind == EFFECT_STORE)
         store(member, &effect->store);
-    else if (effect->kind == EFFECT_AGAIN)
-        light->again = true;
     else if (effect->kind == EFFECT_DELIVER && effect->deliver.result)
         need_room(array_append(light->heap, &light->results, &light->result_count, &light->result_capacity,
                                effect->deliver.tag));
+    return true;
 }
 
 /* ---- steps ---- */
 
 static void step(struct light *light, struct member *member, struct event *event)
 {
-    const struct light_options *options = &light->options;
-    struct effects *out = &light->effects;
-    event->now_ns = event->wall_ns = light->now_ns;
-    out->count = 0;
-    out->scratch_used = 0;
-    out->next_position = member->record_count + 1;
-    options->protocol->step(member->state, event, out);
-    if (options->checks && light->violation == NULL)
-        light->violation = options->protocol->check(member->state);
-    for (uint32_t i = 0; i < out->count; i++) {
-        if (options->watch != NULL)
-            options->watch(options->watch_arg, member->spec.self, event, &out->list[i]);
-        interpret(light, member, &out->list[i]);
-    }
+    runner_stamp(event, light->now_ns, light->now_ns, 0, 0);
+    runner_step(&member->runner, event, member->record_count + 1, 0);
+    if (light->options.checks && light->violation == NULL)
+        light->violation = light->options.protocol->check(member->runner.core);
+    need_room(runner_dispatch(&member->runner, interpret, &(struct stepping){light, member, event}));
 }
 
 /* One input, and all that follows from it at this member. */
@@ -210,9 +191,9 @@ static void turn(struct light *light, struct member *member, struct event *input
         for (uint32_t i = 0; i < light->result_count; i++)
             step(light, member, &(struct event){.kind = EVENT_RESULT, .result = {.tag = light->results[i]}});
         light->result_count = 0;
-        light->again = false;
+        member->runner.again = false;
         step(light, member, &(struct event){.kind = EVENT_TURN});
-    } while (light->again || light->result_count > 0 || member->stored_count < member->record_count);
+    } while (member->runner.again || light->result_count > 0 || member->stored_count < member->record_count);
 }
 
 static void restore(struct light *light, struct member *member, uint64_t position)
@@ -234,7 +215,7 @@ void light_restart(struct light *light, uint32_t node)
     struct member *member = member_of(light, node);
     struct heap *heap = heap_init(light->regions + (node - 1) * light->region_size, light->region_size);
     uint64_t seed = hash_mix(hash_mix(light->options.seed, node), ++member->incarnation);
-    member->state = light->options.protocol->create(heap, &member->spec, seed);
+    runner_create(&member->runner, &member->spec, heap, seed);
     for (uint64_t position = 1; position <= member->record_count; position++)
         restore(light, member, position);
     struct event_start start = {.kind = member->incarnation == 1 ? START_FIRST : START_RESTARTED,
@@ -246,8 +227,7 @@ void light_restart(struct light *light, uint32_t node)
 void light_crash(struct light *light, uint32_t node)
 {
     struct member *member = member_of(light, node);
-    member->state = NULL;
-    member->timer_count = 0;
+    runner_stop(&member->runner);
     member->paused_until_ns = 0;
     member->request_count = 0;
 }
@@ -260,7 +240,7 @@ void light_pause(struct light *light, uint32_t node, int64_t for_ns)
 uint64_t light_request(struct light *light, uint32_t node, struct span argument)
 {
     struct member *member = member_of(light, node);
-    if (member->state == NULL || member->paused_until_ns > light->now_ns)
+    if (member->runner.core == NULL || member->paused_until_ns > light->now_ns)
         return 0;
     uint64_t number = ++member->request_count;
     struct buffer bytes;
@@ -281,7 +261,7 @@ uint64_t light_request(struct light *light, uint32_t node, struct span argument)
 static void arrive(struct light *light, uint32_t node, struct packet *packet)
 {
     struct member *member = member_of(light, node);
-    if (member->state == NULL || (packet->to_incarnation != 0 && packet->to_incarnation != member->incarnation))
+    if (member->runner.core == NULL || (packet->to_incarnation != 0 && packet->to_incarnation != member->incarnation))
         return;
     if (member->paused_until_ns > light->now_ns) {
         packet->holders++;
@@ -300,14 +280,10 @@ static void wake(struct light *light, uint32_t node)
         schedule_push(&light->schedule, member->paused_until_ns, DUE_WAKE, node, NULL);
         return;
     }
-    uint32_t first = 0;
-    for (uint32_t i = 1; i < member->timer_count; i++)
-        first = member->timers[i].at_ns < member->timers[first].at_ns ? i : first;
-    if (member->timer_count == 0 || member->timers[first].at_ns > light->now_ns)
+    if (member->runner.timers.count == 0 || runner_next_ns(&member->runner) > light->now_ns)
         return;
-    struct effect_arm timer = member->timers[first];
-    drop_timer(member, first);
-    turn(light, member, &(struct event){.kind = EVENT_TIMEOUT, .timeout = {timer.slot, timer.name, timer.key}});
+    struct event timeout = runner_take_earliest(&member->runner);
+    turn(light, member, &timeout);
 }
 
 void light_run(struct light *light, int64_t until_ns)
@@ -340,6 +316,7 @@ static void make_members(struct light *light)
     for (uint32_t i = 0; i < options->member_count; i++) {
         nodes[i] = i + 1;
         buffer_init(&light->members[i].log, light->heap);
+        light->members[i].runner.timers = (struct runner_timers){TIMERS_BY_ARMING, .heap = light->heap};
         light->members[i].spec = (struct group_spec){.name = "light",
                                                      .self = i + 1,
                                                      .members = nodes,
@@ -371,10 +348,9 @@ struct light *light_create(const struct light_options *options)
         return NULL;
     }
     (void)madvise(light->regions, options->member_count * light->region_size, MADV_NOHUGEPAGE);
-    light->effects = (struct effects){.capacity = protocol->effects_max(spec),
-                                      .scratch_size = protocol->scratch_max(spec)};
-    light->effects.list = take(light, light->effects.capacity * sizeof(struct effect));
-    light->effects.scratch = take(light, light->effects.scratch_size);
+    need_room(runner_allocate_effects(&light->members[0].runner, spec, heap));
+    for (uint32_t i = 1; i < options->member_count; i++) /* one member is stepped at a time, so they share the room */
+        light->members[i].runner.effects = light->members[0].runner.effects;
     struct declared_message message;
     for (uint32_t place = 0; protocol_message_at(protocol, place, &message); place++) {
         heap_free(heap, light->counts[message.slot]);
@@ -405,7 +381,7 @@ struct light_network *light_network(struct light *light)
 
 const void *light_member(const struct light *light, uint32_t node)
 {
-    return member_of(light, node)->state;
+    return member_of(light, node)->runner.core;
 }
 
 struct light_count light_count(const struct light *light, const char *message)

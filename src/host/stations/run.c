@@ -192,7 +192,7 @@ static void check(struct process *process, bool at_rest)
     struct lockstep_station *station = process->seen.station;
     check_excluded(process);
     const char *wrong = station_failure(station);
-    if (wrong != NULL || (wrong = station->protocol.check(station->member)) != NULL)
+    if (wrong != NULL || (wrong = station->protocol.check(station->runner.core)) != NULL)
         story_fail(run->story, "station", "the station of process %u: %s", process->seen.id, wrong);
     else if (station->counts.refused_damaged > 0)
         story_fail(run->story, "damage", "process %u could not read what another had said", process->seen.id);

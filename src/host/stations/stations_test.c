@@ -141,7 +141,7 @@ static void join(struct lockstep_process *process, enum kind kind)
 
 static void start(struct lockstep_process *process)
 {
-    ((struct synchrony *)process->station->member)->broken = ((struct program *)process->context)->broken;
+    ((struct synchrony *)process->station->runner.core)->broken = ((struct program *)process->context)->broken;
     for (enum kind kind = 0; kind < KINDS; kind++)
         join(process, kind);
 }

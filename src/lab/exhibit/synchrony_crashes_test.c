@@ -31,8 +31,8 @@ static void on_step(struct driver *driver, struct driver_member *member, const s
     uint32_t place = member->spec.self - 1, messages = 0;
     if (event->kind == EVENT_START)
         judge_views_started(judge, place, &member->spec, member->self, NULL);
-    for (const struct effect *effect = member->effects.list; effect < member->effects.list + member->effects.count;
-         effect++) {
+    for (const struct effect *effect = member->runner.effects.list;
+         effect < member->runner.effects.list + member->runner.effects.count; effect++) {
         uint32_t receivers = effect->kind == EFFECT_SEND ? effect->send.to_count : 0, points = 1u << receivers;
         if (fault.counts && fault.left < points) {
             fault.counts = false;

@@ -134,7 +134,7 @@ static void execute_log(struct member *member)
     if (member_learns(member) || member->protocol->undelivered == NULL)
         return;
     while (!member->instance.stopped && !member->node->failed &&
-           member->protocol->undelivered(member->self, &cursor, &next)) {
+           member->protocol->undelivered(member->runner.core, &cursor, &next)) {
         next.index = member->state_index + 1;
         member_deliver(member, &next);
     }

@@ -5,8 +5,6 @@
 #include "base/panic.h"
 #include "node/node_members.h"
 
-enum { SCRATCH_ALIGNMENT = 16 };
-
 static uint32_t cluster_members(const struct node *node, uint32_t out[ROSTER_MEMBERS_MAX])
 {
     struct roster roster;
@@ -31,13 +29,11 @@ static bool make_core(struct companion *self)
     size_t heap_bytes = self->protocol.heap_size(&self->spec);
     void *region = heap_alloc(heap, heap_bytes);
     self->heap = region != NULL ? heap_init(region, heap_bytes) : NULL;
-    self->effects.capacity = self->protocol.effects_max(&self->spec);
-    self->effects.list = heap_alloc(heap, self->effects.capacity * sizeof(struct effect));
-    self->effects.scratch_size = self->protocol.scratch_max(&self->spec);
-    self->effects.scratch = heap_alloc(heap, self->effects.scratch_size + SCRATCH_ALIGNMENT);
-    if (self->heap != NULL && self->effects.list != NULL && self->effects.scratch != NULL)
-        self->core = self->protocol.create(self->heap, &self->spec, self->node->options->seed ^ self->life);
-    return self->core != NULL;
+    self->runner.timers = (struct runner_timers){TIMERS_MOVE_LAST, .list = self->timers, .capacity = TIMERS_MAX};
+    if (self->heap == NULL || !runner_allocate_effects(&self->runner, &self->spec, heap))
+        return false;
+    runner_create(&self->runner, &self->spec, self->heap, self->node->options->seed ^ self->life);
+    return true;
 }
 
 bool companion_begin(struct companion *self)
@@ -66,15 +62,13 @@ bool companion_begin(struct companion *self)
 void companion_end(struct companion *self)
 {
     struct heap *heap = self->node->heap;
-    heap_free(heap, self->effects.scratch);
-    heap_free(heap, self->effects.list);
+    runner_stop(&self->runner);
+    runner_free_effects(&self->runner, heap);
     heap_free(heap, self->heap);
     if (self->to_self.heap != NULL)
         buffer_free(&self->to_self);
-    self->effects = (struct effects){0};
-    self->core = self->heap = NULL;
-    self->circle = self->timer_count = self->lost = self->connected = 0;
-    self->wants_turn = false;
+    self->heap = NULL;
+    self->circle = self->lost = self->connected = 0;
 }
 
 /* ---- effects ---- */
@@ -106,41 +100,23 @@ static void send(struct companion *self, const struct effect_send *send)
     node_blob_release(node, blob);
 }
 
-static void arm(struct companion *self, const struct effect_arm *arm)
+static bool send_messages(void *owner, const struct effect *effect)
 {
-    struct armed *armed = self->timers, *end = armed + self->timer_count;
-    while (armed < end && (armed->slot != arm->slot || armed->name != arm->name || armed->key != arm->key))
-        armed++;
-    if (armed < end)
-        *armed = self->timers[--self->timer_count];
-    if (arm->at_ns == EFFECT_DISARM)
-        return;
-    invariant(self->timer_count < TIMERS_MAX, "a companion arms at most 64 timers");
-    self->timers[self->timer_count++] = (struct armed){arm->at_ns, arm->key, arm->name, arm->slot};
+    if (effect->kind == EFFECT_SEND)
+        send(owner, &effect->send);
+    return true;
 }
 
 void companion_step(struct companion *self, struct event *event)
 {
     struct node *node = self->node;
-    if (self->core == NULL)
+    if (self->runner.core == NULL)
         return;
-    event->now_ns = node->now_ns;
-    event->wall_ns = node->wall_ns;
-    event->wall_error_ns = INT64_MAX;
-    event->late_ns = node_late_ns(node) + node->farthest_ns;
-    self->effects.count = 0;
-    self->effects.scratch_used = 0;
-    self->wants_turn = event->kind != EVENT_TURN;
-    self->protocol.step(self->core, event, &self->effects);
-    for (const struct effect *effect = self->effects.list; effect < self->effects.list + self->effects.count;
-         effect++) {
-        if (effect->kind == EFFECT_SEND)
-            send(self, &effect->send);
-        else if (effect->kind == EFFECT_ARM)
-            arm(self, &effect->arm);
-        else if (effect->kind == EFFECT_AGAIN)
-            self->wants_turn = true;
-    }
+    runner_stamp(event, node->now_ns, node->wall_ns, node_late_ns(node) + node->farthest_ns, 0);
+    self->runner.again = event->kind != EVENT_TURN;
+    runner_step(&self->runner, event, 0, 0);
+    bool room = runner_dispatch(&self->runner, send_messages, self);
+    invariant(room, "a companion arms at most 64 timers");
     if (self->interpret != NULL)
         self->interpret(self);
 }
@@ -149,12 +125,12 @@ void companion_step(struct companion *self, struct event *event)
 
 void companion_hint(struct companion *self, uint32_t peer, enum peer_state state)
 {
-    int place = self->core != NULL ? spec_member_place(&self->spec, peer) : -1;
+    int place = self->runner.core != NULL ? spec_member_place(&self->spec, peer) : -1;
     if (place < 0)
         return;
     self->lost |= state == PEER_LOST ? 1u << place : 0;
     self->connected = state == PEER_LOST ? self->connected & ~(1u << place) : self->connected | 1u << place;
-    self->wants_turn = true;
+    self->runner.again = true;
 }
 
 static void hear_hints(struct companion *self)
@@ -171,7 +147,7 @@ static void hear_hints(struct companion *self)
 
 static enum reject judge(const struct companion *self, const struct header *header, struct span body, void *decoded)
 {
-    if (self->core == NULL || header->sequence != self->circle)
+    if (self->runner.core == NULL || header->sequence != self->circle)
         return REJECT_INSTANCE;
     if (spec_member_place(&self->spec, header->sender) < 0)
         return REJECT_ROLE;
@@ -212,36 +188,22 @@ static void hear_self(struct companion *self)
     buffer_free(&batch);
 }
 
-/* There is one. */
-static uint32_t first_timer(const struct companion *self)
-{
-    uint32_t first = 0;
-    for (uint32_t i = 1; i < self->timer_count; i++)
-        if (self->timers[i].at_ns < self->timers[first].at_ns)
-            first = i;
-    return first;
-}
-
 void companion_turn(struct companion *self)
 {
     hear_hints(self);
     if (self->to_self.size > 0)
         hear_self(self);
-    for (uint32_t fired = 0; fired < TIMERS_MAX && self->timer_count > 0; fired++) {
-        struct armed *first = &self->timers[first_timer(self)];
-        if (first->at_ns > self->node->now_ns)
-            break;
-        struct event event = {.kind = EVENT_TIMEOUT, .timeout = {first->slot, first->name, first->key}};
-        *first = self->timers[--self->timer_count];
+    for (uint32_t fired = 0; fired < TIMERS_MAX && runner_next_ns(&self->runner) <= self->node->now_ns; fired++) {
+        struct event event = runner_take_earliest(&self->runner);
         companion_step(self, &event);
     }
-    if (self->wants_turn)
+    if (self->runner.again)
         companion_step(self, &(struct event){.kind = EVENT_TURN});
 }
 
 int64_t companion_next_ns(const struct companion *self)
 {
-    if (self->wants_turn || self->to_self.size > 0)
+    if (self->runner.again || self->to_self.size > 0)
         return self->node->now_ns;
-    return self->timer_count > 0 ? self->timers[first_timer(self)].at_ns : INT64_MAX;
+    return runner_next_ns(&self->runner);
 }

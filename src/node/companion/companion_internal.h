@@ -47,18 +47,15 @@ struct companion {
     bool (*may_send)(const struct companion *self, const struct peer *to, uint8_t slot);
     void (*interpret)(struct companion *self); /* a step's effects but SEND, ARM and AGAIN; may be NULL */
 
-    void *core; /* NULL: there is none now */
+    struct runner runner; /* its `again` is also set by every input, which a TURN must follow */
     struct group_spec spec;
     uint32_t members[ROSTER_MEMBERS_MAX];
     uint64_t circle;
     uint64_t life; /* the core's incarnation: above that of each core before it */
     struct heap *heap;
-    struct effects effects;
-    struct armed timers[TIMERS_MAX];
-    uint32_t timer_count;
+    struct effect_arm timers[TIMERS_MAX]; /* the runner's list */
     struct buffer to_self;
     uint32_t lost, connected; /* hints that it has yet to hear, a bit for each place */
-    bool wants_turn;
 };
 
 /* What the cluster's members are now, as one number; 0: this node is not among them, or can have no companions. */

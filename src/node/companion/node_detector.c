@@ -185,7 +185,7 @@ void node_detector_turn(struct node *node)
     for (uint32_t place = 0; place < companion->spec.member_count; place++) {
         struct peer *peer = node_peer_of(node, companion->members[place]);
         if (peer != NULL && is_shared(node, peer))
-            judge(node, peer, detector->suspicion(companion->core, place, node->now_ns));
+            judge(node, peer, detector->suspicion(companion->runner.core, place, node->now_ns));
     }
 }
 

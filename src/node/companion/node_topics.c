@@ -28,7 +28,7 @@ void node_view_tell(struct node *node, uint32_t group)
 bool node_view_now(const struct node *node, uint32_t group, struct view_now *out)
 {
     if (group == NODE_TOPICS && companions_of(node)->casting != NULL &&
-        companions_of(node)->casting->companion.core != NULL) {
+        companions_of(node)->casting->companion.runner.core != NULL) {
         *out = companions_of(node)->casting->view;
         return true;
     }
@@ -156,7 +156,7 @@ static void interpret_one(struct casting *self, const struct effect *effect)
 static void interpret(struct companion *companion)
 {
     struct casting *self = (struct casting *)companion;
-    const struct effects *effects = &companion->effects;
+    const struct effects *effects = &companion->runner.effects;
     for (uint32_t i = 0; i < effects->count; i++)
         if (may_follow_others(self, &effects->list[i]))
             tell_missed(self);
@@ -198,7 +198,7 @@ static void say_tally(struct casting *self)
     size_t at = bundle_begin(&bundle) ? command_begin(&bundle, CAST_TALLY, 0, 2) : SIZE_MAX;
     if (at != SIZE_MAX && command_argument(&bundle, span_of(both, sizeof both)) &&
         command_argument(&bundle, span_of(digest, sizeof digest)) &&
-        synchrony_has_room(self->companion.core, bundle.size)) {
+        synchrony_has_room(self->companion.runner.core, bundle.size)) {
         command_end(&bundle, at);
         self->tally_due = !casting_hand_in(self, &bundle, 1, MANNER_RELIABLE);
     }
@@ -243,7 +243,7 @@ static struct casting *make(struct node *node)
 /* What is under way among the former members may reach some and not others. */
 static void renew(struct casting *self, uint64_t circle)
 {
-    if (self->companion.core != NULL) {
+    if (self->companion.runner.core != NULL) {
         posts_lost(self);
         companion_end(&self->companion);
     }
@@ -263,7 +263,7 @@ static void follow(struct casting *self, uint64_t topic_count)
     struct node *node = self->companion.node;
     bool more = topic_count > self->topic_count;
     bool changed = topic_count != self->topic_count || self->changes_seen != node_roster_changes(node);
-    if (topic_count > 0 || self->companion.core == NULL)
+    if (topic_count > 0 || self->companion.runner.core == NULL)
         self->end_ns = INT64_MAX;
     else if (self->end_ns == INT64_MAX)
         self->end_ns = node->now_ns + node_request_timeout_ns(node);
@@ -271,13 +271,13 @@ static void follow(struct casting *self, uint64_t topic_count)
         return;
     self->topic_count = topic_count;
     self->changes_seen = node_roster_changes(node);
-    bool wanted = topic_count > 0 || (self->companion.core != NULL && self->end_ns > node->now_ns);
+    bool wanted = topic_count > 0 || (self->companion.runner.core != NULL && self->end_ns > node->now_ns);
     uint64_t circle = wanted ? companion_circle(node) : 0;
     if (circle != self->companion.circle)
         renew(self, circle);
-    if (self->companion.core == NULL)
+    if (self->companion.runner.core == NULL)
         self->end_ns = INT64_MAX;
-    if (self->companion.core == NULL && more)
+    if (self->companion.runner.core == NULL && more)
         tell_missed(self);
 }
 
@@ -294,8 +294,9 @@ void node_topics_turn(struct node *node)
         say_tally(self);
     posts_turn(self);
     companion_turn(&self->companion);
-    self->may_post = (self->tally_due || (self->waiting != NULL && !self->doubts)) && self->companion.core != NULL &&
-                     synchrony_has_room(self->companion.core, self->waiting != NULL ? self->waiting->bundle.size : 0);
+    self->may_post =
+        (self->tally_due || (self->waiting != NULL && !self->doubts)) && self->companion.runner.core != NULL &&
+        synchrony_has_room(self->companion.runner.core, self->waiting != NULL ? self->waiting->bundle.size : 0);
 }
 
 int64_t node_topics_next_ns(const struct node *node)

@@ -68,7 +68,7 @@ const char *node_publish(struct node *node, const struct topic *topic, struct sp
 {
     struct casting *self = companions_of(node)->casting;
     struct post_asker asker = {.cookie = cookie};
-    if (self == NULL || self->companion.core == NULL)
+    if (self == NULL || self->companion.runner.core == NULL)
         return "CLUSTERDOWN this node is no member of the cluster now, so it takes no part in topics; nothing was "
                "published: ask a member";
     size_t size = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + channel.size + message.size;
@@ -168,8 +168,8 @@ void posts_turn(struct casting *self)
          post = post->next)
         if (post->taken_ns == 0)
             post->taken_ns = now_ns;
-    while (self->waiting != NULL && self->companion.core != NULL && !self->doubts && !self->tally_due &&
-           synchrony_has_room(self->companion.core, self->waiting->bundle.size) && hand_in_next(self))
+    while (self->waiting != NULL && self->companion.runner.core != NULL && !self->doubts && !self->tally_due &&
+           synchrony_has_room(self->companion.runner.core, self->waiting->bundle.size) && hand_in_next(self))
         ;
     while (self->first != NULL && deadline_of_first(self) <= now_ns) {
         bool taken = self->first != self->waiting;

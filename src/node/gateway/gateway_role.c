@@ -40,7 +40,7 @@ static bool may_receive(const struct member *member, const struct peer *from, en
 /* Its core has nobody to wait for. */
 static bool is_settled(const struct member *member)
 {
-    return member->timer_count == 0;
+    return member->runner.timers.count == 0;
 }
 
 static void answered(struct member *member, uint64_t cookie, const struct answer *answer)

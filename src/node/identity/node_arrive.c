@@ -401,7 +401,7 @@ static bool member_waits(const struct node *node, struct text *out)
         text_add(out, "' the node does not count before it is filled from the others; missing answers of nodes: ");
         uint32_t count = 0;
         for (uint32_t place = 0;
-             member->protocol->progress != NULL && member->protocol->progress(member->self, place, &progress);
+             member->protocol->progress != NULL && member->protocol->progress(member->runner.core, place, &progress);
              place++) {
             if (!progress.awaited)
                 continue;

@@ -234,7 +234,7 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
 {
     const struct member *member = node_member_of(node, group);
     if (member == NULL || member_learns(member) || member->protocol->progress == NULL ||
-        !member->protocol->progress(member->self, place, out))
+        !member->protocol->progress(member->runner.core, place, out))
         return false;
     out->stored_index += out->stored_index > 0 ? member->spec->before : 0;
     return true;
@@ -248,7 +248,10 @@ uint64_t node_log_room(const struct node *node)
 const struct wal_counters *node_wal_counters(const struct node *node) { return wal_counters(node->wal); }
 uint32_t node_id(const struct node *node) { return node->options->id; }
 uint64_t node_incarnation(const struct node *node) { return node->incarnation; }
-void *node_member(const struct node *node, uint32_t group) { return node_member_of(node, group)->self; }
+void *node_member(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group)->runner.core;
+}
 const struct group_spec *node_spec(const struct node *node, uint32_t group)
 {
     return node_member_of(node, group)->spec;

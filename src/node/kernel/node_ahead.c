@@ -252,7 +252,7 @@ static bool execute_reads(struct ahead *ahead, const struct effect_deliver *deli
 static void job(void *node, uint32_t place)
 {
     struct ahead *ahead = ((struct node *)node)->aheads[place];
-    const struct effect *effects = ahead->member->effects.list;
+    const struct effect *effects = ahead->member->runner.effects.list;
     struct span bundles = buffer_span(&ahead->bundles), bytes;
     bool goes_on = true;
     for (uint32_t i = 0; i < ahead->effect_count && goes_on; i++) {
@@ -332,8 +332,8 @@ static uint32_t effects_ahead(const struct member *member)
         parts_block_ahead(member, NULL))
         return 0;
     uint32_t count = 0;
-    for (uint32_t i = 0; i < member->effects.count && is_foreseeable(&member->effects.list[i]); i++)
-        if (member->effects.list[i].kind == EFFECT_DELIVER)
+    for (uint32_t i = 0; i < member->runner.effects.count && is_foreseeable(&member->runner.effects.list[i]); i++)
+        if (member->runner.effects.list[i].kind == EFFECT_DELIVER)
             count = i + 1;
     return count;
 }
@@ -343,7 +343,7 @@ static void copy_bundles(struct ahead *ahead)
 {
     buffer_clear(&ahead->bundles);
     for (uint32_t i = 0; i < ahead->effect_count; i++) {
-        const struct effect *effect = &ahead->member->effects.list[i];
+        const struct effect *effect = &ahead->member->runner.effects.list[i];
         if (effect->kind != EFFECT_DELIVER || effect->deliver.kind != DELIVER_UPDATE)
             continue;
         struct span bytes = effect->deliver.bundle;

@@ -308,30 +308,6 @@ static void interpret_store(struct member *member, const struct effect_store *st
     invariant(position == store->position, "a STORE gets the position that the member counted");
 }
 
-static struct armed *find_timer(struct member *member, uint8_t slot, uint16_t name, uint64_t key)
-{
-    for (uint32_t i = 0; i < member->timer_count; i++) {
-        struct armed *armed = &member->timers[i];
-        if (armed->name == name && armed->key == key && armed->slot == slot) return armed;
-    }
-    return NULL;
-}
-
-static void interpret_arm(struct member *member, const struct effect_arm *arm)
-{
-    struct armed *armed = find_timer(member, arm->slot, arm->name, arm->key);
-    if (arm->at_ns == EFFECT_DISARM) {
-        if (armed != NULL) *armed = member->timers[--member->timer_count];
-    } else {
-        if (armed == NULL) {
-            invariant(member->timer_count < TIMERS_MAX, "a member arms at most 64 timers");
-            armed = &member->timers[member->timer_count++];
-        }
-        *armed = (struct armed){.at_ns = arm->at_ns, .key = arm->key, .name = arm->name, .slot = arm->slot};
-    }
-    member_timer_refresh(member);
-}
-
 void member_view_changed(struct member *member, uint64_t number, uint32_t orderer)
 {
     bool changed = orderer != member->orderer || number != member->view_number;
@@ -398,12 +374,17 @@ static void interpret_adopt(struct member *member, struct effect_adopt adopt)
         member_adopt_begin(member, &adopt);
 }
 
-static void interpret_one(struct member *member, const struct effect *effect)
+static bool interpret_one(void *owner, const struct effect *effect)
 {
+    struct member *member = owner;
+    const struct node *node = member->node;
+    if (node->failed)
+        return false;
+    if (node->observer.effect != NULL)
+        node->observer.effect(node->observer.context, member->spec->group, effect);
     switch (effect->kind) {
     case EFFECT_STORE: interpret_store(member, &effect->store); break;
     case EFFECT_SEND: interpret_send(member, &effect->send); break;
-    case EFFECT_ARM: interpret_arm(member, &effect->arm); break;
     case EFFECT_CHECKPOINT:
         interpret_checkpoint(member, effect->checkpoint);
         break;
@@ -418,18 +399,16 @@ static void interpret_one(struct member *member, const struct effect *effect)
     case EFFECT_VIEW:
         member_view_changed(member, effect->view.number, effect->view.orderer);
         break;
-    case EFFECT_NOTE: break;
-    case EFFECT_AGAIN: member->again = true; break;
+    case EFFECT_NOTE:
+    case EFFECT_ARM:
+    case EFFECT_AGAIN:
+        break;
     }
+    return true;
 }
 
 void member_interpret(struct member *member)
 {
-    struct node *node = member->node;
-    for (uint32_t i = 0; i < member->effects.count && !node->failed; i++) {
-        const struct effect *effect = &member->effects.list[i];
-        if (node->observer.effect != NULL)
-            node->observer.effect(node->observer.context, member->spec->group, effect);
-        interpret_one(member, effect);
-    }
+    bool room = runner_dispatch(&member->runner, interpret_one, member);
+    invariant(room, "a member arms at most 64 timers");
 }

@@ -40,7 +40,6 @@ int64_t member_next_ns(const struct member *member);
 void member_start(struct member *member);
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes);
 void member_queue_state(struct member *member, const struct event_state *event, struct span part);
-void member_timer_refresh(struct member *member);
 struct member *node_member_of(const struct node *node, uint32_t group);
 /* Parts the body from its proof, which is empty where none is borne. False: it lacks one, or it is not the sender's. */
 bool member_take_proof(const struct member *member, const struct message_type *type, const struct header *header,
@@ -226,7 +225,7 @@ static inline bool member_lacks(const struct member *member, enum ablation rule)
 }
 static inline bool member_learns(const struct member *member)
 {
-    return member->self == NULL;
+    return member->runner.core == NULL;
 }
 static inline uint8_t member_record_slot(const struct member *member)
 {

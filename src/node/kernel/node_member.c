@@ -5,7 +5,7 @@
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 
-enum { SCRATCH_ALIGNMENT = 16, CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
+enum { CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
 static const uint64_t LATER_REGION_MAX = UINT64_C(64) << 30; /* a thousand of them fit into half of 128 TiB */
 
 static size_t core_size(const struct group_spec *spec)
@@ -134,31 +134,24 @@ bool member_core_make(struct member *member)
                                      : make_heap(node->heap, spec->protocol->heap_size(spec));
     if (member->heap == NULL)
         return false;
-    void *self = spec->protocol->create(member->heap, spec, member->seed + spec->instance);
-    invariant(self != NULL, "heap_size covers a new member");
-    struct heap *heap = is_sparse(member) ? member->heap : node->heap;
-    member->effects.capacity = spec->protocol->effects_max(spec);
-    member->effects.list = heap_alloc(heap, member->effects.capacity * sizeof(struct effect));
-    member->effects.scratch_size = spec->protocol->scratch_max(spec);
-    member->effects.scratch = heap_alloc(heap, member->effects.scratch_size + SCRATCH_ALIGNMENT);
-    if (member->effects.list == NULL || member->effects.scratch == NULL)
-        return false;
-    member->self = self;
-    return true;
+    runner_create(&member->runner, spec, member->heap, member->seed + spec->instance);
+    if (runner_allocate_effects(&member->runner, spec, is_sparse(member) ? member->heap : node->heap))
+        return true;
+    runner_stop(&member->runner);
+    return false;
 }
 
 void member_core_free(struct member *member)
 {
-    struct heap *heap = member->node->heap;
+    runner_stop(&member->runner);
     if (is_sparse(member)) {
         member->node->options->region_free(member->heap);
+        member->runner.effects = (struct effects){0};
     } else {
-        heap_free(heap, member->effects.scratch);
-        heap_free(heap, member->effects.list);
-        heap_free(heap, member->heap);
+        runner_free_effects(&member->runner, member->node->heap);
+        heap_free(member->node->heap, member->heap);
     }
-    member->effects = (struct effects){0};
-    member->self = member->heap = NULL;
+    member->heap = NULL;
 }
 
 void member_status(const struct member *member, struct member_status *out)
@@ -167,7 +160,7 @@ void member_status(const struct member *member, struct member_status *out)
     if (member_learns(member))
         *out = (struct member_status){.role = "learner", .orderer = member->orderer, .time_ns = member->state_time_ns};
     else
-        member->protocol->status(member->self, out);
+        member->protocol->status(member->runner.core, out);
     out->commit_index += before;
     out->applied_index += before;
     out->last_index += before;
@@ -190,7 +183,7 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
                               .protocol = spec->protocol,
                               .service = spec->service,
                               .tick_at_ns = SERVICE_NO_TICK,
-                              .timer_next_ns = INT64_MAX};
+                              .runner.timers = {TIMERS_KEEP_PLACE, .list = member->timers, .capacity = TIMERS_MAX}};
     member->admits = !spec_proven(spec);
     random_seed(&member->random, seed ^ 0x72656164);
     member_time_begin(member);

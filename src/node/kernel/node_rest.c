@@ -185,7 +185,7 @@ static void lead(struct member *member)
 {
     int64_t now_ns = member->node->now_ns;
     note_activity(member);
-    if (member->timer_next_ns > now_ns)
+    if (runner_next_ns(&member->runner) > now_ns)
         return;
     if (member->rest.has_beaten && member->rest.earliest_ns <= now_ns && can_rest(member)) {
         say_to_all(member, WORD_REST);
@@ -225,10 +225,7 @@ static void wake(struct member *member)
     member->rest.state = REST_WAKES;
     member->rest.has_beaten = false;
     member->touched = true;
-    for (uint32_t i = 0; i < member->timer_count; i++)
-        if (member->timers[i].at_ns < node->now_ns)
-            member->timers[i].at_ns = node->now_ns; /* it is not late */
-    member_timer_refresh(member);
+    runner_postpone_overdue(&member->runner, node->now_ns); /* they are not late */
     if (!is_client(member) && member_hears_node(member, member->orderer))
         member_tell_peer(member, member->orderer, PEER_RESTED);
 }

@@ -7,6 +7,7 @@
 #include "contract/client.h"
 #include "contract/header.h"
 #include "contract/memory.h"
+#include "contract/runner.h"
 #include "node/node.h"
 #include "node/kernel/session.h"
 #include "node/roster.h"
@@ -96,13 +97,6 @@ struct count_request {
     uint64_t id, cookie, index;
     int64_t deadline_ns;
     bool sent;
-};
-
-struct armed {
-    int64_t at_ns;
-    uint64_t key;
-    uint16_t name;
-    uint8_t slot;
 };
 
 /* ---- checkpoints ---- */
@@ -234,14 +228,14 @@ struct member {
     struct restoring *restoring; /* while the node's directory is opened */
     size_t refused_to_reads;     /* of heap_refused(service_heap): they leave the state as it is */
     bool admits; /* the node that takes a command sees to its limit; where lies are masked all members do */
-    void *self, *service_self; /* a learner has no self */
+    void *service_self;
     uint64_t seed;
-    struct effects effects;
+    struct runner runner; /* a learner has no core */
     uint8_t *decoded; /* MESSAGE_STRUCT_SIZE_MAX, aligned */
     uint32_t record_head_size[RECORD_TYPES_MAX];
 
     struct rest rest;
-    bool started, again, touched, stepping;
+    bool started, touched, stepping;
     bool resume_due;        /* node_defer.c */
     uint64_t resume_number; /* of its last OP_RESUME */
     struct event_start start;
@@ -252,9 +246,7 @@ struct member {
     uint64_t mended_from;     /* the log has a gap before this position, which is to go; 0: none */
     bool checkpoint_awaited;  /* its youngest checkpoint was lost, and there is none since */
 
-    struct armed timers[TIMERS_MAX];
-    uint32_t timer_count;
-    int64_t timer_next_ns;
+    struct effect_arm timers[TIMERS_MAX]; /* the runner's list */
 
     struct session_table sessions;
     uint64_t state_index;

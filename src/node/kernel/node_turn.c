@@ -37,20 +37,20 @@ static inline void step_begin(struct member *member, struct event *event)
     struct node *node = member->node;
     invariant(!member->stepping, "interpreting effects never steps a member");
     member->stepping = true;
-    event->now_ns = node->now_ns;
-    event->wall_ns = member_time_ns(member);
-    event->wall_error_ns = INT64_MAX;
-    event->late_ns = node_late_ns(node) + member_awaited_round_trip_ns(member);
+    int64_t wall_ns = member_time_ns(member), late_ns = node_late_ns(node) + member_awaited_round_trip_ns(member);
     if (node->now_ns < node->wave_ends_ns)
-        event->late_ns += member_wave_late_ns(member);
-    FOR_PARTS_WITH(patience_ns, event->late_ns += part->patience_ns(member));
-    event->level = member_level(member);
-    member->effects.level = member_level_written(member);
-    member->effects.count = 0;
-    member->effects.scratch_used = 0;
-    /* While the directory is opened there is no log yet, and nothing may be stored. */
-    member->effects.next_position = node->wal != NULL ? wal_next_position(node->wal, member->spec->group) : 0;
+        late_ns += member_wave_late_ns(member);
+    FOR_PARTS_WITH(patience_ns, late_ns += part->patience_ns(member));
+    runner_stamp(event, node->now_ns, wall_ns, late_ns, member_level(member));
     node->counters.steps++;
+}
+
+static inline void step_core(struct member *member, const struct event *event)
+{
+    const struct node *node = member->node;
+    /* While the directory is opened there is no log yet, and nothing may be stored. */
+    uint64_t next_position = node->wal != NULL ? wal_next_position(node->wal, member->spec->group) : 0;
+    runner_step(&member->runner, event, next_position, member_level_written(member));
 }
 
 static inline void step_observe(const struct member *member, const struct event *event)
@@ -75,7 +75,7 @@ static void step_once(struct member *member, struct event *event)
 {
     step_begin(member, event);
     step_observe(member, event);
-    member->protocol->step(member->self, event, &member->effects);
+    step_core(member, event);
     step_end(member, event);
 }
 
@@ -113,14 +113,6 @@ void member_queue_state(struct member *member, const struct event_state *event, 
     member->state_event = *event;
     member->state_queued = true;
     member->touched = true;
-}
-
-void member_timer_refresh(struct member *member)
-{
-    member->timer_next_ns = INT64_MAX;
-    for (uint32_t i = 0; i < member->timer_count; i++)
-        if (member->timers[i].at_ns < member->timer_next_ns)
-            member->timer_next_ns = member->timers[i].at_ns;
 }
 
 void member_step_stored(struct member *member)
@@ -241,7 +233,7 @@ static bool is_needless(struct member *member, const struct message_type *type, 
     const struct event_message message = {
         .from = {header->sender, header->group}, .slot = header->slot, .type = header->type, .body = member->decoded};
     return message_decode(type, span_of(body.data, body.size - PROOF_SIGNATURE_SIZE), member->decoded) &&
-           member->protocol->needless(member->self, &message);
+           member->protocol->needless(member->runner.core, &message);
 }
 
 /* Some bear no proof, so they do not show that a gateway and a member accept each other's keys. */
@@ -362,26 +354,18 @@ static void step_messages_to_self(struct member *member)
 static void step_timeouts(struct member *member)
 {
     const struct node_tamper *tamper = &member->node->tamper;
-    bool hastened = tamper->hastens != NULL && member->timer_count > 0 &&
+    bool hastened = tamper->hastens != NULL && member->runner.timers.count > 0 &&
                     tamper->hastens(tamper->context, member->spec->group);
-    for (int fired = 0; fired < TIMEOUTS_A_TURN_MAX && (hastened || member->timer_next_ns <= member->node->now_ns);
+    for (int fired = 0;
+         fired < TIMEOUTS_A_TURN_MAX && (hastened || runner_next_ns(&member->runner) <= member->node->now_ns);
          fired++, hastened = false) {
-        uint32_t first = 0;
-        for (uint32_t i = 1; i < member->timer_count; i++)
-            if (member->timers[i].at_ns < member->timers[first].at_ns)
-                first = i;
         /* A gateway that stopped waiting for a large answer would make every member send it a second time. */
         if (member->spec->served_by != NULL && node_awaits_bulk(member->node, member->spec->group)) {
-            member->timers[first].at_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
-            member_timer_refresh(member);
+            runner_move_earliest(&member->runner, member->node->now_ns + member->spec->tuning.heartbeat_ns);
             continue;
         }
-        struct armed armed = member->timers[first];
-        member->timers[first] = member->timers[--member->timer_count];
-        node_late(member->node, false, member->node->now_ns - armed.at_ns);
-        member_timer_refresh(member);
-        struct event event = {.kind = EVENT_TIMEOUT};
-        event.timeout = (struct event_timeout){.slot = armed.slot, .name = armed.name, .key = armed.key};
+        node_late(member->node, false, member->node->now_ns - runner_next_ns(&member->runner));
+        struct event event = runner_take_earliest(&member->runner);
         member_step(member, &event);
     }
 }
@@ -403,9 +387,9 @@ static void tick_if_due(struct member *member)
 
 static void step_turn(struct member *member)
 {
-    if (!member->touched && !member->again)
+    if (!member->touched && !member->runner.again)
         return;
-    member->touched = member->again = false;
+    member->touched = member->runner.again = false;
     struct event event = {.kind = EVENT_TURN};
     member_step(member, &event);
 }
@@ -442,12 +426,12 @@ static void turn_together(struct node *node, struct member *const *members, uint
             step_turn(members[i]);
     for (uint32_t i = 0; i < count && !node->failed; i++) {
         struct member *member = members[i];
-        if (!steps_plainly(member) || (!member->touched && !member->again))
+        if (!steps_plainly(member) || (!member->touched && !member->runner.again))
             continue;
-        member->touched = member->again = member->rest.calm = false;
+        member->touched = member->runner.again = member->rest.calm = false;
         events[steps] = (struct event){.kind = EVENT_TURN};
         step_begin(member, &events[steps]);
-        member->protocol->step(member->self, &events[steps], &member->effects);
+        step_core(member, &events[steps]);
         stepped[steps++] = member;
     }
     node_execute_ahead(node, stepped, steps);
@@ -588,7 +572,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
 
 bool member_has_input(const struct member *member)
 {
-    if (!member->started || member->again || member->state_queued || member->touched)
+    if (!member->started || member->runner.again || member->state_queued || member->touched)
         return true;
     if (member->results.size > 0 || member->calls.size > 0 || member->to_self.size > 0)
         return true;
@@ -636,7 +620,7 @@ int64_t member_chores_next_ns(const struct member *member)
 
 int64_t member_next_ns(const struct member *member)
 {
-    return earlier_ns(earlier_ns(member->timer_next_ns, tick_in_monotone(member)),
+    return earlier_ns(earlier_ns(runner_next_ns(&member->runner), tick_in_monotone(member)),
                       earlier_ns(parts_member_poll_ns(member), member_chores_next_ns(member)));
 }
 

@@ -38,10 +38,9 @@ void member_renew_core(struct member *member, bool with_core)
     struct node *node = member->node;
     struct succession *state = succession_of(member);
     member_core_free(member);
-    member->timer_count = member->peers_changed_count = member->orderer = 0;
-    member->timer_next_ns = INT64_MAX;
+    member->peers_changed_count = member->orderer = 0;
     member->held.size = member->held_at = member->to_self.size = member->results.size = 0;
-    member->again = member->state_queued = false;
+    member->state_queued = false;
     member->cutting = (struct cutting){.asked = member->saving.asked};
     member_requests_take_back(member);
     member->instance.checkpoint_orphaned = member->checkpointing.writer != NULL;

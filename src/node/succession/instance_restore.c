@@ -86,11 +86,11 @@ bool member_replay(struct member *member)
     uint64_t begin_position = member->instance.begin_position;
     if (succession_of(member)->replay.size == 0)
         return true;
-    void *core = member->self;
-    member->self = NULL; /* up to its core's beginning it learns, from its own disk */
+    void *core = member->runner.core;
+    member->runner.core = NULL; /* up to its core's beginning it learns, from its own disk */
     member_seat_by_state(member);
     bool whole = replay_records(member, 0, begin_position) || core == NULL;
-    member->self = core;
+    member->runner.core = core;
     if (whole)
         (void)replay_records(member, begin_position, UINT64_MAX);
     else

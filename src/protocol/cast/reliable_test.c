@@ -46,7 +46,7 @@ static const char *answer_to(uint32_t self, size_t size)
     driver_member_create(&member, 1);
     struct event_request request = {REQUEST_UPDATE, .first_number = 1, .count = 1, .bytes = span_of(bytes, size)};
     driver_member_step(&member, &(struct event){.kind = EVENT_REQUEST, .request = request});
-    const struct effect *first = member.effects.list;
+    const struct effect *first = member.runner.effects.list;
     return first->kind == EFFECT_REPLY && first->reply.kind == REPLY_REFUSED ? (const char *)first->reply.bytes.data
                                                                              : "";
 }

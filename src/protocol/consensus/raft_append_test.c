@@ -65,7 +65,7 @@ static void one_message_serves_all_followers(void **state)
     replica_create(&driver, 5, 1, 0);
     replica_begin_with(&driver, 0);
     replica_update(&driver, 0, 1);
-    const struct effects *effects = &driver.members[0].effects; /* of the last TURN */
+    const struct effects *effects = &driver.members[0].runner.effects; /* of the last TURN */
     uint32_t sends = 0;
     for (uint32_t i = 0; i < effects->count; i++) {
         if (effects->list[i].kind != EFFECT_SEND)

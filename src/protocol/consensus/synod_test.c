@@ -95,8 +95,8 @@ static void request(struct one *one, uint64_t number, struct span argument)
 
 static const struct effect *found(const struct one *one, enum effect_kind kind, int type)
 {
-    for (uint32_t i = 0; i < one->member.effects.count; i++) {
-        const struct effect *effect = &one->member.effects.list[i];
+    for (uint32_t i = 0; i < one->member.runner.effects.count; i++) {
+        const struct effect *effect = &one->member.runner.effects.list[i];
         if (effect->kind == kind && (kind != EFFECT_SEND || effect->send.type == type))
             return effect;
     }
@@ -288,9 +288,9 @@ static void an_amnesiac_only_learns(void **state)
     synod_protocol.status(one->member.self, &status);
     assert_false(status.voter);
     prepare(one, 3, 5);
-    assert_int_equal(one->member.effects.count, 0);
+    assert_int_equal(one->member.runner.effects.count, 0);
     propose(one, 3, 5, 1);
-    assert_int_equal(one->member.effects.count, 0);
+    assert_int_equal(one->member.runner.effects.count, 0);
     request(one, 1, span_string("5"));
     assert_int_equal(replies(one)->kind, REPLY_REFUSED);
     assert_null(says(one, SYNOD_PREPARE));
@@ -347,8 +347,8 @@ static void what_cannot_be_proposed_is_refused(void **state)
     assert_int_equal(replies(one)->kind, REPLY_REFUSED);
     hear(one, 1, SYNOD_DECIDED, &(struct synod_decided){.value = 3});
     uint32_t answers = 0;
-    for (uint32_t i = 0; i < one->member.effects.count; i++)
-        answers += one->member.effects.list[i].kind == EFFECT_REPLY;
+    for (uint32_t i = 0; i < one->member.runner.effects.count; i++)
+        answers += one->member.runner.effects.list[i].kind == EFFECT_REPLY;
     assert_int_equal(answers, SYNOD_QUEUE_MAX);
     end(one);
 }

@@ -57,9 +57,9 @@ static void start(struct booth *booth)
     struct event event = {.kind = EVENT_START};
     event.start = (struct event_start){.kind = START_FIRST, .incarnation = INCARNATION};
     step(booth, &event);
-    assert_int_equal(booth->member.effects.count, 1);
-    assert_int_equal(booth->member.effects.list[0].kind, EFFECT_VIEW);
-    assert_int_equal(booth->member.effects.list[0].view.orderer, 0);
+    assert_int_equal(booth->member.runner.effects.count, 1);
+    assert_int_equal(booth->member.runner.effects.list[0].kind, EFFECT_VIEW);
+    assert_int_equal(booth->member.runner.effects.list[0].view.orderer, 0);
 }
 
 static void ask(struct booth *booth, enum request_kind kind, uint64_t first, uint32_t count)
@@ -94,10 +94,10 @@ static void answer(struct booth *booth, uint32_t node, bool looks, uint64_t numb
 static const struct effect *only(const struct booth *booth, enum effect_kind kind)
 {
     const struct effect *found = NULL;
-    for (uint32_t i = 0; i < booth->member.effects.count; i++)
-        if (booth->member.effects.list[i].kind == kind) {
+    for (uint32_t i = 0; i < booth->member.runner.effects.count; i++)
+        if (booth->member.runner.effects.list[i].kind == kind) {
             assert_null(found);
-            found = &booth->member.effects.list[i];
+            found = &booth->member.runner.effects.list[i];
         }
     return found;
 }
@@ -133,13 +133,13 @@ static void k_plus_one_equal_answers_are_believed(void **state)
     ask(&booth, REQUEST_UPDATE, 1, 2);
     expect_sent(&booth, CLIENT_REQUEST, 1, 4);
     answer(&booth, 3, false, 1, "+forged\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 3, false, 1, "+forged\r\n"); /* one member has one vote */
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 1, false, 1, "+OK\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 8, false, 1, "+forged\r\n"); /* no member */
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 2, false, 1, "+OK\r\n");
     expect_reply(&booth, REPLY_ANSWER, false, 1, "+OK\r\n");
     assert_int_equal(only(&booth, EFFECT_REPLY)->reply.index, 101);
@@ -151,7 +151,7 @@ static void k_plus_one_equal_answers_are_believed(void **state)
     assert_null(only(&booth, EFFECT_REPLY));
     assert_int_equal(only(&booth, EFFECT_SUSPECT)->suspect.node, 4);
     answer(&booth, 4, false, 1, "+late\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     assert_int_equal(voter_wrong_answers(booth.member.self, 2), 1);
     assert_int_equal(voter_wrong_answers(booth.member.self, 3), 1);
     assert_int_equal(voter_wrong_answers(booth.member.self, 0), 0);
@@ -186,7 +186,7 @@ static void answers_of_another_session_are_not_counted(void **state)
     assert_true(client_answer_append(&out, &(struct client_answer){.number = 1, .bytes = span_string("+OK\r\n")}));
     for (uint32_t node = 1; node <= 4; node++) {
         say(&booth, node, INCARNATION - 1, false, 1, buffer_span(&out));
-        assert_int_equal(booth.member.effects.count, 0);
+        assert_int_equal(booth.member.runner.effects.count, 0);
     }
     booth_close(&booth);
 }
@@ -223,11 +223,11 @@ static void without_a_majority_nobody_is_believed(void **state)
     ask(&booth, REQUEST_UPDATE, 1, 1);
     answer(&booth, 1, false, 1, ":1\r\n");
     answer(&booth, 2, false, 1, ":2\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 3, false, 1, ":3\r\n");
     expect_reply(&booth, REPLY_INDETERMINATE, false, 1, "DISAGREE ");
     answer(&booth, 3, false, 1, ":2\r\n"); /* too late, and a second vote */
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     booth_close(&booth);
 }
 
@@ -241,7 +241,7 @@ static void what_members_have_lost_nobody_can_tell(void **state)
     answer(&booth, 1, false, 1, NULL);
     answer(&booth, 2, false, 1, NULL);
     answer(&booth, 3, false, 1, ":1\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 4, false, 1, ":1\r\n"); /* two have it yet */
     expect_reply(&booth, REPLY_ANSWER, false, 1, ":1\r\n");
     assert_null(only(&booth, EFFECT_SUSPECT));
@@ -296,16 +296,16 @@ static void looks_need_a_quorum(void **state)
     assert_non_null(only(&booth, EFFECT_ARM));
     answer(&booth, 1, true, 1, "$1\r\na\r\n");
     answer(&booth, 2, true, 1, "$1\r\na\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 3, true, 1, "$1\r\nb\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 4, true, 1, "$1\r\na\r\n");
     expect_reply(&booth, REPLY_ANSWER, true, 1, "$1\r\na\r\n");
     assert_null(only(&booth, EFFECT_SUSPECT)); /* it may be behind */
     /* Two of each: a place in the order decides. */
     for (uint32_t node = 1; node <= 3; node++)
         answer(&booth, node, true, 2, node % 2 == 0 ? ":1\r\n" : ":2\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     answer(&booth, 4, true, 2, ":1\r\n");
     expect_reply(&booth, REPLY_ORDER, true, 2, NULL);
     assert_int_equal(voter_looks_agreed(booth.member.self), 1);
@@ -346,7 +346,7 @@ static void looks_that_take_too_long_are_ordered(void **state)
     assert_null(only(&booth, EFFECT_ARM));
     for (uint32_t node = 1; node <= 4; node++) {
         answer(&booth, node, true, 2, ":1\r\n");
-        assert_int_equal(booth.member.effects.count, 0);
+        assert_int_equal(booth.member.runner.effects.count, 0);
     }
     assert_int_equal(voter_looks_ordered(booth.member.self), 3);
     booth_close(&booth);
@@ -362,7 +362,7 @@ static void looks_are_answered_in_order(void **state)
     ask(&booth, REQUEST_READ, 1, 2);
     for (uint32_t node = 1; node <= 3; node++) {
         answer(&booth, node, true, 2, ":2\r\n");
-        assert_int_equal(booth.member.effects.count, 0);
+        assert_int_equal(booth.member.runner.effects.count, 0);
     }
     for (uint32_t node = 1; node <= 3; node++)
         answer(&booth, node, true, 1, ":1\r\n");
@@ -373,12 +373,12 @@ static void looks_are_answered_in_order(void **state)
     ask(&booth, REQUEST_READ, 3, 2);
     for (uint32_t node = 1; node <= 4; node++)
         answer(&booth, node, true, 4, node == 4 ? ":0\r\n" : ":2\r\n");
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     for (uint32_t node = 1; node <= 3; node++)
         answer(&booth, node, true, 3, ":1\r\n");
-    assert_int_equal(booth.member.effects.list[0].reply.kind, REPLY_ANSWER);
-    assert_int_equal(booth.member.effects.list[1].reply.kind, REPLY_ORDER);
-    assert_int_equal(booth.member.effects.list[1].reply.first_number, 4);
+    assert_int_equal(booth.member.runner.effects.list[0].reply.kind, REPLY_ANSWER);
+    assert_int_equal(booth.member.runner.effects.list[1].reply.kind, REPLY_ORDER);
+    assert_int_equal(booth.member.runner.effects.list[1].reply.first_number, 4);
     booth_close(&booth);
 }
 
@@ -486,7 +486,7 @@ static void nonsense_is_dropped(void **state)
     const struct client_bundle bundle = {.bundle = span_string("x")};
     event.message = (struct event_message){.from = {.node = 1}, .type = CLIENT_REQUEST, .body = &bundle};
     step(&booth, &event);
-    assert_int_equal(booth.member.effects.count, 0);
+    assert_int_equal(booth.member.runner.effects.count, 0);
     booth_close(&booth);
 }
 
@@ -504,7 +504,7 @@ static void a_message_is_bounded(void **state)
     for (uint64_t number = 1; number <= CLIENT_ANSWERS_MAX + 100; number++)
         assert_true(client_answer_append(&out, &(struct client_answer){.number = number, .bytes = span_string(":1\r\n")}));
     say(&booth, 2, INCARNATION, false, 1, buffer_span(&out));
-    assert_int_equal(booth.member.effects.count, CLIENT_ANSWERS_MAX);
+    assert_int_equal(booth.member.runner.effects.count, CLIENT_ANSWERS_MAX);
     heap_destroy_system(heap);
     booth_close(&booth);
 }
@@ -525,17 +525,17 @@ static void requests_are_taken_while_enough_members_can_be_reached(void **state)
             struct event event = {.kind = EVENT_PEER};
             event.peer = (struct event_peer){.node = booth.member.spec.members[connected - 1], .state = PEER_CONNECTED};
             step(&booth, &event);
-            assert_int_equal(booth.member.effects.count, connected == cases[i].needed ? 1 : 0);
-            if (booth.member.effects.count == 1)
-                assert_int_equal(booth.member.effects.list[0].view.orderer, GATEWAY);
+            assert_int_equal(booth.member.runner.effects.count, connected == cases[i].needed ? 1 : 0);
+            if (booth.member.runner.effects.count == 1)
+                assert_int_equal(booth.member.runner.effects.list[0].view.orderer, GATEWAY);
         }
         for (uint32_t connected = cases[i].members; connected-- > 0;) {
             struct event event = {.kind = EVENT_PEER};
             event.peer = (struct event_peer){.node = booth.member.spec.members[connected], .state = PEER_LOST};
             step(&booth, &event);
-            assert_int_equal(booth.member.effects.count, connected + 1 == cases[i].needed ? 1 : 0);
-            if (booth.member.effects.count == 1)
-                assert_int_equal(booth.member.effects.list[0].view.orderer, 0);
+            assert_int_equal(booth.member.runner.effects.count, connected + 1 == cases[i].needed ? 1 : 0);
+            if (booth.member.runner.effects.count == 1)
+                assert_int_equal(booth.member.runner.effects.list[0].view.orderer, 0);
         }
         booth_close(&booth);
     }

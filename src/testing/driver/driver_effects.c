@@ -58,40 +58,15 @@ struct driver_record *driver_record(const struct driver_member *member, uint64_t
     return &member->records[end - 1];
 }
 
-/* Place of that timer; timer_count when it is not armed. */
-static uint32_t timer_place(const struct driver_member *member, uint8_t slot, uint16_t name, uint64_t key)
-{
-    uint32_t i = 0;
-    while (i < member->timer_count && (member->timers[i].arm.slot != slot || member->timers[i].arm.name != name ||
-                                       member->timers[i].arm.key != key))
-        i++;
-    return i;
-}
-
-static void do_arm(struct driver_member *member, const struct effect_arm *arm)
-{
-    uint32_t i = timer_place(member, arm->slot, arm->name, arm->key);
-    if (arm->at_ns == EFFECT_DISARM) {
-        if (i < member->timer_count)
-            member->timers[i] = member->timers[--member->timer_count];
-        return;
-    }
-    bool room = array_reserve(member->memory.heap, &member->timers, &member->timer_capacity, i + 1);
-    invariant(room, "the test's heap is large enough");
-    if (i == member->timer_count)
-        member->timer_count++;
-    member->timers[i].arm = *arm;
-}
-
 int64_t driver_timer_at(const struct driver_member *member, uint16_t name)
 {
-    uint32_t i = timer_place(member, 0, name, 0);
-    return i < member->timer_count ? member->timers[i].arm.at_ns : EFFECT_DISARM;
+    uint32_t i = runner_timer_place(&member->runner, 0, name, 0);
+    return i < member->runner.timers.count ? member->runner.timers.list[i].at_ns : EFFECT_DISARM;
 }
 
 void driver_disarm(struct driver_member *member, uint16_t name)
 {
-    do_arm(member, &(struct effect_arm){.name = name, .at_ns = EFFECT_DISARM});
+    runner_arm(&member->runner, &(struct effect_arm){.name = name, .at_ns = EFFECT_DISARM});
 }
 
 static struct span record_bundle(const struct driver *driver, const struct driver_member *member, uint64_t position)
@@ -227,17 +202,24 @@ static void do_adopt(struct driver *driver, struct driver_member *member, const 
 
 /* ---- steps ---- */
 
-static void do_effect(struct driver *driver, struct driver_member *member, const struct effect *effect)
+struct stepping {
+    struct driver *driver;
+    struct driver_member *member;
+};
+
+static bool do_effect(void *owner, const struct effect *effect)
 {
+    const struct stepping *stepping = owner;
+    struct driver *driver = stepping->driver;
+    struct driver_member *member = stepping->member;
+    if (driver->watch != NULL)
+        driver->watch(driver, member, effect);
     switch (effect->kind) {
     case EFFECT_STORE:
         do_store(driver, member, &effect->store);
         break;
     case EFFECT_SEND:
         driver_send(driver, member, &effect->send);
-        break;
-    case EFFECT_ARM:
-        do_arm(member, &effect->arm);
         break;
     case EFFECT_CHECKPOINT:
         do_checkpoint(driver, member, &effect->checkpoint);
@@ -247,9 +229,6 @@ static void do_effect(struct driver *driver, struct driver_member *member, const
         break;
     case EFFECT_REPLY:
         do_reply(driver, member, &effect->reply);
-        break;
-    case EFFECT_AGAIN:
-        member->again = true;
         break;
     case EFFECT_ADOPT:
         do_adopt(driver, member, &effect->adopt);
@@ -262,8 +241,11 @@ static void do_effect(struct driver *driver, struct driver_member *member, const
         member->views++;
         break;
     case EFFECT_NOTE:
+    case EFFECT_ARM:
+    case EFFECT_AGAIN:
         break;
     }
+    return true;
 }
 
 void driver_event(struct driver *driver, uint32_t node, struct event event)
@@ -271,9 +253,7 @@ void driver_event(struct driver *driver, uint32_t node, struct event event)
     struct driver_member *member = driver_member(driver, node);
     if (!member->up)
         return;
-    event.now_ns = driver->now_ns;
-    event.wall_ns = driver->now_ns + driver->wall_ahead_ns;
-    event.level = driver->level;
+    runner_stamp(&event, driver->now_ns, driver->now_ns + driver->wall_ahead_ns, event.late_ns, driver->level);
     uint64_t last_position = member->last_position;
     driver_member_step(member, &event);
     member->last_position = last_position; /* it follows the STOREs one by one */
@@ -284,19 +264,16 @@ void driver_event(struct driver *driver, uint32_t node, struct event event)
     }
     if (driver->stepped != NULL)
         driver->stepped(driver, member, &event);
-    for (uint32_t i = 0; i < member->effects.count; i++) {
-        if (driver->watch != NULL)
-            driver->watch(driver, member, &member->effects.list[i]);
-        do_effect(driver, member, &member->effects.list[i]);
-    }
+    bool room = runner_dispatch(&member->runner, do_effect, &(struct stepping){driver, member});
+    invariant(room, "the test's heap is large enough");
 }
 
 void driver_step(struct driver *driver, uint32_t node, struct event event)
 {
     struct driver_member *member = driver_member(driver, node);
     driver_event(driver, node, event);
-    for (bool again = driver->by_hand; again; again = member->again) {
-        member->again = false;
+    for (bool again = driver->by_hand; again; again = member->runner.again) {
+        member->runner.again = false;
         driver_event(driver, node, (struct event){.kind = EVENT_TURN});
     }
 }

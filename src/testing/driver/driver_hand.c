@@ -25,15 +25,16 @@ void driver_fire(struct driver *driver, uint32_t node)
 {
     struct driver_member *member = driver_member(driver, node);
     for (;;) {
-        const struct driver_timer *first = NULL;
-        for (uint32_t i = 0; i < member->timer_count; i++) {
-            const struct driver_timer *timer = &member->timers[i];
-            if (timer->arm.at_ns <= driver->now_ns && (first == NULL || timer->arm.name < first->arm.name))
+        const struct effect_arm *first = NULL;
+        for (uint32_t i = 0; i < member->runner.timers.count; i++) {
+            const struct effect_arm *timer = &member->runner.timers.list[i];
+            if (timer->at_ns <= driver->now_ns && (first == NULL || timer->name < first->name))
                 first = timer;
         }
         if (first == NULL)
             return;
-        driver_timeout(driver, member, (uint32_t)(first - member->timers));
+        uint32_t place = (uint32_t)(first - member->runner.timers.list);
+        driver_step(driver, node, runner_take_timer(&member->runner, place));
     }
 }
 

@@ -26,7 +26,5 @@ bool driver_may_leave(struct driver *driver, const struct driver_message *messag
 void driver_input(struct driver *driver, uint32_t node, const struct event *event, struct span bytes);
 /* STORED, if there is anything new to tell. */
 void driver_tell_stored(struct driver *driver, struct driver_member *member);
-/* The place-th timer runs out. */
-void driver_timeout(struct driver *driver, struct driver_member *member, uint32_t place);
 
 #endif

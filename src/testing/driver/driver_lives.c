@@ -74,7 +74,7 @@ void driver_crash(struct driver *driver, uint32_t node)
     member->last_position = member->stored_told = member->stored;
     while (member->input_count > 0)
         driver_release(driver, member->inputs[--member->input_count].bytes);
-    member->timer_count = 0;
+    runner_stop(&member->runner);
 }
 
 void driver_lose_disk(struct driver *driver, uint32_t node)

@@ -50,7 +50,7 @@ struct group_spec driver_spec(const struct protocol *protocol, uint32_t self, ui
 void driver_member_create(struct driver_member *member, uint64_t seed)
 {
     const struct protocol *protocol = member->spec.protocol;
-    struct effects *effects = &member->effects;
+    struct effects *effects = &member->runner.effects;
     driver_member_free(member);
     effects->capacity = protocol->effects_max(&member->spec);
     effects->list = driver_allocate(&member->memory, effects->capacity * sizeof *effects->list);
@@ -60,25 +60,24 @@ void driver_member_create(struct driver_member *member, uint64_t seed)
     member->region = driver_allocate(&member->memory, member->region_size);
     member->heap = heap_init(member->region, member->region_size);
     invariant(member->heap != NULL, "a protocol asks for a size that a heap can have");
-    member->self = protocol->create(member->heap, &member->spec, seed);
+    member->runner.timers.heap = member->memory.heap;
+    runner_create(&member->runner, &member->spec, member->heap, seed);
+    member->self = member->runner.core;
 }
 
 void driver_member_step(struct driver_member *member, const struct event *event)
 {
-    member->effects.count = 0;
-    member->effects.scratch_used = 0;
-    member->effects.next_position = member->last_position + 1;
-    member->effects.level = event->level;
-    member->spec.protocol->step(member->self, event, &member->effects);
-    member->last_position = member->effects.next_position - 1;
+    runner_step(&member->runner, event, member->last_position + 1, event->level);
+    member->last_position = member->runner.effects.next_position - 1;
 }
 
 void driver_member_free(struct driver_member *member)
 {
-    release(&member->memory, member->effects.list);
-    release(&member->memory, member->effects.scratch);
+    release(&member->memory, member->runner.effects.list);
+    release(&member->memory, member->runner.effects.scratch);
     release(&member->memory, member->region);
-    member->effects = (struct effects){0};
+    member->runner.effects = (struct effects){0};
+    runner_stop(&member->runner);
     member->self = member->region = NULL;
 }
 

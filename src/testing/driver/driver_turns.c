@@ -50,22 +50,14 @@ static uint32_t message_for(struct driver *driver, uint32_t node, uint32_t place
     return place;
 }
 
-void driver_timeout(struct driver *driver, struct driver_member *member, uint32_t place)
-{
-    const struct effect_arm arm = member->timers[place].arm;
-    member->timers[place] = member->timers[--member->timer_count];
-    const struct event event = {.kind = EVENT_TIMEOUT, .timeout = {.slot = arm.slot, .name = arm.name, .key = arm.key}};
-    driver_step(driver, member->spec.self, event);
-}
-
 static void step_timers(struct driver *driver, struct driver_member *member)
 {
-    for (uint32_t i = 0; i < member->timer_count;) {
-        if (member->timers[i].arm.at_ns > driver->now_ns) {
+    for (uint32_t i = 0; i < member->runner.timers.count;) {
+        if (member->runner.timers.list[i].at_ns > driver->now_ns) {
             i++;
             continue;
         }
-        driver_timeout(driver, member, i);
+        driver_step(driver, member->spec.self, runner_take_timer(&member->runner, i));
         i = 0; /* the step may have changed the list */
     }
 }
@@ -88,7 +80,7 @@ static void turn(struct driver *driver, struct driver_member *member, uint32_t m
     if (!driver->manual_sync)
         driver_sync(driver, member->spec.self);
     uint32_t inputs = member->input_count;
-    member->again = false;
+    member->runner.again = false;
     driver_tell_stored(driver, member);
     step_inputs(driver, member, &inputs, false);
     for (uint32_t i = 0; i < messages_max; i++) {
@@ -130,7 +122,7 @@ static bool quiet(struct driver *driver)
     for (uint32_t node = 1; node <= driver->member_count; node++) {
         const struct driver_member *member = driver_member(driver, node);
         if (member->up &&
-            (member->input_count > 0 || member->again || member->stored != member->stored_told ||
+            (member->input_count > 0 || member->runner.again || member->stored != member->stored_told ||
              member->full != member->full_told || (!driver->manual_sync && member->stored != member->last_position) ||
              message_for(driver, node, 0) < driver->message_count))
             return false;
@@ -157,9 +149,8 @@ void driver_advance(struct driver *driver, int64_t duration_ns)
         int64_t next_ns = end_ns;
         for (uint32_t node = 1; node <= driver->member_count; node++) {
             const struct driver_member *member = driver_member(driver, node);
-            for (uint32_t i = 0; member->up && i < member->timer_count; i++)
-                if (member->timers[i].arm.at_ns < next_ns)
-                    next_ns = member->timers[i].arm.at_ns;
+            if (member->up && runner_next_ns(&member->runner) < next_ns)
+                next_ns = runner_next_ns(&member->runner);
         }
         if (next_ns >= end_ns)
             break;

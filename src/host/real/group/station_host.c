@@ -553,8 +553,8 @@ static int open_parts(struct station_host *host, const struct lockstep_station_o
     host->stand_in.work = work_as_stand_in;
     host->stand_in.due = host->descriptor.file;
     host->stand_in.patience_ns = HUNG_TIMEOUTS * setup->wire.timeout_ns;
-    const struct station_door door = {host,         on_send,        on_wake,      on_lock, on_unlock,
-                                      on_delivered, &journal_files, on_slow_call, on_hold, on_release};
+    const struct station_door door = {host,           on_send,      on_wake, on_lock,    on_unlock, on_delivered,
+                                      &journal_files, on_slow_call, on_hold, on_release, NULL};
     const char *cause = "";
     if ((status = open_wire(host, why, why_size)) == OK &&
         (status = station_create(host->heap, &setup->station, &door, clock_monotone_ns(), &host->station, &cause)) !=
