@@ -6,10 +6,10 @@ import resource
 import subprocess
 import tempfile
 
-from gateway_cluster import PROGRAM
-from groups_test import until
-from ports import free_ports
-from transactions_test import Client
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import Client
+from support.waiting import until
 
 SOURCE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("LOCKSTEP_BUILD") or os.path.dirname(PROGRAM)

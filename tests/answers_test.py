@@ -14,9 +14,9 @@ import sys
 import tempfile
 import unittest.mock
 
-from compare_client import Client, Error
-from gateway_cluster import until
 from members_cluster import OPTIONS, Cluster
+from support.resp import Client, Error
+from support.waiting import until
 
 MIB = 1 << 20
 CONTAINER = 512 * MIB

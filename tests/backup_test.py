@@ -18,9 +18,11 @@ import time
 
 import redis
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM, SOURCE, Process, connect, refused, run, until, works
-from ports import PEERS_ABOVE, free_ports
+from gateway_cluster import Process, connect, refused, run, works
+from support.cluster import Cluster
+from support.ports import PEERS_ABOVE, free_ports
+from support.program import PROGRAM, SOURCE
+from support.waiting import until
 
 SMALL = ("--log-size", "16mb")
 PATIENT = ("--request-timeout", "20s")

@@ -22,7 +22,8 @@ import time
 
 import redis
 
-from ports import PEERS_ABOVE, free_ports
+from support import waiting
+from support.ports import PEERS_ABOVE, free_ports
 
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PROGRAM = os.environ.get("LOCKSTEP_PROGRAM") or os.path.join(SOURCE, "build", "lockstep")
@@ -34,17 +35,8 @@ def check(condition, text):
         raise AssertionError(text)
 
 
-def wait_for(what, condition, seconds=20.0):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        try:
-            value = condition()
-        except (redis.exceptions.RedisError, OSError):
-            value = None
-        if value:
-            return value
-        time.sleep(0.02)
-    raise AssertionError(f"{what}: not within {seconds} s")
+def wait_for(what, condition, seconds=20):
+    return waiting.until(what, condition, seconds, despite=(redis.exceptions.RedisError, OSError))
 
 
 class Node:

@@ -12,7 +12,7 @@ import tempfile
 import threading
 from pathlib import Path
 
-from ports import free_ports
+from support.ports import free_ports
 
 MEMBER = os.path.join(os.environ["LOCKSTEP_BUILD"], "call_member")
 PATIENCE_S = 60

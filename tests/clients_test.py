@@ -9,8 +9,9 @@ import tempfile
 import redis
 from redis.cluster import RedisCluster
 
-from gateway_cluster import Up, connect, until, works
-from ports import free_ports
+from gateway_cluster import Up, connect, works
+from support.ports import free_ports
+from support.waiting import until
 
 
 def clients_of_a_cluster(cluster):

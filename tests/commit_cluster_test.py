@@ -14,8 +14,9 @@ import threading
 
 import redis
 
-from gateway_cluster import Servers, connect, until, works
+from gateway_cluster import Servers, connect, works
 from relays import Relays
+from support.waiting import until
 
 NODES = (1, 2, 3)
 BASIC, ABORTS, COMMITS = VARIANTS = ("two-phase-commit", "presumed-abort", "presumed-commit")

@@ -8,8 +8,8 @@ import collections
 import re
 import time
 
-from compare_client import Error
 from compare_grammar import FAR_S
+from support.resp import Error
 
 RULES = collections.defaultdict(list)
 DETOURS = collections.defaultdict(list)

@@ -8,9 +8,9 @@ import collections
 import random
 import re
 
-from compare_client import Client, Error
 from compare_differences import normal, sent_for
 from compare_grammar import FAMILIES, KINDS, draw
+from support.resp import Client, Error
 
 # What is done with the commands of the families.
 WAYS = ["multi", "watch", "eval", "dump", "events"]

@@ -15,8 +15,8 @@ import sys
 import time
 from typing import Iterable, Optional
 
-from failure_cluster import Cluster, Gateway, Node
-from gateway_cluster import PROGRAM
+from support.cluster import Cluster, Gateway, Node
+from support.program import PROGRAM
 
 SWITCH = "10.99.0.254"
 

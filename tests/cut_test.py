@@ -23,7 +23,8 @@ from typing import Callable, Sequence
 
 from cut_network import FarCluster, enter
 from failure_clients import Load
-from failure_cluster import Node, Times, add_options, chosen_seed, judged
+from failure_cluster import Times, add_options, chosen_seed, judged
+from support.cluster import Node
 
 NOTICED_S = 30  # within which a cut is noticed, on a machine that has much else to do
 

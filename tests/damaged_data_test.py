@@ -26,8 +26,9 @@ from typing import NamedTuple
 
 import redis
 
-from gateway_cluster import Process, Servers, connect, until
-from ports import free_ports
+from gateway_cluster import Process, Servers, connect
+from support.ports import free_ports
+from support.waiting import until
 
 LARGE = 1 << 20  # bytes of a value; 64 MiB of log make a checkpoint
 MANY = 9000      # commands; 4096 bundles make a checkpoint of pbft

@@ -13,8 +13,8 @@ import subprocess
 import sys
 import tempfile
 
-from gateway_cluster import PROGRAM
-from ports import free_ports
+from support.ports import free_ports
+from support.program import PROGRAM
 
 HERE = pathlib.Path(__file__).resolve().parent / "dashboard"
 WORK = pathlib.Path(os.environ["LOCKSTEP_BUILD"], "dashboard-test")

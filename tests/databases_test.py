@@ -1,14 +1,16 @@
 #!/usr/bin/python3
 """Databases and replicated settings on three nodes and a gateway: across groups, a failover and a restart."""
+import contextlib
 import json
 import signal
-import socket
 import tempfile
 
 import redis
 
-from gateway_cluster import Servers, until, works
-from groups_test import ask, encoded, refused, talk, value
+from gateway_cluster import Servers, works
+from groups_test import refused
+from support.resp import Client, ask, talk
+from support.waiting import until
 
 LIBRARY = "#!lua name=one\nredis.register_function('peek', function(keys) return redis.call('get', keys[1]) end)"
 
@@ -58,11 +60,9 @@ def failover(cluster):
     leader = json.loads(ask(cluster.port + 1, "LOCKSTEP", "STATUS"))["groups"][0]["leader"]
     other = cluster.port + leader % 3 + 1
     commands = "SELECT 4; INCR n; SELECT 5; INCRBY n 2; MULTI; INCR n; SELECT 6; INCRBY n 7; EXEC; INCR n".split(";")
-    with socket.create_connection(("127.0.0.1", other), timeout=60) as connection:
-        file = connection.makefile("rb")
+    with contextlib.closing(Client(other, timeout_s=60)) as client:
         cluster.nodes[leader].signal(signal.SIGSTOP)
-        connection.sendall(b"".join(encoded(command.split()) for command in commands))
-        assert [value(file) for _ in commands] == ["OK", 1, "OK", 2, "OK", *["QUEUED"] * 3, [3, "OK", 7], 8]
+        assert client(*commands) == ["OK", 1, "OK", 2, "OK", *["QUEUED"] * 3, [3, "OK", 7], 8]
     cluster.nodes[leader].kill()
     cluster.start(leader)
     expected = [None, "OK", "1", "OK", "3", "OK", "8"]

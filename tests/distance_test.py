@@ -13,10 +13,12 @@ import tempfile
 import time
 
 import members_cluster
-from gateway_cluster import PROGRAM, run, until, works
+from gateway_cluster import run, works
 from members_cluster import Line, ask
-from ports import PEERS_ABOVE, free_ports
 from relays import Distance
+from support.ports import PEERS_ABOVE, free_ports
+from support.program import PROGRAM
+from support.waiting import until
 
 ROUND_TRIP_S = 0.3
 GROUPS = ["a", "b", "c", "d", "e", "f"]

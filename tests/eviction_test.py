@@ -5,8 +5,9 @@ import time
 
 import redis
 
-from gateway_cluster import Up, connect, until
-from ports import free_ports
+from gateway_cluster import Up, connect
+from support.ports import free_ports
+from support.waiting import until
 
 LIMIT = 2 << 20
 VALUE = bytes(1000)

@@ -16,8 +16,8 @@ from typing import Iterable, Optional, Sequence
 
 import redis
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM
+from support.cluster import Cluster
+from support.program import PROGRAM
 
 CLIENTS = 6
 REGISTERS = 6

@@ -16,7 +16,8 @@ import random
 import time
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
+from failure_cluster import add_options, chosen_seed, judged
+from support.cluster import Cluster, Node
 
 
 class Faults:

@@ -5,25 +5,12 @@ import random
 import shutil
 import signal
 import subprocess
-import time
 
 import redis
 
-from ports import free_ports
-
-SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-PROGRAM = os.environ.get("LOCKSTEP_PROGRAM") or os.path.join(SOURCE, "build", "lockstep")
-TIMEOUT_S = 40
-
-
-def until(what, condition, seconds=TIMEOUT_S):
-    end = time.time() + seconds
-    while time.time() < end:
-        result = condition()
-        if result:
-            return result
-        time.sleep(0.05)
-    raise AssertionError(f"not within {seconds} s: {what}")
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.waiting import until
 
 
 def connect(port, patience_s=10):

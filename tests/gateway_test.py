@@ -16,8 +16,10 @@ from unittest import mock
 
 import redis
 
-from gateway_cluster import PROGRAM, Process, Servers, Up, connect, refused, run, status, until, works
-from ports import free_ports
+from gateway_cluster import Process, Servers, Up, connect, refused, run, status, works
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.waiting import until
 
 ERRORS = (redis.exceptions.RedisError, OSError)
 

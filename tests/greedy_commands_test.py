@@ -11,8 +11,9 @@ import tempfile
 
 import redis
 
-from gateway_cluster import connect, until, works
-from members_cluster import Cluster, Line, ask, OPTIONS
+from gateway_cluster import connect, works
+from members_cluster import OPTIONS, Cluster, Line, ask
+from support.waiting import until
 
 MIB = 1 << 20
 LIMIT = 256 * MIB

@@ -1,66 +1,21 @@
 """Groups on a real cluster: three nodes, a group of three and a group of two; prefixes choose the group, the longest one
 first; enrolled clients; kill -9 and a wiped disk; dropping; a group that answers where default cannot; and each refusal with its reason.
-
-Talks RESP by hand, so it needs nothing but Python.
 """
 import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-from ports import free_ports
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import ask, talk
+from support.waiting import until
 
-PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
-TIMEOUT_S = 40
 NODES = (1, 2, 3)
-
-
-def value(file):
-    """One answer: errors are strings that begin with a minus, arrays lists."""
-    line = file.readline().decode().rstrip("\r\n")
-    if not line:
-        raise OSError("closed")
-    kind, rest = line[0], line[1:]
-    if kind == "$":
-        return None if rest == "-1" else file.read(int(rest) + 2)[:-2].decode()
-    if kind == "*":
-        return None if rest == "-1" else [value(file) for _ in range(int(rest))]
-    return int(rest) if kind == ":" else line if kind == "-" else rest
-
-
-def encoded(words):
-    return b"".join([b"*%d\r\n" % len(words)] + [b"$%d\r\n%s\r\n" % (len(w.encode()), w.encode()) for w in words])
-
-
-def talk(port, *commands):
-    """The answers to commands on one connection, sent at once; None if nobody answers."""
-    try:
-        with socket.create_connection(("127.0.0.1", port), timeout=8) as connection:
-            connection.sendall(b"".join(encoded(words) for words in commands))
-            file = connection.makefile("rb")
-            return [value(file) for _ in commands]
-    except OSError:
-        return None
-
-
-def ask(port, *words):
-    answers = talk(port, words)
-    return answers[0] if answers else None
-
-
-def until(what, condition):
-    end = time.time() + TIMEOUT_S
-    while time.time() < end:
-        result = condition()
-        if result:
-            return result
-        time.sleep(0.05)
-    raise AssertionError(f"not within {TIMEOUT_S} s: {what}")
 
 
 class Cluster:

@@ -10,27 +10,18 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 
 import redis
 
-from ports import free_ports
+from support import waiting
+from support.ports import free_ports
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 TIMEOUT_S = 40
 
 
-def until(what, condition):
-    end = time.monotonic() + TIMEOUT_S
-    while time.monotonic() < end:
-        try:
-            result = condition()
-        except (redis.exceptions.RedisError, OSError):
-            result = None
-        if result:
-            return result
-        time.sleep(0.02)
-    raise AssertionError(f"not within {TIMEOUT_S} s: {what}")
+def until(what, condition, seconds=TIMEOUT_S):
+    return waiting.until(what, condition, seconds, despite=(redis.exceptions.RedisError, OSError))
 
 
 class Server:

@@ -12,9 +12,11 @@ import tempfile
 import threading
 import unittest
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM, TIMEOUT_S, refused, run, until, works
-from ports import free_ports
+from gateway_cluster import refused, run, works
+from support.cluster import Cluster
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.waiting import TIMEOUT_S, until
 
 PATIENT = ("--request-timeout", "30s")
 

@@ -14,7 +14,8 @@ import threading
 
 import redis
 
-from gateway_cluster import Servers, connect, run, until, works
+from gateway_cluster import Servers, connect, run, works
+from support.waiting import until
 
 NODES = (1, 2, 3)
 PROTOCOLS = ("bully", "ring-election", "membership-server", "token-ring-multicast", "lamport-multicast",

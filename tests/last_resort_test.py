@@ -20,8 +20,10 @@ import tempfile
 import threading
 from pathlib import Path
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM, connect, until, works
+from gateway_cluster import connect, works
+from support.cluster import Cluster
+from support.program import PROGRAM
+from support.waiting import until
 
 NAMED = re.compile(r"it has crashed twice in entry (\S+) \(set far:bad\); `lockstep recover --skip`")
 

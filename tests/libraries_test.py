@@ -18,8 +18,8 @@ from pathlib import Path
 
 import redis
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM
+from support.cluster import Cluster
+from support.program import PROGRAM
 
 HERE = Path(__file__).resolve().parent / "libraries"
 WORK = Path(os.environ.get("LOCKSTEP_BUILD") or Path(PROGRAM).parent, "libraries-test")

@@ -7,9 +7,11 @@ import subprocess
 import tempfile
 import time
 
-from groups_test import PROGRAM, ask, until
-from ports import free_ports
 from rights_client import Session
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import ask
+from support.waiting import until
 
 MIB = 1 << 20
 ADDRESS_SPACE = 1536 * MIB

@@ -7,8 +7,10 @@ and the scene is played again.
 import itertools
 import socket
 
-from groups_test import NODES, talk, until, with_cluster
+from groups_test import NODES, with_cluster
 from speech_test import Line
+from support.resp import talk
+from support.waiting import until
 
 TRIES = 5
 

@@ -7,8 +7,10 @@ that is what is tried.
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from groups_test import NODES, PROGRAM, TIMEOUT_S, refused, until, with_cluster
+from groups_test import NODES, refused, with_cluster
 from speech_test import Line
+from support.program import PROGRAM
+from support.waiting import TIMEOUT_S, until
 from waiting_test import blocked, waiter, writable
 
 HOUR = "TTL 3600000"

@@ -5,7 +5,7 @@ import os
 import struct
 from typing import Iterator
 
-from failure_cluster import Node
+from support.cluster import Node
 
 BLOCK = 4096
 HEADER = struct.Struct("<IIHBBHBBIIQQQQ")

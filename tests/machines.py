@@ -11,16 +11,15 @@ import tempfile
 import time
 from pathlib import Path
 
+from support import waiting
+
 PATIENCE_S = 120
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 NAMESPACES = ["--mount", "--pid", "--net", "--uts", "--ipc", "--cgroup"]
 
 
 def until(what, condition):
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline, f"waited in vain until {what}"
-        time.sleep(0.1)
+    return waiting.until(what, condition, PATIENCE_S)
 
 
 def ip(words):

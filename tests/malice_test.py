@@ -21,7 +21,9 @@ import time
 import redis
 
 import failure_clients
-from gateway_cluster import PROGRAM, Servers, connect, refused, status, until, works
+from gateway_cluster import Servers, connect, refused, status, works
+from support.program import PROGRAM
+from support.waiting import until
 
 # Of node 1, the first primary, or of a backup; in the language of adversary.h.
 MALICE = {

@@ -3,7 +3,10 @@ import glob
 import os
 import subprocess
 
-from groups_test import NODES, PROGRAM, refused, talk, until, with_cluster
+from groups_test import NODES, refused, with_cluster
+from support.program import PROGRAM
+from support.resp import talk
+from support.waiting import until
 
 GROUPS = range(100)
 PATIENT = "--request-timeout", "7s"

@@ -15,10 +15,12 @@ import tempfile
 import time
 from unittest import mock
 
-from gateway_cluster import PROGRAM, Process, Up, refused, run, until, works
+from gateway_cluster import Process, Up, refused, run, works
 from members_cluster import Cluster, Line, ask
-from ports import PEERS_ABOVE
 from rights_client import Session
+from support.ports import PEERS_ABOVE
+from support.program import PROGRAM
+from support.waiting import until
 
 
 def one_to_seven_and_back(cluster):

@@ -7,8 +7,10 @@ import threading
 
 import redis
 
-from gateway_cluster import PROGRAM, Process, run, until, works
-from ports import PEERS_ABOVE, free_ports
+from gateway_cluster import Process, run, works
+from support.ports import PEERS_ABOVE, free_ports
+from support.program import PROGRAM
+from support.waiting import until
 
 PLACES = 16
 # A busy machine is to fail no request and fill no disk.

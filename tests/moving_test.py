@@ -17,9 +17,10 @@ from pathlib import Path
 
 import redis
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM, until
-from ports import free_ports
+from support.cluster import Cluster
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.waiting import until
 
 LIBRARY = "#!lua name=moved\nredis.register_function('twice', function(keys, args) return 2 * args[1] end)"
 LATER_MS = 4_000_000_000_000

@@ -13,8 +13,9 @@ import time
 
 import redis
 
-from gateway_cluster import Servers, connect, status, until, works
+from gateway_cluster import Servers, connect, status, works
 from relays import Relays
+from support.waiting import until
 
 NODES = (1, 2, 3)
 TIMEOUT_S = 2  # three-phase commit is right only while nobody is as late as this

@@ -36,8 +36,11 @@ import unittest.mock
 
 import redis
 
-from gateway_cluster import PROGRAM, SOURCE, Process, Up, connect, refused, status, until, works
-from transactions_test import Client, until_waiting
+from gateway_cluster import Process, Up, connect, refused, status, works
+from support.program import PROGRAM, SOURCE
+from support.resp import Client
+from support.waiting import until
+from transactions_test import until_waiting
 
 ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3, "format-4": 4, "format-5": 5, "format-6": 6}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.

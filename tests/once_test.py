@@ -12,8 +12,9 @@ import tempfile
 import threading
 import time
 
-from gateway_cluster import Servers, status, until, works
+from gateway_cluster import Servers, status, works
 from rights_client import Session
+from support.waiting import until
 
 COUNT = "\"return redis.call('incr', KEYS[1])\" 1"
 

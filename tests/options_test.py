@@ -14,9 +14,10 @@ import shutil
 import socket
 import tempfile
 
-from gateway_cluster import Process, run, until, works
+from gateway_cluster import Process, run, works
 from members_cluster import Cluster, ask
-from ports import PEERS_ABOVE
+from support.ports import PEERS_ABOVE
+from support.waiting import until
 
 USUAL_PORT = 7001
 SAFE = "serves as the member that it was"

@@ -9,8 +9,8 @@ import subprocess
 import sys
 import threading
 
-from groups_test import until
-from transactions_test import Client
+from support.resp import Client
+from support.waiting import until
 
 BINARIES = max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default="/")[:-len("initdb")]
 PASSWORD = "s3cret-of-the-shop"

@@ -8,12 +8,13 @@ import sys
 import tempfile
 
 import participants_parties
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM
-from groups_test import TIMEOUT_S, refused, until
+from groups_test import refused
 from participants_parties import PASSWORD, Postgres, Relay, Sql
-from ports import free_ports
-from transactions_test import Client
+from support.cluster import Cluster
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import Client
+from support.waiting import TIMEOUT_S, until
 
 OUTBOX = os.path.join(os.environ.get("LOCKSTEP_BUILD") or os.path.dirname(PROGRAM), "examples", "outbox.so")
 HELD = {"vote asked": (b"WHERE gid", False), "voted": (b"WHERE gid", True),

@@ -13,7 +13,8 @@ import tempfile
 
 import redis
 
-from gateway_cluster import Servers, connect, until, works
+from gateway_cluster import Servers, connect, works
+from support.waiting import until
 
 NODES = (1, 2, 3, 4)
 GROUPS, ROUNDS = 100, 90

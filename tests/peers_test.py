@@ -19,7 +19,8 @@ import time
 
 import redis
 
-from ports import free_ports
+from support import waiting
+from support.ports import free_ports
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 
@@ -30,16 +31,7 @@ def check(condition, text):
 
 
 def until(what, condition, seconds=20):
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        try:
-            result = condition()
-        except (redis.exceptions.RedisError, OSError):
-            result = None
-        if result:
-            return result
-        time.sleep(0.03)
-    raise AssertionError(f"not within {seconds} s: {what}")
+    return waiting.until(what, condition, seconds, despite=(redis.exceptions.RedisError, OSError))
 
 
 class Node:

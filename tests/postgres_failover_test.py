@@ -9,11 +9,12 @@ import sys
 import tempfile
 
 import participants_parties
-from failure_cluster import Cluster
-from groups_test import refused, until
+from groups_test import refused
 from participants_parties import PASSWORD, Postgres, Relay, Sql
 from participants_test import logs, until_logged
-from transactions_test import Client
+from support.cluster import Cluster
+from support.resp import Client
+from support.waiting import until
 
 BARRIERS = "FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE 'SELECT /* lockstep %'"
 

@@ -21,7 +21,7 @@ import time
 from pathlib import Path
 
 import cut_network
-from ports import free_ports
+from support.ports import free_ports
 
 BUILD = os.environ["LOCKSTEP_BUILD"]
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]

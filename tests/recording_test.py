@@ -19,7 +19,7 @@ import time
 
 import redis
 
-from ports import free_ports
+from support.ports import free_ports
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
 

@@ -23,8 +23,9 @@ import time
 from typing import Callable
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
+from failure_cluster import add_options, chosen_seed, judged
 from log_damage import damage_last_write
+from support.cluster import Cluster, Node
 
 DISK_MB = 256  # of a node, where disks are to be filled
 FILE_SYSTEMS = ["tmpfs", "ext4", "btrfs"]  # of the nodes in turn

@@ -24,10 +24,10 @@ import sys
 import tempfile
 import time
 
-from compare_client import Client, Error
 from compare_grammar import FAMILIES
 from compare_sequences import WAYS, compare_sequences
-from ports import free_ports
+from support.ports import free_ports
+from support.resp import Client, Error
 
 SKIPPED = 77
 SHOWN_MAX = 60  # differences printed; all are counted

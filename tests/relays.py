@@ -6,7 +6,7 @@ import struct
 import threading
 import time
 
-from ports import PEERS_ABOVE, free_ports
+from support.ports import PEERS_ABOVE, free_ports
 
 HEADER, MESSAGE = struct.Struct("<4xI4xHBxII32x"), 1  # contract/header.h: length, type, kind, group, sender
 

@@ -23,7 +23,8 @@ from typing import Callable, Sequence
 import redis
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, Times, add_options, chosen_seed, judged
+from failure_cluster import Times, add_options, chosen_seed, judged
+from support.cluster import Cluster, Node
 
 WRITES = 2000  # each a number of its own
 

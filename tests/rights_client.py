@@ -1,26 +1,19 @@
 """A connection for the tests of rights and limits, which speaks in lines as a shell splits them."""
 import shlex
-import socket
 
-from groups_test import encoded, value
+from support.resp import Client
 
 
-class Session:
+class Session(Client):
     def __init__(self, port, login=None, source="127.0.0.1"):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60, source_address=(source, 0))
-        self.file = self.socket.makefile("rb")
+        super().__init__(port, 60, source)
         if login is not None:
             self.expect(f"AUTH {login}", "OK")
 
     def send(self, *lines):
-        self.socket.sendall(b"".join(encoded(shlex.split(line)) for line in lines))
+        super().send(*map(shlex.split, lines))
 
-    def read(self):
-        return value(self.file)
-
-    def __call__(self, line):
-        self.send(line)
-        return self.read()
+    read = Client.hear
 
     def expect(self, line, expected):
         """An expected error is a part of its text behind a minus."""
@@ -40,7 +33,3 @@ class Session:
             return self.file.read()
         except ConnectionError:
             return b""
-
-    def close(self):
-        self.file.close()
-        self.socket.close()

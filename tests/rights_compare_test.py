@@ -8,10 +8,11 @@ import subprocess
 import sys
 import tempfile
 
-from compare_client import Client, Error
 from compare_grammar import FAMILIES, KINDS, draw
-from groups_test import PROGRAM, ask, until
-from ports import free_ports
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import Client, Error, ask
+from support.waiting import until
 
 OWN_RULES = ["on", "off", "ON", "nopass", "resetpass", ">a", ">b c", "<a", "reset", "clearselectors", "",
              "skip-sanitize-payload", "sanitize-payload", "#" + "ab" * 32, "!" + "ab" * 32]

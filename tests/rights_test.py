@@ -10,10 +10,12 @@ import tempfile
 
 import redis
 
-from gateway_cluster import Process, Servers, refused, until
-from groups_test import PROGRAM, ask, talk
-from ports import free_ports
+from gateway_cluster import Process, Servers, refused
 from rights_client import Session
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import ask, talk
+from support.waiting import until
 
 ADMIN, APP, OLD = "admin hush-admin", "app hush-app", "hush-old"
 LIBRARY = "#!lua name=one\nredis.register_function('put', function(_, args) return redis.call('set', args[1], 1) end)"

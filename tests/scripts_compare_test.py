@@ -8,8 +8,10 @@ import tempfile
 
 import redis
 
-from groups_test import PROGRAM, ask, until
-from ports import free_ports
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import ask
+from support.waiting import until
 
 FIXED = """return {1, 2.9, -2.9, 1e300, 'a', true, false, {ok='x'}, {{}}, nil, 5}
 return {{double=1.5}, {big_number='12'}, {map={a=1}}, {set={a=1}}, {verbatim_string={format='md', string='x'}}}

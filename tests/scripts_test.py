@@ -3,8 +3,10 @@ import os
 import tempfile
 from pathlib import Path
 
-from failure_cluster import Cluster
-from groups_test import ask, refused, talk, until
+from groups_test import refused
+from support.cluster import Cluster
+from support.resp import ask, talk
+from support.waiting import until
 
 LARGE = "local n = 0\n" + "n = n + 1 -- twenty\n" * 2100 + "return redis.call('incrby', KEYS[1], n)"
 LIBRARY = """#!lua name=shop
@@ -93,17 +95,12 @@ def scripts_keep_to_their_group(cluster):
 
 
 def main():
-    with tempfile.TemporaryDirectory(prefix="lockstep-scripts-") as folder:
-        cluster = Cluster(folder, "raft")
-        try:
-            cluster.start()
-            for step in (budgets_and_transactions, failover_and_restart, a_node_with_another_lua_stops,
-                         scripts_keep_to_their_group):
-                step(cluster)
-                cluster.check_alive(step.__name__)
-                print("ok", step.__name__)
-        finally:
-            cluster.end()
+    with tempfile.TemporaryDirectory(prefix="lockstep-scripts-") as folder, Cluster(folder, "raft") as cluster:
+        for step in (budgets_and_transactions, failover_and_restart, a_node_with_another_lua_stops,
+                     scripts_keep_to_their_group):
+            step(cluster)
+            cluster.check_alive(step.__name__)
+            print("ok", step.__name__)
 
 
 if __name__ == "__main__":

@@ -5,26 +5,19 @@ A node that a busy machine starves may be given up, which closes its listeners; 
 """
 import socket
 
-from groups_test import NODES, TIMEOUT_S, encoded, refused, until, value, with_cluster
+from groups_test import NODES, refused, with_cluster
+from support.resp import Client
+from support.waiting import TIMEOUT_S, until
 
 
-class Line:
-    """A connection that stays."""
+class Line(Client):
+    """A connection to a node, which begins with these commands."""
 
     def __init__(self, cluster, node, *commands):
-        self.socket = socket.create_connection(("127.0.0.1", cluster.port(node)), timeout=TIMEOUT_S)
-        self.file = self.socket.makefile("rb")
+        super().__init__(cluster.port(node), TIMEOUT_S)
         self.say(*commands)
 
-    def say(self, *commands):
-        self.socket.sendall(b"".join(encoded(command.split()) for command in commands))
-
-    def hear(self):
-        return value(self.file)
-
-    def close(self):
-        self.file.close()
-        self.socket.close()
+    say = Client.send
 
 
 def count_is(cluster, node, group, name, wanted):

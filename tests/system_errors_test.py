@@ -11,10 +11,11 @@ import tempfile
 import time
 import urllib.request
 
-from gateway_cluster import PROGRAM
-from groups_test import TIMEOUT_S, refused, until
-from ports import PEERS_ABOVE, free_ports
-from transactions_test import Client
+from groups_test import refused
+from support.ports import PEERS_ABOVE, free_ports
+from support.program import PROGRAM
+from support.resp import Client
+from support.waiting import TIMEOUT_S, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PAUSE_S = 0.05  # of a listener that cannot accept

@@ -8,10 +8,11 @@ import os
 import signal
 import tempfile
 
-from gateway_cluster import Process, until, works
-from groups_test import encoded
-from ports import free_ports
+from gateway_cluster import Process, works
 from rights_client import Session
+from support.ports import free_ports
+from support.resp import encoded
+from support.waiting import until
 
 PREFIXES = ["", "a:", "b:", "c:"]
 CLIENTS = 200

@@ -21,9 +21,9 @@ import unittest
 
 import redis
 
-from failure_cluster import Cluster
-from gateway_cluster import PROGRAM
-from ports import free_ports
+from support.cluster import Cluster
+from support.ports import free_ports
+from support.program import PROGRAM
 
 PATIENCE_S = 60
 CLIENT = ["--tls", "--cacert", "tls/ca.crt", "--cert", "tls/client.crt", "--key", "tls/client.key"]

@@ -16,7 +16,8 @@ import time
 
 import redis
 
-from gateway_cluster import Servers, connect, refused, run, until, works
+from gateway_cluster import Servers, connect, refused, run, works
+from support.waiting import until
 
 NODES = (1, 2, 3)
 DETECTOR = "swim"

@@ -19,10 +19,12 @@ import threading
 import time
 
 from backup_test import Site
-from gateway_cluster import PROGRAM, SOURCE, connect, status, until
-from groups_test import ask, refused
+from gateway_cluster import connect, status
+from groups_test import refused
 from members_cluster import Cluster
-from transactions_test import Client
+from support.program import PROGRAM, SOURCE
+from support.resp import Client, ask
+from support.waiting import until
 
 OTHERS = {"home": (2, 3), "part": (4, 5)}
 NO_EFFECT = ("-ABORTED", "-DEADLOCK", "-TRYAGAIN", "-CLUSTERDOWN", "-EXECABORT")

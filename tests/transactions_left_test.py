@@ -10,9 +10,10 @@ import sys
 import time
 
 from backup_test import Site
-from gateway_cluster import run, until
+from gateway_cluster import run
 from members_cluster import Cluster
-from transactions_test import Client
+from support.resp import Client
+from support.waiting import until
 
 
 def found(site, count, gateway=False):

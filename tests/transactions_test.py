@@ -1,38 +1,9 @@
 """Transactions over groups and those that stay open, on a real cluster: what docs/using/transactions.md promises."""
-import socket
 import threading
 
-from groups_test import NODES, encoded, refused, until, value, with_cluster
-
-
-class Client:
-    """Commands are lines of words, or tuples. What is sent may be heard later."""
-
-    def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=30)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.file = self.socket.makefile("rb")
-
-    def send(self, *commands):
-        self.socket.sendall(b"".join(encoded(words.split() if isinstance(words, str) else words) for words in commands))
-
-    def hear(self):
-        return value(self.file)
-
-    def __call__(self, *commands):
-        self.send(*commands)
-        answers = [self.hear() for _ in commands]
-        return answers[0] if len(commands) == 1 else answers
-
-    def multi(self, *commands):
-        return self("MULTI", *commands, "EXEC")[-1]
-
-    def transactions(self):
-        return [dict(zip(entry[::2], entry[1::2])) for entry in self("TX.LIST")]
-
-    def close(self):
-        self.file.close()
-        self.socket.close()
+from groups_test import NODES, refused, with_cluster
+from support.resp import Client
+from support.waiting import until
 
 
 def until_waiting(client, count):

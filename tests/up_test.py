@@ -13,10 +13,10 @@ import sys
 import tempfile
 import time
 
-from ports import free_ports
+from support.ports import free_ports
+from support.waiting import until
 
 PROGRAM = os.environ["LOCKSTEP_PROGRAM"]
-TIMEOUT_S = 40
 
 
 def ask(port, *words):
@@ -31,16 +31,6 @@ def ask(port, *words):
             return line or None
     except OSError:
         return None
-
-
-def until(what, condition):
-    end = time.time() + TIMEOUT_S
-    while time.time() < end:
-        result = condition()
-        if result:
-            return result
-        time.sleep(0.05)
-    raise AssertionError(f"not within {TIMEOUT_S} s: {what}")
 
 
 class Cluster:

@@ -33,8 +33,11 @@ from typing import Optional
 import redis
 
 from failure_clients import Load
-from failure_cluster import Cluster, Node, add_options, chosen_seed, judged
-from gateway_cluster import PROGRAM, SOURCE, refused, run, status, until
+from failure_cluster import add_options, chosen_seed, judged
+from gateway_cluster import refused, run, status
+from support.cluster import Cluster, Node
+from support.program import PROGRAM, SOURCE
+from support.waiting import until
 
 LEVELS = {"90cee35": 1, "a851c8a": 6}  # of each release, by its commit
 BUILD = os.environ.get("LOCKSTEP_BUILD") or os.path.join(SOURCE, "build")

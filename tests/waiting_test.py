@@ -2,8 +2,9 @@
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 
-from groups_test import NODES, refused, until, with_cluster
+from groups_test import NODES, refused, with_cluster
 from speech_test import Line
+from support.waiting import until
 
 
 def blocked(cluster, node):

@@ -11,8 +11,10 @@ import subprocess
 import threading
 import time
 
-from gateway_cluster import PROGRAM, connect, until
-from ports import PEERS_ABOVE, free_ports
+from gateway_cluster import connect
+from support.ports import PEERS_ABOVE, free_ports
+from support.program import PROGRAM
+from support.waiting import until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

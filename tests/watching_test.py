@@ -18,7 +18,8 @@ import termios
 
 import redis
 
-from gateway_cluster import PROGRAM, until
+from support.program import PROGRAM
+from support.waiting import until
 from watching_cluster import HERE, Network, Node, cluster, lockstep
 
 MONITORING = pathlib.Path(HERE, "../packaging/monitoring")

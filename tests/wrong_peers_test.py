@@ -10,9 +10,11 @@ import sys
 import tarfile
 import tempfile
 
-from gateway_cluster import SOURCE, Process, refused, run, until, works
+from gateway_cluster import Process, refused, run, works
 from members_cluster import Cluster, ask
-from ports import PEERS_ABOVE
+from support.ports import PEERS_ABOVE
+from support.program import SOURCE
+from support.waiting import until
 
 STORED_PORT = 9071  # of node 1 in the archives of tests/stored
 

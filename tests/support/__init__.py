@@ -1,0 +1,8 @@
+"""What the tests that use real servers share. CONTRIBUTING.md, "Add a test", shows an example.
+
+program.py   where the program and the source are
+cluster.py   Node and Cluster: servers that a test starts, kills and pauses
+resp.py      Client: a connection that speaks RESP
+waiting.py   until: waits for a condition
+ports.py     free ports
+"""

@@ -1,0 +1,24 @@
+"""Waiting for a result, in place of sleeping for a guessed time."""
+import time
+
+TIMEOUT_S = 40
+
+
+def until(what, condition, seconds=TIMEOUT_S, despite=()):
+    """Calls `condition` until it returns something true, and returns that.
+
+    `what` names the condition in the failure. An exception of a class in `despite` counts as "not yet".
+    """
+    deadline = time.monotonic() + seconds
+    pause_s = 0.01
+    while True:
+        last_error = None
+        try:
+            if result := condition():
+                return result
+        except despite as error:
+            last_error = error
+        if time.monotonic() > deadline:
+            raise AssertionError(f"not within {seconds} s: {what}") from last_error
+        time.sleep(pause_s)
+        pause_s = min(2 * pause_s, 0.05)
