@@ -15,6 +15,7 @@
  *   5   topics; nodes tell each other which failure detector they live by
  *   6   transactions over several groups and with outside participants; ONCE; locks; idle groups rest
  *   7   the memory and the work of commands are bounded alike on all members; ONCE covers several groups
+ *   8   the directory keeps settings for a group's protocol
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -32,7 +33,7 @@ enum {
     LEVEL_BOUNDS = 7,
     LEVEL_DISTANCE = 7, /* gateways measure round trips; markers and the deadlock rule allow for them */
     LEVEL_SETTINGS = 8,
-    LEVEL_NEWEST = 7,
+    LEVEL_NEWEST = 8,
 };
 
 #endif
