@@ -57,6 +57,7 @@ struct protocol; /* contract/protocol.h */
     FOR_STUDY(X(srm))                                                                                                  \
     FOR_STUDY(X(hierarchical_multicast))                                                                               \
     FOR_STUDY(X(remote_call))                                                                                          \
+    FOR_STUDY(X(weighted_quorums))                                                                                     \
     /* a new one goes above this line */
 
 #endif
