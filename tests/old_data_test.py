@@ -13,6 +13,7 @@ format-5.tar.xz has level 6: records of ONCE, locks, and transactions that are o
 clocks were fifty years ahead, and a group's time never goes back, so none of that expires.
 format-6.tar.xz has level 7, and was made in the same way: grants of memory, a record of ONCE over two groups, and a
 transaction that went over its budget.
+format-7.tar.xz has level 8: groups with settings, and their registers.
 A later format gets an archive of its own in the same way, and a line in ARCHIVES; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
@@ -42,12 +43,13 @@ from support.resp import Client
 from support.waiting import until
 from transactions_test import until_waiting
 
-ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3, "format-4": 4, "format-5": 5, "format-6": 6}
+ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3, "format-4": 4, "format-5": 5, "format-6": 6, "format-7": 7}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
 OTHER = {"raft": "paxos", "paxos": "raft", "pbft": "pbft"}  # by which the second group agrees
 LATER_GROUPS = [], [b"after", b"before"], [b"pair", b"after", b"before"]
+REGISTERS = [b"votes-before", b"votes-after"]
 CLIENT_KEYS = "5a" * 64
 FAR_AHEAD = 4102444800  # the year 2100
 YEAR_S = 365 * 86400
@@ -121,6 +123,20 @@ def operate(protocol: str, when: str) -> None:
     assert client.multi(f"SET undone:{when} 1", endless).startswith("-EXECABORT")
     subprocess.run([PROGRAM, "leader", "transfer", "-p", str(PORT + 1)], check=True)
     wait_served(protocol)
+
+
+def write_register(when: str) -> None:
+    client = Client(PORT + 1)
+    settings = "WITH votes 2,1,1 WITH R 2 WITH W 3"
+    assert client(f"GROUP.CREATE votes-{when} PROTOCOL weighted-quorums PREFIX votes:{when}: {settings}") == "OK"
+    until("the register is written", lambda: client(f"SET votes:{when}:key stored") == "OK")
+
+
+def settings_are_there() -> None:
+    client = Client(PORT + 1)
+    for name in ("before", "after"):
+        assert "votes=2,1,1 R=2 W=3" in client(f"GROUP.INFO votes-{name}")
+        assert client(f"GET votes:{name}:key") == "stored"
 
 
 def users_are_there() -> None:
@@ -263,11 +279,13 @@ def make(root: str, protocol: str) -> None:
             write_before(client, protocol)
             typed(PORT + 1, "before", write=True)
             operate(protocol, "before")
+            write_register("before")
             pids, transactions = cluster.pids(), Unfinished()
             transactions.begin("before")
             assert all(Client(PORT + node)("SAVE") == "OK" for node in range(3))
             write_after(client)
             operate(protocol, "after")
+            write_register("after")
             typed(PORT + 1, "after", write=True)
             transactions.begin("after")
         time.sleep(1)  # until the others have heard of the end
@@ -313,7 +331,7 @@ def compare_all(protocol: str, more: dict[str, bytes], types: bool) -> None:
         assert client.get("gone") is None and client.get("removed") is None, "what had ended is back"
         assert client.execute_command("EXPIRETIME", "later") == FAR_AHEAD
         assert client.ttl("text") == -1
-        groups = client.execute_command("GROUP.LIST")
+        groups = [name for name in client.execute_command("GROUP.LIST") if name not in REGISTERS]
         assert groups[:2] == [b"default", b"orders"] and groups[2:] in LATER_GROUPS, groups
         clients = str(client.execute_command("GROUP.CLIENTS"))
         assert (CLIENT_KEYS in clients) == (protocol != "paxos"), clients
@@ -343,6 +361,8 @@ def opens_whole(root: str, protocol: str, version: int) -> None:
             transactions_have_ended()
         if version >= 6:
             bounds_have_held()
+        if version >= 7:
+            settings_are_there()
         more = {"new": b"1", "order:new": b"2", "text": b"changed"}
         with connect(PORT) as client:
             for key, value in more.items():
@@ -426,7 +446,7 @@ def main() -> None:
     if options.make:
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")
         clocks_ahead(root)
-        os.environ["LOCKSTEP_REQUEST_TIMEOUT"] = "30s"
+        os.environ.update(LOCKSTEP_REQUEST_TIMEOUT="30s", LOCKSTEP_LAB="yes")
         make_archive(options.make, root, ["raft"])
         shutil.rmtree(root)
         return
