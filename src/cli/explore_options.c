@@ -9,6 +9,7 @@
 #include "cli/words.h"
 #include "lab/exhibit/exhibit.h"
 #include "lab/search/mutants.h"
+#include "node/node_rules.h"
 
 enum { WORD_SIZE = 64, MEMORY_MB_DEFAULT = 4096 };
 
@@ -39,7 +40,7 @@ static uint32_t rule_find(const struct protocol *protocol, const char *word)
         if (strcmp(rule, protocol->ablations[i]) == 0)
             return (uint32_t)ABLATION_PROTOCOL_FIRST << i;
     bool early = strcmp(word, "ack-before-sync") == 0 || strcmp(word, "node:ack-before-sync") == 0;
-    return early ? ABLATION_ACK_BEFORE_SYNC : 0;
+    return early ? EXPLORE_ACK_BEFORE_SYNC : 0;
 }
 
 static void need_plot(struct explore_options *all, const struct plot *plot, const char *option)
@@ -96,7 +97,7 @@ static const char *take_breaks(void *field, const struct option *option, const c
     while (words_next(&value, word, sizeof word)) {
         uint32_t bit = rule_find(config->protocol, word);
         if (mutant_find(config->protocol, word, &mutant) && strcmp(mutant.owner, "succession") == 0) {
-            all->deviations.succession_ablations |= mutant.ablation;
+            rules_add(all->deviations.rules_off, mutant.name);
             need_plot(all, &succession_plot, "break");
         } else if (bit == 0 && !take_plot_rule(all, word)) {
             fprintf(stderr, "lockstep explore: there is no such rule to break: '%s'; there are ", word);
@@ -221,7 +222,9 @@ static void settle_plot(struct explore_options *all)
         subcommand_refuse(&cli_explore, "--%s does not go with %s; take raft, paxos or pbft", plot->name,
                           protocol->name);
     all->deviations.protocol = protocol;
-    all->deviations.ablations = all->config.ablations;
+    all->deviations.ablations = all->config.ablations & ~EXPLORE_ACK_BEFORE_SYNC;
+    if ((all->config.ablations & EXPLORE_ACK_BEFORE_SYNC) != 0)
+        rules_add(all->deviations.rules_off, ABLATION_ACK_BEFORE_SYNC);
 }
 
 #define AT(field) OPTION_AT(struct explore_options, config.field)

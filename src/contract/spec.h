@@ -29,27 +29,8 @@ struct tuning {
     uint32_t signatures;           /* 1: messages that bear MACs are signed instead (contract/message.h) */
 };
 
-/* Rules that the laboratory can switch off, to prove that it notices. Production refuses a spec with any of them.
- * The first bits belong to node/ and storage/, the rest to the group's protocol. */
-enum ablation {
-    ABLATION_ACK_BEFORE_SYNC = 1 << 0,      /* STORED is reported before the disk says so */
-    ABLATION_SESSIONS_NOT_KEPT = 1 << 1,    /* the session table is left out of checkpoints */
-    ABLATION_LOG_NOT_CUT = 1 << 2,          /* no checkpoint is asked for when the disk is full, or the log long */
-    ABLATION_OWN_CLOCK = 1 << 3,            /* the group's time is that of whoever orders */
-    ABLATION_BEGIN_BY_MAJORITY = 1 << 4,    /* a cluster begins when a majority of its nodes say that they are new */
-    ABLATION_DAMAGED_END_CUT = 1 << 5,      /* a damaged last write always counts as one that was cut */
-    ABLATION_PAST_UNNOTICED = 1 << 6,       /* a directory that went back in time is taken for the latest */
-    ABLATION_REPLY_NOT_KEPT = 1 << 7,       /* a later reply leaves no trace for a node that goes past it */
-    ABLATION_END_UNTOLD = 1 << 8,           /* a service does not hear that a connection has ended */
-    ABLATION_FORMER_START_STAYS = 1 << 9,   /* nor that those of a node's former start have */
-    ABLATION_NOBODY_GIVEN_UP = 1 << 10,     /* a dead node stays in the view */
-    ABLATION_NOT_ASKED_AGAIN = 1 << 11,     /* a node that was given up by mistake goes on waiting */
-    ABLATION_MISSED_PUSH_IGNORED = 1 << 12, /* a connection that may have missed a push stays open */
-    ABLATION_CALL_NOT_NUMBERED = 1 << 13,   /* a call executes as often as it comes */
-    ABLATION_CALL_NOT_REPEATED = 1 << 14,   /* a call is made once, by who orders then */
-    ABLATION_ONE_WORD_BELIEVED = 1 << 15,   /* where lies are masked, one member's word makes a call or an answer */
-    ABLATION_PROTOCOL_FIRST = 1 << 16,      /* a protocol's n-th ablation is this << n */
-};
+/* The n-th ablation of a protocol (protocol.h) is this << n. */
+enum { ABLATION_PROTOCOL_FIRST = 1 };
 
 struct group_spec {
     uint32_t group;
@@ -69,8 +50,9 @@ struct group_spec {
     const char *settings; /* for the protocol (settings.h); NULL or empty: none */
     uint64_t hash_key[2]; /* of the service's hash tables; the same on all members */
     struct tuning tuning;
-    uint32_t ablations;      /* enum ablation */
-    uint32_t safeguards_off; /* a bit for each enum safeguard (safeguard.h) */
+    /* Rules that the laboratory has switched off. Production refuses a specification with any. */
+    uint32_t ablations;           /* the protocol's own, a bit each */
+    const char *const *rules_off; /* all others (rules.h); ends with NULL. NULL: none */
 };
 
 /* Fills in the tuning of production. */

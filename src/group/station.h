@@ -39,7 +39,7 @@ struct station_options {
     uint32_t datagram_bytes_max; /* no datagram is larger (60,000) */
     size_t queue_bytes_max;
     uint32_t tag;
-    uint32_t ablations; /* for tests: enum station_ablation (group/station_internal.h) */
+    const char *const *rules_off; /* for tests (group/station_internal.h); borrowed */
 };
 
 /* The callbacks that may take longer than the timeout. A view is among them if it belongs to a transfer, or if its

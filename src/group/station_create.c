@@ -112,7 +112,7 @@ int station_create(struct heap *heap, const struct station_options *given, const
     *station = (struct lockstep_station){
         .heap = heap,
         .door = *door,
-        .ablations = options.ablations,
+        .rules_off = options.rules_off,
         .tag = options.tag,
         .partitionable = options.partitionable,
         .queue_bytes_max = options.queue_bytes_max,

@@ -21,29 +21,41 @@
 #define LOCKSTEP_GROUP_STATION_INTERNAL_H
 
 #include "contract/header.h"
+#include "contract/rules.h"
 #include "contract/runner.h"
 #include "group/backlog.h"
 #include "group/outbox.h"
 #include "group/station.h"
 #include "group/table.h"
 
-/* Rules that tests switch off, to prove that the simulation notices. */
-enum station_ablation {
-    STATION_NOTHING_HELD_BACK = 1 << 0,  /* who waits for the state misses what is delivered meanwhile */
-    STATION_DONOR_NOT_REPLACED = 1 << 1, /* a transfer is not begun anew when its donor has gone */
-    STATION_NO_PART_GIVES_WAY = 1 << 2,  /* in a merge everybody keeps its state */
-    STATION_NOBODY_AWAITED = 1 << 3,     /* a group is rebuilt from the best state that is there */
-    STATION_DOUBTFUL_SENT = 1 << 4,      /* what a member had queued before its part gave way is sent */
-    STATION_PIECES_UNORDERED = 1 << 5,   /* the pieces of a message travel in its own manner */
-    STATION_LEAVES_AT_ONCE = 1 << 6,     /* a member's messages count no more once its LEAVE has come, in any order */
-    STATION_MINORITY_TRUSTED = 1 << 7,  /* a durable state in memory counts as the latest after a majority has restarted
-                                         */
-    STATION_KEEPERS_FORGOTTEN = 1 << 8, /* a group goes on from an old state while the latest is only out of reach */
-    STATION_SAVE_BLOCKS = 1 << 9,       /* the simulated host lets a station stand still during `save` */
-    STATION_RESTORE_BLOCKS = 1 << 10,   /* the same during `restore` */
-    STATION_LEFTOVERS_DROPPED = 1 << 11, /* a member that is left out drops the safe messages that were still waiting */
-    STATION_QUEUES_REFILLED = 1 << 12,   /* programs fill their queues again while a station is being taken in */
-};
+/* Rules that tests switch off, to prove that the simulation notices (contract/rules.h). */
+
+/* Who waits for the state misses what is delivered meanwhile. */
+#define STATION_NOTHING_HELD_BACK "station:nothing-held-back"
+/* A transfer is not begun anew when its donor has gone. */
+#define STATION_DONOR_NOT_REPLACED "station:donor-not-replaced"
+/* In a merge everybody keeps its state. */
+#define STATION_NO_PART_GIVES_WAY "station:no-part-gives-way"
+/* A group is rebuilt from the best state that is there. */
+#define STATION_NOBODY_AWAITED "station:nobody-awaited"
+/* What a member had queued before its part gave way is sent. */
+#define STATION_DOUBTFUL_SENT "station:doubtful-sent"
+/* The pieces of a message travel in its own manner. */
+#define STATION_PIECES_UNORDERED "station:pieces-unordered"
+/* A member's messages count no more once its LEAVE has come, in any order. */
+#define STATION_LEAVES_AT_ONCE "station:leaves-at-once"
+/* A durable state in memory counts as the latest after a majority has restarted. */
+#define STATION_MINORITY_TRUSTED "station:minority-trusted"
+/* A group goes on from an old state while the latest is only out of reach. */
+#define STATION_KEEPERS_FORGOTTEN "station:keepers-forgotten"
+/* The simulated host lets a station stand still during `save`. */
+#define STATION_SAVE_BLOCKS "station:save-blocks"
+/* The same during `restore`. */
+#define STATION_RESTORE_BLOCKS "station:restore-blocks"
+/* A member that is left out drops the safe messages that were still waiting. */
+#define STATION_LEFTOVERS_DROPPED "station:leftovers-dropped"
+/* Programs fill their queues again while a station is being taken in. */
+#define STATION_QUEUES_REFILLED "station:queues-refilled"
 
 /* What a view changed. */
 struct change {
@@ -131,7 +143,8 @@ struct lockstep_station {
     struct heap *heap;
     struct station_door door;
     const struct station_watch *watch; /* or NULL */
-    uint32_t ablations, tag;
+    const char *const *rules_off;
+    uint32_t tag;
     bool partitionable;
     size_t queue_bytes_max;
     uint32_t datagram_bytes_max;
@@ -191,9 +204,9 @@ static inline uint32_t set_first(uint32_t set)
     return (uint32_t)__builtin_ctz(set);
 }
 
-static inline bool station_breaks(const struct lockstep_station *station, enum station_ablation rule)
+static inline bool station_breaks(const struct lockstep_station *station, const char *rule)
 {
-    return (station->ablations & (uint32_t)rule) != 0;
+    return rules_include(station->rules_off, rule);
 }
 
 /* ---- station.c ---- */

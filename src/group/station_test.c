@@ -247,9 +247,9 @@ static void a_large_state_comes_while_others_send(void **unused)
 
 /* Round trips take 300 ms, and two members send all that they can. Returns how many of their messages are delivered
  * between the end of the third member's pause and its view. */
-static uint64_t messages_before_return(uint32_t ablations)
+static uint64_t messages_before_return(const char *rule_off)
 {
-    begin((struct station_options){.datagram_bytes_max = 1400, .ablations = ablations}, 3);
+    begin((struct station_options){.datagram_bytes_max = 1400, .rules_off = RULE_LIST(rule_off)}, 3);
     trio.delay_ns = 150 * NS_PER_MS;
     struct lockstep_station *paused = station_of(3);
     cast_until_busy(1);

@@ -163,15 +163,8 @@ struct node_tamper {
 
 /* ---- making one ---- */
 
-/* Rules of succession/succession.h that the laboratory can switch off. */
-enum succession_ablation {
-    SUCCESSION_NOT_FILLED = 1 << 0,    /* STOP waits for nobody */
-    SUCCESSION_BEHIND_STOP = 1 << 1,   /* what is ordered behind it executes */
-    SUCCESSION_SESSIONS_LOST = 1 << 2, /* the successor does not know which requests have executed */
-    SUCCESSION_FILES_DROPPED = 1 << 3, /* an instance's records go when it ends */
-    SUCCESSION_FORMER_LIFE = 1 << 4,   /* who finds no BEGIN on its disk has promised nothing */
-    SUCCESSION_ENDS_ALONE = 1 << 5,    /* an instance ends with the first member that has stopped */
-};
+/* The place-th of the rules that the kernel and its parts declare (contract/rules.h); NULL behind the last. */
+const char *node_rule_at(uint32_t place);
 
 struct node_options {
     uint32_t id;
@@ -239,7 +232,6 @@ struct node_options {
     uint64_t memory_bytes;
     uint32_t thread_count;      /* that may execute commands at the same time; 0 means one */
     bool allow_ablations;       /* the laboratory */
-    uint32_t succession_ablations;
     struct proof_door proofs;   /* all NULL: there are no keys, and no protocol that needs them can run */
     struct connector_door connectors;     /* the same on all nodes; NULL: none */
     struct crew_door crew;                /* all NULL: none */

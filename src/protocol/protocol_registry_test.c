@@ -64,7 +64,7 @@ static void tables_are_whole(void **state)
         uint32_t ablations = 0;
         while (protocol->ablations[ablations] != NULL)
             ablations++;
-        assert_true(ablations <= 24); /* bits of the specification from ABLATION_PROTOCOL_FIRST on */
+        assert_true(ablations <= 31); /* bits of the specification; the explorer has the last one */
     }
 }
 

@@ -15,10 +15,10 @@
  * Positions count the bytes that a connection has received. Input is searched only when somebody publishes, and each
  * byte once. The search does not parse, so a value that reads "subscribe" can make a publisher wait needlessly. */
 #include "base/time.h"
-#include "contract/safeguard.h"
 #include "front/front_config.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "front/listen/listen_rules.h"
 
 enum { NAME_SIZE_MAX = sizeof "punsubscribe" - 1 };
 static const int64_t SETTING_AGE_NS_MAX = 100 * NS_PER_MS;
@@ -26,7 +26,7 @@ static const int64_t SETTING_AGE_NS_MAX = 100 * NS_PER_MS;
 static bool is_off(const struct front *front)
 {
     struct node_group_status status;
-    return node_group_status(front->node, 0, &status) && safeguard_is_off(status.spec, SAFEGUARD_SUBSCRIBE_FIRST);
+    return node_group_status(front->node, 0, &status) && rule_is_off(status.spec, SAFEGUARD_SUBSCRIBE_FIRST);
 }
 
 /* Where the connection's next command begins. */

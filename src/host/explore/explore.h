@@ -156,6 +156,9 @@ struct fact_rows explore_past(const void *ghost);
 /* Does any of them state a fact of that kind, without a part? */
 bool explore_any_states(const void *const *facts, uint32_t count, uint32_t kind);
 
+/* The one rule of the node that an exploration can switch off: records count as stored before the disk has them. */
+#define EXPLORE_ACK_BEFORE_SYNC (UINT32_C(1) << 31)
+
 struct explore_config {
     const struct protocol *protocol;
     const struct explore_property *property; /* NULL: only the protocol's own check() */
@@ -166,11 +169,11 @@ struct explore_config {
     uint32_t crash_at;            /* the only node that crashes; 0: any */
     uint64_t traitors;            /* bit: place of a member that lies; `rounds` only */
     uint32_t values, value_first; /* requests and lies carry any of so many values; 0: a request carries its number */
-    bool unknown;    /* what traitors say may hold no value in place of one, besides what they leave unsaid */
-    uint32_t copies; /* of the same message under way at once: the channel loses more; at least 1 */
-    uint32_t ablations;
-    bool refusals; /* the service may say no when it is asked: both answers are explored */
-    bool restarts; /* a member that is down may come back */
+    bool unknown;       /* what traitors say may hold no value in place of one, besides what they leave unsaid */
+    uint32_t copies;    /* of the same message under way at once: the channel loses more; at least 1 */
+    uint32_t ablations; /* the protocol's, and EXPLORE_ACK_BEFORE_SYNC */
+    bool refusals;      /* the service may say no when it is asked: both answers are explored */
+    bool restarts;      /* a member that is down may come back */
     bool symmetry, reduction, depth_first, audit;
     bool doubling; /* a message that arrives stays under way: it may arrive again, any number of times */
     bool fifo;     /* from one member to another messages arrive in the order sent, as over one connection */

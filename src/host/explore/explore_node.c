@@ -42,7 +42,7 @@ static void specs_open(struct explorer *x)
                                           .k = 0,
                                           .protocol = x->config.protocol,
                                           .hash_key = {1, 2},
-                                          .ablations = x->config.ablations};
+                                          .ablations = x->config.ablations & ~EXPLORE_ACK_BEFORE_SYNC};
         small_tuning(&x->specs[i].tuning);
     }
 }

@@ -146,7 +146,7 @@ static void step_stored(struct explorer *x)
 {
     struct node *node = &x->node;
     node->told = node->batches[0];
-    if ((x->config.ablations & ABLATION_ACK_BEFORE_SYNC) == 0)
+    if ((x->config.ablations & EXPLORE_ACK_BEFORE_SYNC) == 0)
         node->durable = node->told;
     node->batch_count--;
     memmove(node->batches, node->batches + 1, node->batch_count * sizeof node->batches[0]);

@@ -229,7 +229,7 @@ static void start(struct process *process)
         .timeout_ns = STATIONS_TIMEOUT_NS,
         .datagram_bytes_max = simulation->datagram_bytes_max,
         .queue_bytes_max = simulation->queue_bytes_max,
-        .ablations = run->setting->ablations,
+        .rules_off = run->setting->rules_off,
     };
     struct heap *heap = heap_init(run->setting->regions + process->seen.id * run->setting->region_size,
                                   run->setting->region_size);

@@ -14,7 +14,7 @@
 
 struct stations_setting {
     struct lockstep_simulation simulation; /* with its defaults filled in */
-    uint32_t ablations;                    /* enum station_ablation */
+    const char *const *rules_off;          /* group/station_internal.h */
     uint8_t *regions;                      /* one more than there are processes */
     size_t region_size;
 };
@@ -25,6 +25,6 @@ struct stations_setting {
 void stations_run(const struct stations_setting *setting, const struct stations_plan *plan, struct story *story);
 
 /* lockstep_group_simulate, with rules of the stations switched off. */
-int stations_simulate(const struct lockstep_simulation *simulation, uint32_t ablations);
+int stations_simulate(const struct lockstep_simulation *simulation, const char *const *rules_off);
 
 #endif

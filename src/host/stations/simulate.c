@@ -167,7 +167,7 @@ static const char *objection(const struct lockstep_simulation *simulation)
 
 static const size_t REGION_SIZE_MIN = (size_t)16 << 20;
 
-int stations_simulate(const struct lockstep_simulation *given, uint32_t ablations)
+int stations_simulate(const struct lockstep_simulation *given, const char *const *rules_off)
 {
     struct lockstep_simulation simulation = with_defaults(given);
     const char *why = objection(&simulation);
@@ -188,7 +188,7 @@ int stations_simulate(const struct lockstep_simulation *given, uint32_t ablation
         return LOCKSTEP_ERROR_MEMORY;
     }
     struct campaign *campaign = (void *)(memory + regions_size);
-    campaign->setting = (struct stations_setting){simulation, ablations, memory, region_size};
+    campaign->setting = (struct stations_setting){simulation, rules_off, memory, region_size};
     int result = simulation.replay != NULL ? replay_one(campaign) : search(campaign);
     munmap(memory, size);
     return result;

@@ -215,12 +215,13 @@ static struct lockstep_simulation simulation_of(struct program *program, uint32_
 
 /* ---- the tests ---- */
 
-static void expect(struct lockstep_simulation simulation, uint32_t ablations, int result, const char *words)
+static void expect(struct lockstep_simulation simulation, const char *rule_off, int result, const char *words)
 {
     const struct program *program = simulation.context;
-    if (stations_simulate(&simulation, ablations) != result || strstr(program->report, words) == NULL)
-        fail_msg("%u processes, partitionable %d, ablations %u: \"%s\" was expected\n%s", simulation.processes,
-                 simulation.partitionable, ablations, words, fputs(program->report, stderr) < 0 ? program->report : "");
+    if (stations_simulate(&simulation, RULE_LIST(rule_off)) != result || strstr(program->report, words) == NULL)
+        fail_msg("%u processes, partitionable %d, without %s: \"%s\" was expected\n%s", simulation.processes,
+                 simulation.partitionable, rule_off != NULL ? rule_off : "-", words,
+                 fputs(program->report, stderr) < 0 ? program->report : "");
 }
 
 static void promises_hold_under_all_faults(void **unused)
@@ -239,7 +240,7 @@ static void every_broken_rule_is_found(void **unused)
 {
     (void)unused;
     static const struct {
-        enum station_ablation rule;
+        const char *rule;
         bool partitionable;
         const char *words;
     } rules[] = {

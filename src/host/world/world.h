@@ -22,6 +22,7 @@
 #include "base/bytes.h"
 #include "contract/event.h"
 #include "contract/protocol.h"
+#include "contract/rules.h"
 #include "contract/service.h"
 #include "contract/settings.h"
 #include "contract/spec.h"
@@ -173,8 +174,6 @@ struct world_options {
     /* Not 0: only so many of the nodes found the group, and its members change while it runs (world_operator.c). The
      * watcher is told of members as they were when their node started, and must not look into them. */
     uint32_t founders;
-    uint32_t succession_ablations;
-    uint32_t safeguards_off;         /* contract/safeguard.h; at members and gateways */
     const struct detector *detector; /* that the nodes live by (node_options.detector) */
     uint32_t groups_max;             /* that a test may create, of the same protocol, where the service is kv+groups */
     uint32_t client_count;
@@ -202,7 +201,8 @@ struct world_options {
     uint64_t append_bytes_max;     /* of calm runs, at most 128 KiB; 0: 128 KiB. 1: each record travels alone */
     uint64_t checkpoint_log_bytes; /* of calm runs, at most 128 KiB; 0: 128 KiB */
     struct world_ear ear;
-    uint32_t ablations; /* enum ablation */
+    uint32_t ablations;                       /* of the protocol */
+    const char *rules_off[RULES_OFF_MAX + 1]; /* all other rules, at members and gateways; ends with NULL */
     const struct world_attacks *attacks; /* NULL, or those that may be planned and drawn; borrowed for the run */
     struct fatal_entry *fatal_entry;     /* world_fatal_entry.h; NULL: there is none */
     struct world_watch watch;

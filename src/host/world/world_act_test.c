@@ -15,6 +15,7 @@
 
 #include "base/heap_system.h"
 #include "base/time.h"
+#include "node/node_rules.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 
@@ -382,7 +383,7 @@ static void a_damaged_last_write_is_told_from_one_that_was_cut(void **state)
     struct member_status status;
     request(500, 1, "SET a 1");
     for (int cut = 0; cut <= 1; cut++) {
-        options.ablations = cut != 0 ? ABLATION_DAMAGED_END_CUT : 0;
+        options.rules_off[0] = cut != 0 ? ABLATION_DAMAGED_END_CUT : NULL;
         options.time_ns = 600 * NS_PER_MS;
         if (cut == 0) {
             add(PLAN_DAMAGE_END, 510, 10, 2);

@@ -8,8 +8,9 @@
  * `world_answers_test FIRST LAST` runs those seeds. */
 #include <stdio.h>
 
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
+#include "node/memory/memory_rules.h"
+#include "service/kv/kv_rules.h"
 
 enum {
     JOBS_MAX = 4096,
@@ -204,11 +205,11 @@ static void subscribers_stay_within_the_reserve(void **state)
     assert_true(run.closed > 0);
 }
 
-static void expect_found(enum safeguard safeguard, const char *property)
+static void expect_found(const char *safeguard, const char *property)
 {
     struct world_options options = sites_calm();
-    options.safeguards_off = 1u << safeguard;
-    struct world_result result = run_with(options, safeguard == SAFEGUARD_CLIENT_RESERVE);
+    options.rules_off[0] = safeguard;
+    struct world_result result = run_with(options, strcmp(safeguard, SAFEGUARD_CLIENT_RESERVE) == 0);
     assert_true(result.violated);
     assert_string_equal(result.property, property);
 }

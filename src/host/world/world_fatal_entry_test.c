@@ -10,8 +10,8 @@
 #include <sys/mman.h>
 
 #include "base/time.h"
-#include "contract/safeguard.h"
 #include "host/world/world_fatal_entry.h"
+#include "node/node_rules.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 
@@ -21,7 +21,7 @@ enum { PROTOCOLS = sizeof protocols / sizeof protocols[0], SEEDS = 4, KILLS = 4 
 static struct fatal_entry entry;
 
 /* With seed 3, node 1 executes on threads, and dies there first. */
-static struct world_result run(const char *protocol, uint64_t seed, uint32_t kills, uint32_t safeguards_off)
+static struct world_result run(const char *protocol, uint64_t seed, uint32_t kills, const char *rule_off)
 {
     entry = (struct fatal_entry){.index = 20 + 7 * seed, .on_thread = seed == 3, .kills = kills};
     struct world_options options = {.seed = seed,
@@ -29,7 +29,7 @@ static struct world_result run(const char *protocol, uint64_t seed, uint32_t kil
                                     .service = service_find("kv"),
                                     .client_count = 3,
                                     .time_ns = 20 * NS_PER_S,
-                                    .safeguards_off = safeguards_off,
+                                    .rules_off = {rule_off},
                                     .fatal_entry = &entry};
     options.node_count = options.protocol->masks > MASKS_TIMING ? 4 : 3;
     size_t size = world_region_size(&options);
@@ -64,7 +64,7 @@ static void without_the_rule_it_tries_for_ever(void **state)
 {
     (void)state;
     for (size_t i = 0; i < PROTOCOLS; i++)
-        assert_string_equal(run(protocols[i], 1, 0, UINT32_C(1) << SAFEGUARD_LAST_RESORT).property, "LAST-RESORT");
+        assert_string_equal(run(protocols[i], 1, 0, SAFEGUARD_LAST_RESORT).property, "LAST-RESORT");
 }
 
 static void kills_in_one_entry_are_no_crashes(void **state)

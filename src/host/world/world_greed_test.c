@@ -10,9 +10,11 @@
  * `world_greed_test FIRST LAST` runs those seeds. */
 #include "host/world/world_greed.h"
 
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
+#include "node/memory/memory_rules.h"
+#include "node/node_rules.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/kv_rules.h"
 
 enum greed { GREED_MEMORY = 1, GREED_TIME = 2 };
 enum { GREEDY_LINE, MODEST_LINE, CHECKING_LINE };
@@ -64,7 +66,7 @@ static void hear(struct world *world, struct line *line, const char *text)
         run.refused += strncmp(text, "-OOM", 4) == 0;
         run.granted += strncmp(text, ":0", 2) == 0;
         run.ended += strstr(text, "over its budget") != NULL;
-    } else if (line->number == CHECKING_LINE && strncmp(text, ":1", 2) == 0 && world->options.safeguards_off == 0) {
+    } else if (line->number == CHECKING_LINE && strncmp(text, ":1", 2) == 0 && world->options.rules_off[0] == NULL) {
         world_fail(world, "WHOLE", "a command that was stopped has left a key");
     } else if (line->number == MODEST_LINE && run.has_groups) {
         run.served += text[0] == ':';
@@ -136,21 +138,21 @@ static struct world_result run_with(struct world_options options, unsigned greed
     return sites_run(options, (struct sites_plot){.serve = serve, .attend = attend, .whole = true});
 }
 
-static struct world_result run_calm(const char *protocol, unsigned greed, uint32_t safeguards_off, uint64_t seed)
+static struct world_result run_calm(const char *protocol, unsigned greed, const char *rule_off, uint64_t seed)
 {
     struct world_options options = sites_calm();
     options.seed = seed;
     options.protocol = protocol_find(protocol);
-    options.safeguards_off = safeguards_off;
+    options.rules_off[0] = rule_off;
     options.time_ns = (greed == GREED_TIME ? 30 : 10) * NS_PER_S;
     return run_with(options, greed, greed == GREED_TIME ? restart_late : NULL);
 }
 
-static void expect_found(unsigned greed, enum safeguard safeguard, const char *property)
+static void expect_found(unsigned greed, const char *safeguard, const char *property)
 {
     struct world_result result = {0};
     for (uint64_t seed = 1; seed <= 10 && !result.violated; seed++)
-        result = run_calm("raft", greed, UINT32_C(1) << safeguard, seed);
+        result = run_calm("raft", greed, safeguard, seed);
     print_message("%s %s\n", result.property, result.sentence);
     assert_string_equal(result.property, property);
 }

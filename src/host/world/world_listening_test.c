@@ -8,6 +8,7 @@
  *
  * `world_listening_test FIRST LAST` runs those seeds. */
 #include "host/world/world_sites_testing.h"
+#include "node/node_rules.h"
 #include "service/commands.h"
 
 enum role { WRITES, SUBSCRIBES, CACHES };
@@ -187,13 +188,13 @@ static void a_cache_is_not_filled_from_before_a_restart(void **state)
 }
 
 /* The third node is cut off until the others have dropped the log that it lacks. */
-static struct world_result run_past(unsigned judged, uint32_t ablations)
+static struct world_result run_past(unsigned judged, const char *rule_off)
 {
     static const struct plan_item cut = {
         .kind = PLAN_CUT, .at_ns = 2 * NS_PER_S, .duration_ns = 3 * NS_PER_S, .set = 1 << 2, .amount = 3};
     struct world_options options = sites_calm();
     options.checkpoint_log_bytes = 2048;
-    options.ablations = ablations;
+    options.rules_off[0] = rule_off;
     return run_with(options, (struct sites_plot){.item = &cut}, judged);
 }
 

@@ -19,6 +19,7 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "host/world/world_state.h"
+#include "node/backup/backup_rules.h"
 #include "node/backup/revival.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
@@ -33,7 +34,7 @@ struct marked {
 };
 
 struct plot {
-    enum marker_ablation ablation;
+    const char *rule_off;
     uint32_t groups;
     uint32_t hold_ms; /* of more rounds, which are asked for; 0: none are */
     bool restarts;    /* the third node, which takes its checkpoints while deliveries are held */
@@ -165,7 +166,7 @@ static void follow(struct node *node, uint32_t group, const struct backup_offer 
         return;
     /* The node may have come here by way of a checkpoint that was taken within a round. */
     assert_memory_equal(&own.marker, &offer->marker, sizeof own.marker);
-    if (run.plot.ablation == MARKER_ALL_RULES)
+    if (run.plot.rule_off == NULL)
         assert_int_equal(status.items, revival_items(run.revivals[group]));
 }
 
@@ -177,7 +178,6 @@ static bool attend(struct world *world, struct process *process)
     struct backup_offer offer;
     bool busy = false;
     node_set_door(process->node, &(struct node_door){.number = DOOR, .answer = answered});
-    node_marker_ablate(process->node, run.plot.ablation);
     for (uint32_t group = 0; group < GROUPS; group++) {
         if (node_hosts(process->node, group) && world->now_ns < run.plot.writes_until_ns &&
             random_chance(&run.random, 1, 6))
@@ -252,6 +252,7 @@ static struct verdict run_with(struct world_options options, struct plot plot)
     options.node_count = NODES;
     options.groups_max = GROUPS - 1;
     options.alarm.rings = rings;
+    options.rules_off[0] = plot.rule_off;
     memset(&run, 0, sizeof run);
     run.plot = plot;
     run.random = world_dice(options.seed, KEY_OUTSIDE, 0, 0);
@@ -315,8 +316,10 @@ static void each_rule_is_needed(void **state)
     assert_int_equal(verdict.wrong_points, 0);
     assert_true(verdict.wrong_others > 0); /* rounds that were given up must not count */
     plot.hold_ms = MARKER_HOLD_MS;
-    for (plot.ablation = MARKER_NOTHING_HELD; plot.ablation <= MARKER_NOBODY_AWAITED; plot.ablation++)
-        assert_true(run_calm(3, plot).wrong_points > 0);
+    plot.rule_off = MARKER_NOTHING_HELD;
+    assert_true(run_calm(3, plot).wrong_points > 0);
+    plot.rule_off = MARKER_NOBODY_AWAITED;
+    assert_true(run_calm(3, plot).wrong_points > 0);
 }
 
 static void what_is_held_is_in_checkpoints(void **state)

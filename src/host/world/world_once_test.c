@@ -9,9 +9,9 @@
  *     RPC-AMO  no answer is above the number of tasks, or another task's; nothing else executes under a token
  *
  * `world_once_test FIRST LAST` runs those seeds. */
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/kv_rules.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/once/kv_once.h"
 
@@ -248,14 +248,14 @@ static void make_room(struct world *world)
         world_undo(world, PLAN_DISK_FULL, 0);
 }
 
-static struct world_result run_spanning(uint64_t seed, uint32_t safeguards_off)
+static struct world_result run_spanning(uint64_t seed, const char *rule_off)
 {
     struct world_options options = sites_stormy(seed);
     options.faults &= ~(uint32_t)WORLD_AMNESIA;
     options.gateways = seed % 3 == 0;
     options.service = &kv_groups_service;
     options.groups_max = 2;
-    options.safeguards_off = safeguards_off;
+    options.rules_off[0] = rule_off;
     memset(&run, 0, sizeof run);
     run.spans = true;
     return sites_run(options, (struct sites_plot){.serve = serve, .attend = make_room, .restarts = seed % 5 != 0});
@@ -280,7 +280,7 @@ static void the_home_must_record_the_token(void **state)
 {
     uint64_t seed = 1;
     (void)state;
-    while (strncmp(run_spanning(seed, UINT32_C(1) << SAFEGUARD_TOKEN_AT_HOME).property, "RPC-", 4) != 0)
+    while (strncmp(run_spanning(seed, SAFEGUARD_TOKEN_AT_HOME).property, "RPC-", 4) != 0)
         assert_true(seed++ < 10);
 }
 

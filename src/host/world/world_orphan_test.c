@@ -2,14 +2,14 @@
  *
  * The node has either just joined or been removed. A client there opens a transaction and writes a key; then the node
  * dies or restarts, and a client of the first node tries to write that key until the run ends. */
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
+#include "node/speech/speech_rules.h"
 
 struct story {
     const char *protocol;
     bool removed; /* the node has been a member; otherwise it has never been one */
     bool restarts;
-    uint32_t safeguards_off;
+    const char *rule_off;
 };
 
 static struct {
@@ -97,7 +97,7 @@ static bool key_comes_free(struct story story)
     options.protocol = protocol_find(story.protocol);
     options.time_ns = 15 * NS_PER_S;
     options.plan = &(struct plan){0}; /* so that the world draws no changes of members by itself */
-    options.safeguards_off = story.safeguards_off;
+    options.rules_off[0] = story.rule_off;
     memset(&run, 0, sizeof run);
     run.story = story;
     run.victim = sites_fewest(options.protocol) + !story.removed;
@@ -123,8 +123,7 @@ static void such_nodes_must_be_watched(void **state)
 {
     (void)state;
     for (uint32_t i = 0; i < 2; i++)
-        assert_false(key_comes_free(
-            (struct story){"raft", .removed = i, .safeguards_off = UINT32_C(1) << SAFEGUARD_LEARNERS_WATCHED}));
+        assert_false(key_comes_free((struct story){"raft", .removed = i, .rule_off = SAFEGUARD_LEARNERS_WATCHED}));
 }
 
 int main(void)

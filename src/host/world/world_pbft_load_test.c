@@ -8,9 +8,10 @@
  *     PROGRESS  every group takes a write at the end
  *
  * `world_pbft_load_test FIRST LAST` runs the large values under all faults with those seeds. */
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
+#include "node/node_rules.h"
 #include "protocol/consensus/pbft_choose.h"
+#include "protocol/consensus/pbft_rules.h"
 #include "service/directory/kv_groups.h"
 
 enum {
@@ -125,20 +126,20 @@ static void attend_groups(struct world *world)
         world_stop(world);
 }
 
-static struct world_options calm_options(uint32_t safeguards_off, int64_t seconds)
+static struct world_options calm_options(const char *rule_off, int64_t seconds)
 {
     static const int64_t timeouts_ns[] = {200 * NS_PER_MS, 200 * NS_PER_MS, 200 * NS_PER_MS, 200 * NS_PER_MS};
     struct world_options options = sites_calm();
     options.protocol = protocol_find("pbft");
     options.time_ns = seconds * NS_PER_S;
     options.election_timeouts_ns = timeouts_ns;
-    options.safeguards_off = safeguards_off;
+    options.rules_off[0] = rule_off;
     return options;
 }
 
-static struct world_result run_groups(uint32_t safeguards_off, void (*attend)(struct world *world))
+static struct world_result run_groups(const char *rule_off, void (*attend)(struct world *world))
 {
-    struct world_options options = calm_options(safeguards_off, 30);
+    struct world_options options = calm_options(rule_off, 30);
     options.service = &kv_groups_service;
     options.groups_max = GROUPS;
     options.watch.sent = count_sent;
@@ -157,8 +158,8 @@ static void many_groups_change_their_view_together(void **state)
 static void both_limits_of_the_node_are_needed(void **state)
 {
     (void)state;
-    assert_string_equal(run_groups(1u << SAFEGUARD_WINDOWS_BOUNDED, attend_groups).property, "CARRIED");
-    assert_string_equal(run_groups(1u << SAFEGUARD_REPEATS_PACED, attend_groups).property, "REPEATED");
+    assert_string_equal(run_groups(SAFEGUARD_WINDOWS_BOUNDED, attend_groups).property, "CARRIED");
+    assert_string_equal(run_groups(SAFEGUARD_REPEATS_PACED, attend_groups).property, "REPEATED");
 }
 
 /* The former primary comes back when all groups are in their new view. */
@@ -193,7 +194,7 @@ static void a_primary_that_comes_back_enters_the_new_views(void **state)
     (void)state;
     assert_string_equal(run_groups(0, attend_return).sentence, "");
     assert_int_equal(run.entered, GROUPS);
-    assert_string_equal(run_groups(1u << SAFEGUARD_LATECOMER_WAITS, attend_return).property, "LATECOMER");
+    assert_string_equal(run_groups(SAFEGUARD_LATECOMER_WAITS, attend_return).property, "LATECOMER");
 }
 
 /* A connection's pipeline goes to one group after the other. These writes reach all groups at the same moment. */
@@ -229,7 +230,7 @@ static void groups_that_change_their_view_together_get_more_time(void **state)
     (void)state;
     assert_string_equal(run_groups(0, attend_busy).sentence, "");
     assert_int_equal(run.done, GROUPS);
-    assert_string_equal(run_groups(1u << SAFEGUARD_WAVE_PATIENCE, attend_busy).property, "WAVE");
+    assert_string_equal(run_groups(SAFEGUARD_WAVE_PATIENCE, attend_busy).property, "WAVE");
 }
 
 /* ---- large values on small disks: the requests of two checkpoint intervals do not fit ---- */
@@ -271,7 +272,7 @@ static void small_disks_take_large_values_for_ever(void **state)
 static void a_group_that_cuts_its_log_only_by_a_quorum_stalls(void **state)
 {
     (void)state;
-    (void)run_values(calm_options(1u << SAFEGUARD_CUTS_ALONE, 6));
+    (void)run_values(calm_options(SAFEGUARD_CUTS_ALONE, 6));
     assert_true(run.done > 0 && run.written_ns < 3 * NS_PER_S);
 }
 

@@ -11,7 +11,6 @@
 #include "base/error.h"
 #include "base/panic.h"
 #include "base/time.h"
-#include "contract/safeguard.h"
 #include "host/world/world_desk.h"
 #include "host/world/world_fatal_entry.h"
 #include "host/world/world_fronts.h"
@@ -22,6 +21,7 @@
 #include "protocol/replica/voter.h"
 #include "service/kv/kv.h"
 #include "service/none/none.h"
+#include "storage/storage_rules.h"
 
 enum {
     TURNS_A_RUN_MAX = 32,
@@ -209,7 +209,7 @@ static void options_fill(struct process *process)
         .hash_key = {0x6c6f636b73746570, 0x776f726c64},
         .tuning = world->tuning,
         .ablations = world->options.ablations,
-        .safeguards_off = world->options.safeguards_off,
+        .rules_off = world->options.rules_off[0] != NULL ? world->options.rules_off : NULL,
     };
     process->spec.k = settings_most_faults(&process->spec);
     if (process_is_gateway(process))
@@ -245,7 +245,6 @@ static void options_fill(struct process *process)
     process->options.detector = world->options.detector;
     process->options.checks_members = true;
     process->options.allow_ablations = true;
-    process->options.succession_ablations = world->options.succession_ablations;
     world_proof_door(process, &process->options.proofs);
     greed_equip(process);
     if (desk_is_shown(&world->options))
@@ -292,7 +291,7 @@ static void make(struct process *process, struct world *world, uint32_t place, s
     uint64_t seed = world->options.seed;
     struct random dice = world_dice(seed, KEY_PROCESS, place, 0);
     world_disk_init(&process->disk, world->heap, world_key(seed, KEY_DISK, place, 0), 64 << 20, disk_schedule, process);
-    process->disk.manner.overlooks_errors = (world->options.safeguards_off >> SAFEGUARD_WRITE_ERROR & 1) != 0;
+    process->disk.manner.overlooks_errors = rules_include(world->options.rules_off, SAFEGUARD_WRITE_ERROR);
     options_fill(process);
     process->clock.wall_base_ns = INT64_C(1700000000) * NS_PER_S;
     if (!world->options.calm) {

@@ -94,6 +94,14 @@ static bool settings_fit(const struct world_options *options, char *why, size_t 
     return spec_check(&spec, why, why_size) == 0;
 }
 
+static bool breaks_succession(const struct world_options *options)
+{
+    for (const char *const *rule = options->rules_off; *rule != NULL; rule++)
+        if (rule_has_owner(*rule, "succession"))
+            return true;
+    return false;
+}
+
 bool world_gateways_fit(const struct world_options *options, char *why, size_t why_size)
 {
     const struct protocol *protocol = options->protocol;
@@ -111,7 +119,7 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
     else if (options->founders > options->node_count ||
              (options->founders > 0 && options->node_count > ROSTER_MEMBERS_MAX))
         what = "founders are some of the nodes, and where members change there are at most 16 nodes";
-    else if (options->founders == 0 && options->succession_ablations != 0)
+    else if (options->founders == 0 && breaks_succession(options))
         what = "that is a rule of successions, and there are none (--founders 3)";
     else if (options->gateways == 0 && (options->vote > 0 || options->gateway_ablations != 0))
         what = "it is gateways that vote, and there are none (--gateways 2)";

@@ -5,8 +5,8 @@
  *
  * The seed decides the protocol, which member is dead, and at which step of the replacement the new machine dies.
  * `world_replace_test FIRST LAST` runs those seeds. */
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
+#include "node/succession/succession_rules.h"
 #include "service/directory/kv_groups.h"
 
 enum {
@@ -123,7 +123,7 @@ static void attend(struct world *world)
 
 /* ---- runs ---- */
 
-static struct world_result run_seed(uint64_t seed, uint32_t safeguards_off)
+static struct world_result run_seed(uint64_t seed, const char *rule_off)
 {
     static const char *const protocols[] = {"raft", "paxos", "pbft"};
     struct world_options options = sites_calm();
@@ -132,7 +132,7 @@ static struct world_result run_seed(uint64_t seed, uint32_t safeguards_off)
     options.service = &kv_groups_service;
     options.groups_max = GROUPS;
     options.time_ns = 60 * NS_PER_S;
-    options.safeguards_off = safeguards_off;
+    options.rules_off[0] = rule_off;
     options.plan = &(struct plan){0}; /* so that the world's own operator changes nothing */
     options.founders = sites_fewest(options.protocol);
     options.node_count = options.founders + 1;
@@ -158,7 +158,7 @@ static void they_stop_if_the_new_machine_has_to_vote_in_default_first(void **sta
 {
     (void)state;
     for (uint64_t seed = 3; seed < 6; seed++)
-        assert_string_equal(run_seed(seed, 1u << SAFEGUARD_LEARNER_JOINS_GROUPS).property, "REPLACE");
+        assert_string_equal(run_seed(seed, SAFEGUARD_LEARNER_JOINS_GROUPS).property, "REPLACE");
 }
 
 int main(int argc, char **argv)

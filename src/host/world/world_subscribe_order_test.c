@@ -4,7 +4,7 @@
  * soon as the node has those bytes, another client publishes there, or causes a keyspace notification.
  *
  *     ORDER  the subscriber gets the message */
-#include "contract/safeguard.h"
+#include "front/listen/listen_rules.h"
 #include "host/world/world_sites_testing.h"
 
 enum { SUBSCRIBER, PUBLISHER };
@@ -106,14 +106,13 @@ static void serve(struct world *world, struct line *line)
         serve_publisher(world, line, round);
 }
 
-static struct world_result run_with(const char *protocol, int64_t latency_ms, const char *events,
-                                    uint32_t safeguards_off)
+static struct world_result run_with(const char *protocol, int64_t latency_ms, const char *events, const char *rule_off)
 {
     struct world_options options = sites_calm();
     options.protocol = protocol_find(protocol);
     options.latency_ns = latency_ms * NS_PER_MS;
     options.time_ns = 20 * NS_PER_S;
-    options.safeguards_off = safeguards_off;
+    options.rules_off[0] = rule_off;
     memset(&run, 0, sizeof run);
     run.events = events;
     return sites_run(options, (struct sites_plot){.serve = serve, .whole = true});
@@ -137,7 +136,7 @@ static void no_publish_overtakes(void **state)
 static void a_publish_that_does_not_wait_is_found(void **state)
 {
     (void)state;
-    assert_string_equal(run_with("raft", 1, NULL, 1 << SAFEGUARD_SUBSCRIBE_FIRST).property, "ORDER");
+    assert_string_equal(run_with("raft", 1, NULL, SAFEGUARD_SUBSCRIBE_FIRST).property, "ORDER");
 }
 
 int main(void)

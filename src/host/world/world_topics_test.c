@@ -11,8 +11,9 @@
  * After healing, the subscribers of every healthy node must hear messages again.
  *
  * `world_topics_test FIRST LAST` runs those seeds. */
-#include "contract/safeguard.h"
 #include "host/world/world_sites_testing.h"
+#include "node/companion/companion_rules.h"
+#include "protocol/cast/synchrony_view_rules.h"
 #include "protocol/detect/detector.h"
 #include "service/directory/kv_groups.h"
 
@@ -198,7 +199,7 @@ static struct world_result run_with(struct world_options options, uint32_t victi
     return sites_run(options, (struct sites_plot){.serve = serve, .attend = victim != 0 ? strike_victim : NULL});
 }
 
-static struct world_result run_returns(uint64_t seed, uint32_t victim, enum plan_kind blow, uint32_t safeguards_off)
+static struct world_result run_returns(uint64_t seed, uint32_t victim, enum plan_kind blow, const char *rule_off)
 {
     int64_t timeouts_ns[SITES_MAX];
     for (uint32_t place = 0; place < SITES_MAX; place++)
@@ -208,7 +209,7 @@ static struct world_result run_returns(uint64_t seed, uint32_t victim, enum plan
     options.node_count = seed % 4 == 0 ? 5 : 3;
     options.time_ns = 20 * NS_PER_S;
     options.election_timeouts_ns = timeouts_ns;
-    options.safeguards_off = safeguards_off;
+    options.rules_off[0] = rule_off;
     return run_with(options, victim, blow);
 }
 
@@ -240,10 +241,10 @@ static void a_node_that_returns_pushes_no_healthy_one_out(void **state)
     }
 }
 
-static void expect_found(enum safeguard safeguard, const char *property)
+static void expect_found(const char *safeguard, const char *property)
 {
     for (uint64_t seed = 1; seed <= 40; seed++)
-        if (strcmp(run_returns(seed, 1, PLAN_PAUSE, UINT32_C(1) << safeguard).property, property) == 0) {
+        if (strcmp(run_returns(seed, 1, PLAN_PAUSE, safeguard).property, property) == 0) {
             print_message("%s is found by seed %llu\n", property, (unsigned long long)seed);
             return;
         }

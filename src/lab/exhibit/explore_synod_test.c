@@ -107,7 +107,7 @@ static void each_rule_is_needed(void **state)
     breaks(without(SYNOD_CHOOSE_OWN_VALUE), 0, 0, "PAX-3", 13);
     breaks(without(SYNOD_CHOOSE_FIRST_SEEN), 1, 0, "PAX-3", 21);
     breaks(without(SYNOD_QUORUM_TOO_SMALL), 0, 0, "PAX-D", 3);
-    breaks(ABLATION_ACK_BEFORE_SYNC, 0, 1, "PAX-1", 12);
+    breaks(EXPLORE_ACK_BEFORE_SYNC, 0, 1, "PAX-1", 12);
 }
 
 int main(void)

@@ -229,7 +229,7 @@ static void ablations_of_two_phase_commit_are_found(void **state)
                  {ABLATION_PROTOCOL_FIRST << TPC_INIT_ANSWERS_ABORT_WITHOUT_MOVING, "AC1"},
                  {ABLATION_PROTOCOL_FIRST << TPC_SEND_BEFORE_DECISION_STORED, "AC"},
                  {ABLATION_PROTOCOL_FIRST << TPC_FORGET_BEFORE_ALL_ACKS, "AC1"},
-                 {ABLATION_ACK_BEFORE_SYNC, "AC"}};
+                 {EXPLORE_ACK_BEFORE_SYNC, "AC"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct explore_config config = config_of(&two_phase_commit_protocol);
         config.nodes = 2;
@@ -252,7 +252,7 @@ static void ablations_of_raft_are_found(void **state)
         const char *tag;
     } cases[] = {{RAFT_ABLATION_VOTE_NOT_STORED, "RAFT-1"},
                  {RAFT_ABLATION_VOTE_ANY_LOG, "RAFT-4"},
-                 {ABLATION_ACK_BEFORE_SYNC, "RAFT-1"}};
+                 {EXPLORE_ACK_BEFORE_SYNC, "RAFT-1"}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct explore_config config = config_of(&raft_protocol);
         config.fifo = config.synchronous = true;

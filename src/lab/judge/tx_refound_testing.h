@@ -184,7 +184,7 @@ static inline void backup_write(struct world *world, const uint64_t indices[GROU
                                     .at_one_point = at_one_point,
                                     .commits.heap = backup.heap,
                                     .histories = {.clues.heap = backup.heap, .periods.heap = backup.heap},
-                                    .safeguards_off = world->options.safeguards_off};
+                                    .rules_off = world->options.rules_off};
     struct revival *revivals[GROUPS] = {0};
     struct roster roster;
     uint32_t count = world_founders(&world->options);

@@ -18,9 +18,9 @@
  *
  * `world_transactions_test FIRST LAST` runs those seeds. */
 #include "base/panic.h"
-#include "contract/safeguard.h"
 #include "front/tx/coordinator.h"
 #include "lab/judge/tx_refound_testing.h"
+#include "node/backup/backup_rules.h"
 #include "node/node_members.h"
 #include "service/directory/kv_groups.h"
 #include "service/kv/tx/tx_ablation.h"
@@ -440,7 +440,7 @@ static void judge(struct world_result *result)
     snprintf(result->sentence, sizeof result->sentence, "%.255s", serial ? verdict.reason : unordered.reason);
 }
 
-static struct world_result run_world(unsigned long long seed, uint32_t ablations, uint32_t safeguards_off)
+static struct world_result run_world(unsigned long long seed, const char *rule_off)
 {
     static const char *const others[] = {"raft", "paxos", "pbft"};
     struct world_options options = sites_stormy(seed);
@@ -465,10 +465,7 @@ static struct world_result run_world(unsigned long long seed, uint32_t ablations
     options.gateways = kind == 1;
     options.founders = kind == 2 ? fewest : 0;
     options.node_count = fewest + (kind == 2);
-    options.ablations = ablations;
-    options.safeguards_off = safeguards_off;
-    for (uint32_t i = 0; options.protocol->ablations[i] != NULL; i++)
-        assert_int_equal((uint32_t)ABLATION_PROTOCOL_FIRST << i & TX_ABLATIONS, 0);
+    options.rules_off[0] = rule_off;
     panic_hook_set(tell_seed, &seed);
     struct world_result result =
         sites_run(options, (struct sites_plot){.serve = serve, .attend = attend, .restarts = kind == 3});
@@ -479,26 +476,26 @@ static struct world_result run_world(unsigned long long seed, uint32_t ablations
     return result;
 }
 
-static struct world_result run_seed(unsigned long long seed, uint32_t ablations)
+static struct world_result run_seed(unsigned long long seed, const char *rule_off)
 {
     memset(&anew, 0, sizeof anew);
-    return run_world(seed, ablations, 0);
+    return run_world(seed, rule_off);
 }
 
 /* The second run has another seed, with the same protocol and kind. If the first has left too little, there is none,
  * and anew.goes_on stays false. */
-static struct world_result run_anew(unsigned long long seed, bool restores, uint32_t safeguards_off)
+static struct world_result run_anew(unsigned long long seed, bool restores, const char *rule_off)
 {
     memset(&anew, 0, sizeof anew);
     anew.cut_ns = FAULTS_NS - (int64_t)(1 + seed % 5) * NS_PER_S / 4;
     anew.restores = restores;
     backup_begin();
-    struct world_result result = run_world(seed, 0, 0);
+    struct world_result result = run_world(seed, NULL);
     anew.cut_ns = 0;
     anew.former_deeds = deeds.count;
     anew.goes_on = !result.violated && (restores ? backup_choose_point : backup_choose_survivors)(anew.indices);
     if (anew.goes_on)
-        result = run_world(seed + (1 << 20), 0, safeguards_off);
+        result = run_world(seed + (1 << 20), rule_off);
     backup_end();
     return result;
 }
@@ -525,7 +522,7 @@ static void transactions_are_strictly_serializable(void **state)
 static void each_rule_is_needed(void **state)
 {
     static const struct {
-        uint32_t ablation;
+        const char *ablation;
         const char *property;
     } rules[] = {{TX_DECISION_NOT_KEPT, "SERIAL"},
                  {TX_NO_FENCE, "SERIAL"},
@@ -563,7 +560,7 @@ static void transactions_go_on_after_a_restore_and_after_a_recovery(void **state
 static void a_new_cluster_must_forget_the_former(void **state)
 {
     static const struct {
-        enum safeguard safeguard;
+        const char *safeguard;
         const char *property;
     } rules[] = {{SAFEGUARD_FORMER_TRANSACTIONS, "FORMER"},
                  {SAFEGUARD_FORMER_CALLS, "LEFT"},
@@ -571,7 +568,7 @@ static void a_new_cluster_must_forget_the_former(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         unsigned long long seed = 1;
-        while (strcmp(run_anew(seed, false, UINT32_C(1) << rules[i].safeguard).property, rules[i].property) != 0)
+        while (strcmp(run_anew(seed, false, rules[i].safeguard).property, rules[i].property) != 0)
             assert_true(seed++ < 50);
         print_message("safeguard %zu: %s at seed %llu\n", i + 1, rules[i].property, seed);
     }

@@ -39,12 +39,11 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
              options->print_hashes ? ", hashes" : "", options->violations_max > 0 ? "at most " : "without limit ",
              options->violations_max);
     if (world->founders > 0)
-        snprintf(out + strlen(out), size - strlen(out), ", %" PRIu32 " founders, off %" PRIx32, world->founders,
-                 world->succession_ablations);
+        snprintf(out + strlen(out), size - strlen(out), ", %" PRIu32 " founders", world->founders);
+    for (const char *const *rule = world->rules_off; *rule != NULL; rule++)
+        snprintf(out + strlen(out), size - strlen(out), ", without %s", *rule);
     if (world->fronts[0] != '\0')
         snprintf(out + strlen(out), size - strlen(out), ", fronts %s", world->fronts);
-    if (world->safeguards_off != 0)
-        snprintf(out + strlen(out), size - strlen(out), ", safeguards off %" PRIx32, world->safeguards_off);
     if (world->settings[0] != '\0')
         snprintf(out + strlen(out), size - strlen(out), ", with %s", world->settings);
     if (world->detector != NULL)

@@ -18,6 +18,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "lab/search/campaign_ranks.h"
+#include "node/node_rules.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 
@@ -66,7 +67,7 @@ static void the_report_does_not_depend_on_the_workers(void **state)
     (void)state;
     struct campaign_options options = options_of(1, 9, NULL);
     options.print_hashes = true;
-    options.world.ablations = ABLATION_SESSIONS_NOT_KEPT;
+    options.world.rules_off[0] = ABLATION_SESSIONS_NOT_KEPT;
     struct campaign_summary alone, together;
     char *one = report_of(options, &alone);
     options.jobs = 4;
@@ -83,7 +84,7 @@ static void a_broken_rule_is_reported_with_its_replay(void **state)
     (void)state;
     struct campaign_options options = options_of(1, 20, NULL);
     options.world.time_ns = 60 * NS_PER_S;
-    options.world.ablations = ABLATION_SESSIONS_NOT_KEPT;
+    options.world.rules_off[0] = ABLATION_SESSIONS_NOT_KEPT;
     struct campaign_summary summary;
     char *report = report_of(options, &summary);
     assert_true(summary.violations > 0);
@@ -131,7 +132,7 @@ static void it_ends_after_the_violations_that_are_wanted(void **state)
     (void)state;
     struct campaign_options options = options_of(1, 200, NULL);
     options.world.time_ns = 60 * NS_PER_S;
-    options.world.ablations = ABLATION_SESSIONS_NOT_KEPT;
+    options.world.rules_off[0] = ABLATION_SESSIONS_NOT_KEPT;
     options.violations_max = 2;
     struct campaign_summary alone, together;
     char *one = report_of(options, &alone);
@@ -171,7 +172,7 @@ static struct campaign_options journalled(void)
 {
     struct campaign_options options = options_of(1, 16, NULL);
     options.world.time_ns = 60 * NS_PER_S;
-    options.world.ablations = ABLATION_SESSIONS_NOT_KEPT;
+    options.world.rules_off[0] = ABLATION_SESSIONS_NOT_KEPT;
     options.journal_path = path;
     options.build = "a build";
     return options;
@@ -256,7 +257,7 @@ static void another_campaign_s_journal_is_refused(void **state)
     other.build = "another build";
     refuses(other, "begun by another build");
     other = options;
-    other.world.ablations = 0;
+    other.world.rules_off[0] = NULL;
     refuses(other, "of a campaign with other options");
     other = options;
     other.seed_last = 99;

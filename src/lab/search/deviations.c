@@ -172,7 +172,8 @@ static struct search *search_make(const struct deviations_bounds *bounds, struct
     begin_story(search);
     story_options(search->story, &search->options);
     search->options.ablations |= bounds->ablations;
-    search->options.succession_ablations = bounds->succession_ablations;
+    for (const char *const *rule = bounds->rules_off; *rule != NULL; rule++)
+        rules_add(search->options.rules_off, *rule);
     search->runner = campaign_runner_create(&search->options);
     if (search->runner != NULL)
         return search;

@@ -33,7 +33,8 @@ struct deviations_bounds {
     uint32_t reach; /* each is within so many moments of the one before; 0: anywhere behind it */
     bool at_stop;   /* the first comes when the new node is filled, and nobody knows the successor yet */
     uint32_t rule;  /* of the plot, that is broken; 0: none */
-    uint32_t ablations, succession_ablations;
+    uint32_t ablations;
+    const char *rules_off[RULES_OFF_MAX + 1];
 };
 
 struct deviation {

@@ -6,56 +6,40 @@
 
 #include "base/error.h"
 #include "base/time.h"
-#include "contract/safeguard.h"
+#include "front/listen/listen_rules.h"
 #include "lab/exhibit/exhibit.h"
+#include "node/identity/identity_rules.h"
 #include "node/node.h"
+#include "node/node_rules.h"
+#include "node/speech/speech_rules.h"
+#include "protocol/cast/synchrony_view_rules.h"
+#include "protocol/consensus/pbft_rules.h"
+#include "protocol/consensus/reads_rules.h"
 #include "protocol/replica/voter.h"
 #include "service/desk/desk.h"
+#include "service/kv/kv_rules.h"
 #include "service/registry.h"
+#include "storage/storage_rules.h"
 
 enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
 #define SEEDS_BETWEEN_CAMPAIGNS UINT64_C(1000000)
 
 /* ---- rules ---- */
 
-static const struct mutant node_rules[] = {
-    {"node", "ack-before-sync", ABLATION_ACK_BEFORE_SYNC},
-    {"node", "sessions-not-kept", ABLATION_SESSIONS_NOT_KEPT},
-    {"node", "log-not-cut", ABLATION_LOG_NOT_CUT},
-    {"node", "own-clock", ABLATION_OWN_CLOCK},
-    {"node", "begin-by-majority", ABLATION_BEGIN_BY_MAJORITY},
-    {"node", "damaged-end-cut", ABLATION_DAMAGED_END_CUT},
-    {"node", "past-unnoticed", ABLATION_PAST_UNNOTICED},
-    {"speech", "reply-not-kept", ABLATION_REPLY_NOT_KEPT},
-    {"speech", "end-untold", ABLATION_END_UNTOLD},
-    {"speech", "former-start-stays", ABLATION_FORMER_START_STAYS},
-    {"speech", "nobody-given-up", ABLATION_NOBODY_GIVEN_UP},
-    {"speech", "not-asked-again", ABLATION_NOT_ASKED_AGAIN},
-    {"speech", "missed-push-ignored", ABLATION_MISSED_PUSH_IGNORED},
-    {"speech", "call-not-numbered", ABLATION_CALL_NOT_NUMBERED},
-    {"speech", "call-not-repeated", ABLATION_CALL_NOT_REPEATED},
-    {"speech", "one-word-believed", ABLATION_ONE_WORD_BELIEVED},
-    {"succession", "not-filled-first", SUCCESSION_NOT_FILLED},
-    {"succession", "executed-behind-stop", SUCCESSION_BEHIND_STOP},
-    {"succession", "numbering-not-carried", SUCCESSION_SESSIONS_LOST},
-    {"succession", "files-dropped-early", SUCCESSION_FILES_DROPPED},
-    {"succession", "former-life-begins", SUCCESSION_FORMER_LIFE},
-    {"succession", "ends-alone", SUCCESSION_ENDS_ALONE},
-};
-enum { NODE_RULE_COUNT = sizeof node_rules / sizeof node_rules[0] };
+/* Of the owners outside the node. */
+static const char *const other_rules[] = {KV_RULES,    LISTEN_RULES, STORAGE_RULES,
+                                          READS_RULES, PBFT_RULES,   SYNCHRONY_VIEW_RULES};
 
-static const struct mutant safeguards[] = {
-#define SAFEGUARD(name, owner, rule) {owner, rule, UINT32_C(1) << SAFEGUARD_##name},
-#include "contract/safeguards.def"
-#undef SAFEGUARD
-};
-
-static bool is_safeguard(const struct mutant *mutant)
+bool mutant_is(const struct mutant *mutant, const char *name)
 {
-    for (uint32_t i = 0; i < SAFEGUARD_COUNT; i++)
-        if (strcmp(mutant->owner, safeguards[i].owner) == 0 && strcmp(mutant->rule, safeguards[i].rule) == 0)
-            return true;
-    return false;
+    return mutant->name != NULL && strcmp(mutant->name, name) == 0;
+}
+
+static struct mutant named(const char *name)
+{
+    struct mutant mutant = {.rule = strchr(name, ':') + 1, .name = name};
+    snprintf(mutant.owner, sizeof mutant.owner, "%.*s", (int)(mutant.rule - 1 - name), name);
+    return mutant;
 }
 
 static bool has_gateways(const struct protocol *protocol)
@@ -73,50 +57,48 @@ static bool of_succession(const struct mutant *mutant)
     return strcmp(mutant->owner, "succession") == 0;
 }
 
-/* In the world clusters begin by themselves where clients ask for keys, as at gateways. */
-static bool has_rule(const struct protocol *protocol, const struct mutant *rule)
+/* Only the basic rules of the node matter without the keyspace. In the world clusters begin by themselves where clients
+ * ask for keys, as at gateways. */
+static bool has_rule(const struct protocol *protocol, const char *name)
 {
-    if (rule->ablation == ABLATION_ONE_WORD_BELIEVED && protocol->masks != MASKS_ARBITRARY)
+    if (strcmp(name, ABLATION_ONE_WORD_BELIEVED) == 0 && protocol->masks != MASKS_ARBITRARY)
         return false;
-    return (rule->ablation != ABLATION_BEGIN_BY_MAJORITY && !of_speech(rule) && !of_succession(rule)) ||
-           has_gateways(protocol);
+    return (rule_has_owner(name, "node") && strcmp(name, ABLATION_BEGIN_BY_MAJORITY) != 0) || has_gateways(protocol);
 }
 
-/* Rules of gateways, of protocols that have them. */
-static bool voter_rule(uint32_t place, struct mutant *out)
+/* The place-th of a protocol's own rules. If it has fewer, they are subtracted from `place`. */
+static bool own_rule(const struct protocol *protocol, uint32_t *place, struct mutant *out)
 {
-    uint32_t count = 0;
-    while (voter_protocol.ablations[count] != NULL)
-        count++;
-    if (place >= count)
+    for (uint32_t i = 0; protocol->ablations != NULL && protocol->ablations[i] != NULL; i++) {
+        if ((*place)-- > 0)
+            continue;
+        *out = (struct mutant){.rule = protocol->ablations[i], .ablation = (uint32_t)ABLATION_PROTOCOL_FIRST << i};
+        snprintf(out->owner, sizeof out->owner, "%s", protocol->name);
+        return true;
+    }
+    return false;
+}
+
+/* The same for one rule that has a name. */
+static bool named_rule(const struct protocol *protocol, const char *name, uint32_t *place, struct mutant *out)
+{
+    if (!has_rule(protocol, name) || (*place)-- > 0)
         return false;
-    *out = (struct mutant){voter_protocol.name, voter_protocol.ablations[place],
-                           (uint32_t)ABLATION_PROTOCOL_FIRST << place};
+    *out = named(name);
     return true;
 }
 
 bool mutant_at(const struct protocol *protocol, uint32_t place, struct mutant *out)
 {
-    uint32_t own = 0;
-    while (protocol->ablations != NULL && protocol->ablations[own] != NULL) {
-        if (own == place) {
-            *out = (struct mutant){protocol->name, protocol->ablations[own], (uint32_t)ABLATION_PROTOCOL_FIRST << own};
-            return true;
-        }
-        own++;
-    }
-    for (uint32_t i = 0; i < NODE_RULE_COUNT; i++) {
-        if (!has_rule(protocol, &node_rules[i]) || own++ != place)
-            continue;
-        *out = node_rules[i];
+    if (own_rule(protocol, &place, out))
         return true;
-    }
-    if (!has_gateways(protocol))
-        return false;
-    if (place - own >= SAFEGUARD_COUNT)
-        return voter_rule(place - own - SAFEGUARD_COUNT, out);
-    *out = safeguards[place - own];
-    return true;
+    for (uint32_t i = 0; node_rule_at(i) != NULL; i++)
+        if (named_rule(protocol, node_rule_at(i), &place, out))
+            return true;
+    for (size_t i = 0; i < sizeof other_rules / sizeof other_rules[0]; i++)
+        if (named_rule(protocol, other_rules[i], &place, out))
+            return true;
+    return has_gateways(protocol) && own_rule(&voter_protocol, &place, out);
 }
 
 static bool of_voter(const struct mutant *mutant)
@@ -126,12 +108,10 @@ static bool of_voter(const struct mutant *mutant)
 
 void mutant_apply(const struct mutant *mutant, struct world_options *world)
 {
-    if (is_safeguard(mutant))
-        world->safeguards_off |= mutant->ablation;
+    if (mutant->name != NULL)
+        rules_add(world->rules_off, mutant->name);
     else if (of_voter(mutant))
         world->gateway_ablations |= mutant->ablation;
-    else if (of_succession(mutant))
-        world->succession_ablations |= mutant->ablation;
     else
         world->ablations |= mutant->ablation;
     if (of_speech(mutant))
@@ -142,11 +122,9 @@ void mutant_apply(const struct mutant *mutant, struct world_options *world)
 
 bool mutant_is_applied(const struct mutant *mutant, const struct world_options *world)
 {
-    struct world_options alone = {0};
-    mutant_apply(mutant, &alone);
-    return ((world->ablations & alone.ablations) | (world->gateway_ablations & alone.gateway_ablations) |
-            (world->succession_ablations & alone.succession_ablations) |
-            (world->safeguards_off & alone.safeguards_off)) != 0;
+    if (mutant->name != NULL)
+        return rules_include(world->rules_off, mutant->name);
+    return ((of_voter(mutant) ? world->gateway_ablations : world->ablations) & mutant->ablation) != 0;
 }
 
 bool mutant_find(const struct protocol *protocol, const char *name, struct mutant *out)
@@ -178,7 +156,7 @@ void campaign_defaults(const struct protocol *protocol, struct world_options *ou
 
 static const char *why_not_needed(const struct protocol *protocol, const struct mutant *mutant)
 {
-    if (mutant->ablation == ABLATION_OWN_CLOCK && !protocol_is_consensus(protocol))
+    if (mutant_is(mutant, ABLATION_OWN_CLOCK) && !protocol_is_consensus(protocol))
         return "each member goes by its own clock";
     const struct exhibit_spare *at = exhibit_find(protocol->name)->spares;
     for (; at != NULL && at->rule != NULL; at++)
@@ -251,7 +229,7 @@ static void set_campaign(const struct protocol *protocol, const struct mutant *m
     mutant_apply(mutant, &out->world);
     if (of_voter(mutant))
         set_gateways(&out->world);
-    if (mutant->ablation == ABLATION_NOBODY_GIVEN_UP) { /* a node that comes back ends its former start itself */
+    if (mutant_is(mutant, ABLATION_NOBODY_GIVEN_UP)) { /* a node that comes back ends its former start itself */
         out->world.dead = 1;
         out->world.faults = WORLD_CRASH;
     }

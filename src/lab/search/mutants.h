@@ -19,14 +19,17 @@
 /* ---- rules that can be switched off ---- */
 
 struct mutant {
-    const char *owner; /* the protocol's name, "node", "speech": of runs with a desk, or "voter": of the gateways
-                          alone, which then there must be */
+    char owner[32]; /* the protocol's name, "voter" for the gateways' protocol, or what stands before a name's colon */
     const char *rule;
-    uint32_t ablation; /* its bit in a specification */
+    uint32_t ablation; /* of a protocol's own rule: its bit in a specification; else 0 */
+    const char *name;  /* of any other rule (contract/rules.h); else NULL */
 };
 
+/* Is it the rule with that name? */
+bool mutant_is(const struct mutant *mutant, const char *name);
+
 /* The place-th rule that a group with this protocol can do without: the protocol's own in the order of its table, then
- * node's, then the safeguards and the voter's where there may be gateways. False when there are no more. */
+ * the node's and the others, then the voter's where there may be gateways. False when there are no more. */
 bool mutant_at(const struct protocol *protocol, uint32_t place, struct mutant *out);
 /* Switches it off in a world. */
 void mutant_apply(const struct mutant *mutant, struct world_options *world);

@@ -3,6 +3,7 @@
 
 #include "lab/exhibit/exhibit.h"
 #include "lab/search/mutants.h"
+#include "node/node_rules.h"
 
 #define MEMORY_BYTES_MAX ((size_t)1 << 30)
 
@@ -22,7 +23,8 @@ void mutants_explore(const struct protocol *protocol, struct mutant_measure *mea
     char why[300];
     exhibit_explore(protocol, &config);
     exhibit_explore_settle(&config);
-    config.ablations = measure->mutant.ablation;
+    config.ablations = mutant_is(&measure->mutant, ABLATION_ACK_BEFORE_SYNC) ? EXPLORE_ACK_BEFORE_SYNC
+                                                                             : measure->mutant.ablation;
     config.memory_bytes_max = MEMORY_BYTES_MAX;
     if (config.property == NULL || !config.property->rounds)
         return; /* others are explored with options that depend on the rule: docs/reference/verification.md */

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "node/node_rules.h"
 #include "protocol/consensus/raft.h"
 #include "protocol/registry.h"
 
@@ -24,7 +25,9 @@ static void rules_are_found_with_and_without_their_owner(void **state)
     assert_true(mutant_find(raft, "raft:commit-old-term", &mutant));
     assert_int_equal(mutant.ablation, RAFT_ABLATION_COMMIT_OLD_TERM);
     assert_true(mutant_find(raft, "node:ack-before-sync", &mutant));
-    assert_int_equal(mutant.ablation, ABLATION_ACK_BEFORE_SYNC);
+    assert_string_equal(mutant.name, ABLATION_ACK_BEFORE_SYNC);
+    assert_true(mutant_find(raft, "granted-twice", &mutant)); /* which a part declares */
+    assert_string_equal(mutant.owner, "memory");
     assert_false(mutant_find(raft, "raft:ack-before-sync", &mutant));
     assert_false(mutant_find(raft, "node:vote-not-stored", &mutant));
     assert_false(mutant_find(raft, "gravity", &mutant));
@@ -45,6 +48,7 @@ static void every_protocol_s_rules_are_listed_once(void **state)
                 assert_int_equal(mutant_is_applied(&other, &options), place == count);
             assert_true(mutant_find(*at, mutant.rule, &found));
             assert_int_equal(found.ablation, mutant.ablation);
+            assert_ptr_equal(found.name, mutant.name);
             count++;
         }
         assert_true(count >= 2); /* node's */

@@ -178,11 +178,12 @@ static void equip(const struct story *story, struct world_options *options)
 {
     options->service = &kv_groups_service;
     options->groups_max = GROUPS - 1;
-    options->ablations = story->rule;
+    static const char *const broken[] = {NULL, TX_DECISION_NOT_KEPT, TX_NO_FENCE, TX_READERS_PASS}; /* as in `rules` */
+    options->rules_off[0] = broken[story->rule];
 }
 
 static const struct plot_rule rules[] = {
-    {"decision-not-kept", TX_DECISION_NOT_KEPT}, {"no-fence", TX_NO_FENCE}, {"readers-pass", TX_READERS_PASS}, {0}};
+    {"decision-not-kept", 1}, {"no-fence", 2}, {"readers-pass", 3}, {0}};
 
 const struct plot transaction_plot = {.name = "transaction",
                                       .about = "node 3 commits over two groups, which nodes 1 and 2 lead",

@@ -1,4 +1,5 @@
 /* Where the kernel calls the part for backups: markers (marker_internal.h), and the checkpoint that a backup reads. */
+#include "node/backup/backup_rules.h"
 #include "node/backup/marker_internal.h"
 
 static void node_made(struct node *node)
@@ -62,6 +63,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part backup_part = {
     .name = "backup",
+    .rules = RULE_LIST(BACKUP_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct backups),
     .member_state_size = sizeof(struct marking),

@@ -1,7 +1,7 @@
 /* Forgetting the former cluster (former.h). */
 #include "node/backup/former.h"
 
-#include "contract/safeguard.h"
+#include "node/backup/backup_rules.h"
 #include "node/backup/marker_internal.h"
 #include "service/kv/kv.h"
 
@@ -9,11 +9,6 @@ struct kv *member_keyspace(const struct member *member)
 {
     return member->service == &kv_service ? member->service_self
                                           : kv_groups_keyspace(member->service, member->service_self);
-}
-
-static bool lacks(const struct refounding *refounding, enum safeguard safeguard)
-{
-    return safeguard_is_off(&(struct group_spec){.safeguards_off = refounding->safeguards_off}, safeguard);
 }
 
 /* Numbered calls can only go on where caller and callee have stopped at the same instant. Those of the key-value
@@ -31,11 +26,11 @@ struct tx_settled member_forget_former_cluster(struct member *member, const stru
     struct tx_settled settled = {0};
     member_speech_forget_nodes(member);
     session_table_clear(&member->sessions);
-    if (kv != NULL && !lacks(refounding, SAFEGUARD_FORMER_TRANSACTIONS))
+    if (kv != NULL && !rules_include(refounding->rules_off, SAFEGUARD_FORMER_TRANSACTIONS))
         settled = tx_settle(kv, buffer_span(&refounding->commits));
     if (!calls_go_on(refounding, member->spec->group))
         member_speech_give_up_calls(member);
-    if (!lacks(refounding, SAFEGUARD_FORMER_CALLS))
+    if (!rules_include(refounding->rules_off, SAFEGUARD_FORMER_CALLS))
         member_speech_forget_callers(member, calls_go_on, refounding);
     return settled;
 }

@@ -1,6 +1,7 @@
 /* Markers (marker_internal.h), as all members of a group execute them alike. */
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/backup/backup_rules.h"
 #include "node/backup/marker_internal.h"
 
 enum {
@@ -211,8 +212,7 @@ bool member_marker_holds(struct member *member, uint64_t index, int64_t time_ns,
         rest_after_round(member, time_ns - marker->time_ns);
     if (phase != MARKER_OPEN)
         close_round(member, phase);
-    if (phase != MARKER_OPEN || marker->hold_ms == 0 ||
-        backups_of(member->node)->marker_ablation == MARKER_NOTHING_HELD)
+    if (phase != MARKER_OPEN || marker->hold_ms == 0 || rule_is_off(member->spec, MARKER_NOTHING_HELD))
         return false;
     hold(&marking->held, index, time_ns, bytes);
     member->held_after = marker->index;

@@ -61,7 +61,6 @@ struct marking {
 
 struct backups {
     int64_t markers_next_ns;
-    enum marker_ablation marker_ablation;
     struct lending {
         struct checkpoint_reader *reader; /* of the checkpoint that a backup reads; NULL: none */
         struct checkpoint_head head;

@@ -1,4 +1,5 @@
 /* Markers (marker_internal.h): what a node says, from what its own copies show. A word that is lost costs one round. */
+#include "node/backup/backup_rules.h"
 #include "node/node_members.h"
 #include "node/backup/marker_internal.h"
 #include "protocol/registry.h"
@@ -17,12 +18,6 @@ bool directory_needs_markers(const struct directory *directory)
         if (group_has_stream(&directory->groups[i]))
             return true;
     return false;
-}
-
-void node_marker_ablate(struct node *node, enum marker_ablation rule)
-{
-    if (node->options->allow_ablations)
-        backups_of(node)->marker_ablation = rule;
 }
 
 static bool takes_part(const struct member *member)
@@ -92,7 +87,7 @@ static bool has_marked(const struct member *first, const struct directory_group 
 static bool all_have_marked(const struct member *first)
 {
     const struct directory *directory = kv_groups_directory(first->service, first->service_self);
-    if (backups_of(first->node)->marker_ablation == MARKER_NOBODY_AWAITED)
+    if (rule_is_off(first->spec, MARKER_NOBODY_AWAITED))
         return true;
     if (marking_of(first)->last.phase != MARKER_OPEN || directory == NULL)
         return marking_of(first)->last.phase == MARKER_ENDED;

@@ -37,10 +37,6 @@ int64_t marker_interval_ns(uint32_t groups);
 /* Proposes that round, if it is the next. False: the level does not allow for markers. */
 bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms);
 
-enum marker_ablation { MARKER_ALL_RULES, MARKER_NOTHING_HELD, MARKER_NOBODY_AWAITED };
-/* For the laboratory; nothing happens unless the options allow ablations. */
-void node_marker_ablate(struct node *node, enum marker_ablation rule);
-
 /* ---- a group's origin: what the meaning of its deliveries depends on, the same at all members and all times ---- */
 
 struct group_origin {

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "contract/safeguard.h"
+#include "node/backup/backup_rules.h"
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
 #include "node/directory/directory.h"
@@ -198,8 +198,8 @@ static bool note_history(struct revival *revival, struct kv *kv, struct refoundi
 bool revival_note_commits(struct revival *revival, struct refounding *refounding)
 {
     struct kv *kv = member_keyspace(revival->member);
-    const struct group_spec rules = {.safeguards_off = refounding->safeguards_off};
-    bool has_history = revival->history.clues.heap != NULL && !safeguard_is_off(&rules, SAFEGUARD_RECOVERY_HISTORY);
+    bool has_history = revival->history.clues.heap != NULL &&
+                       !rules_include(refounding->rules_off, SAFEGUARD_RECOVERY_HISTORY);
     return kv == NULL ||
            (tx_list_commits(kv, &refounding->commits) && (!has_history || note_history(revival, kv, refounding)));
 }

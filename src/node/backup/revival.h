@@ -55,10 +55,10 @@ struct refounding {
     uint64_t tag;         /* the former one, from which the keys of hashes come */
     uint32_t birth_level; /* the former one, on which the meaning of some commands depends */
     struct directory directory;
-    bool at_one_point;          /* the states are those of one instant, as in a backup; those of survivors are not */
-    struct buffer commits;      /* of transactions, from revival_note_commits */
-    struct histories histories; /* of the revivals that kept one, from revival_note_commits */
-    uint32_t safeguards_off;    /* for the laboratory (contract/safeguard.h) */
+    bool at_one_point;            /* the states are those of one instant, as in a backup; those of survivors are not */
+    struct buffer commits;        /* of transactions, from revival_note_commits */
+    struct histories histories;   /* of the revivals that kept one, from revival_note_commits */
+    const char *const *rules_off; /* for the laboratory (contract/rules.h) */
 };
 
 /* Adds the transactions that this group knows to be committed, and ends its history. A group can be refounded once the

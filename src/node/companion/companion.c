@@ -46,7 +46,7 @@ bool companion_begin(struct companion *self)
                                      .member_count = count,
                                      .k = (count - 1) / 2,
                                      .protocol = &self->protocol,
-                                     .safeguards_off = node->members[0]->spec->safeguards_off,
+                                     .rules_off = node->members[0]->spec->rules_off,
                                      .tuning = node->members[0]->spec->tuning};
     self->circle = companion_circle(node);
     self->life = self->life < node->incarnation ? node->incarnation : self->life + 1;

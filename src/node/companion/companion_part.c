@@ -1,5 +1,6 @@
 /* Where the kernel calls the node's failure detector and its member for topics (companion_internal.h). */
 #include "node/companion/companion_internal.h"
+#include "node/companion/companion_rules.h"
 #include "node/node_topics.h"
 
 static void view_changed(struct member *member)
@@ -35,6 +36,7 @@ static bool is_full(const struct node *node, uint32_t group)
 
 const struct node_part companion_part = {
     .name = "companion",
+    .rules = RULE_LIST(COMPANION_RULES),
     .check = node_detector_check,
     .node_state_size = sizeof(struct companions),
     .peer_state_size = sizeof(struct peer_detector),

@@ -6,8 +6,8 @@
  * say their *tally* first thing in a view with newcomers. A newcomer doubts until it hears one, and has missed
  * something if that is not its own, or if anything else comes first. */
 #include "base/hash.h"
-#include "contract/safeguard.h"
 #include "node/companion/casting.h"
+#include "node/companion/companion_rules.h"
 #include "protocol/cast/synchrony.h"
 
 struct kv *node_topics(const struct node *node)
@@ -47,7 +47,7 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
 static void tell_missed(struct casting *self)
 {
     const struct node *node = self->companion.node;
-    if (safeguard_is_off(node->members[0]->spec, SAFEGUARD_TOPIC_GAP_TOLD))
+    if (rule_is_off(node->members[0]->spec, SAFEGUARD_TOPIC_GAP_TOLD))
         return;
     for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
         if (door->topics != NULL)

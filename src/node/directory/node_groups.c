@@ -30,7 +30,6 @@
 #include "node/part.h"
 #include "node/succession/succession.h"
 #include "protocol/registry.h"
-#include "service/kv/tx/tx_ablation.h"
 #include "service/registry.h"
 #include "storage/note.h"
 
@@ -143,8 +142,7 @@ static void fill_spec(const struct node *node, struct home *home)
         .settings = group->settings,
         .hash_key = {hash_mix(first->hash_key[0], group->number), hash_mix(first->hash_key[1], group->number)},
         .tuning = first->tuning,
-        .ablations = first->ablations & TX_ABLATIONS,
-        .safeguards_off = first->safeguards_off};
+        .rules_off = first->rules_off};
     if (node_learns_directory(node))
         node_learn_spec(node, group, &home->spec);
 }

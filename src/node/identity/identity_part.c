@@ -1,5 +1,6 @@
 /* Where the kernel calls the part for the node's identity (identity_internal.h). */
 #include "node/identity/identity_internal.h"
+#include "node/identity/identity_rules.h"
 
 static void tell_ports_if_due(struct node *node)
 {
@@ -65,6 +66,7 @@ static const char *check(struct node *node)
 
 const struct node_part identity_part = {
     .name = "identity",
+    .rules = RULE_LIST(IDENTITY_RULES),
     .check = check,
     .node_state_size = sizeof(struct own_identity),
     .peer_state_size = sizeof(struct peer_starts),

@@ -19,6 +19,7 @@
 #include "base/time.h"
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
+#include "node/identity/identity_rules.h"
 
 enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
@@ -193,7 +194,7 @@ static bool is_done_without(const struct node *node, const struct peer *peer)
     uint32_t news = 1;
     for (uint32_t i = 0; i < node->peer_count; i++)
         news += is_new(&node->peers[i]);
-    bool enough = (node->options->groups[0].ablations & ABLATION_BEGIN_BY_MAJORITY) != 0 && 2 * news > others(node) + 1;
+    bool enough = rule_is_off(&node->options->groups[0], ABLATION_BEGIN_BY_MAJORITY) && 2 * news > others(node) + 1;
     return is_missing(node, peer->id) || (enough && !is_new(peer));
 }
 

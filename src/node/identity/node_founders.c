@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/hash.h"
-#include "contract/safeguard.h"
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
+#include "node/identity/identity_rules.h"
 
 enum { LIST_TEXT_SIZE = 200 };
 
@@ -72,7 +72,7 @@ static const struct group_spec *first_spec(const struct node *node)
 
 static bool is_checked(const struct node *node)
 {
-    return node->options->checks_members && !safeguard_is_off(first_spec(node), SAFEGUARD_STORED_MEMBERS);
+    return node->options->checks_members && !rule_is_off(first_spec(node), SAFEGUARD_STORED_MEMBERS);
 }
 
 static struct identity_nodes given_members(const struct node *node)

@@ -25,6 +25,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/identity/identity_internal.h"
+#include "node/identity/identity_rules.h"
 #include "node/identity/node_founders.h"
 
 enum { AGAIN_S = 1, DIFFER_MS = 5 };
@@ -466,7 +467,7 @@ static void judge_own_past(struct node *node)
     uint64_t latest;
     if (node->arriving || !went_back(node, &latest))
         return;
-    if (node->options->groups[0].ablations & ABLATION_PAST_UNNOTICED)
+    if (rule_is_off(&node->options->groups[0], ABLATION_PAST_UNNOTICED))
         return;
     struct identity identity = node->identity;
     identity.forgot = !is_client(node);

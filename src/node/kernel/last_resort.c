@@ -7,8 +7,8 @@
 
 #include "base/hash.h"
 #include "contract/reply.h"
-#include "contract/safeguard.h"
 #include "node/kernel/node_internal.h"
+#include "node/node_rules.h"
 #include "service/commands.h"
 
 _Static_assert(ENTRY_MARKS == 1 + NODE_AHEAD_MAX, "the loop and each job have a mark");
@@ -170,7 +170,7 @@ enum entry_verdict last_resort_judge(struct member *member, uint64_t index, cons
         *suspect = entry;
     }
     bool fatal = entry.crashes >= CRASHES_MAX && !is_listed(resort->retried, &entry) &&
-                 !safeguard_is_off(member->spec, SAFEGUARD_LAST_RESORT);
+                 !rule_is_off(member->spec, SAFEGUARD_LAST_RESORT);
     if (skipped) {
         buffer_clear(&member->reply);
         (void)reply_error(&member->reply, "ERR the command was skipped, because it crashes the nodes");

@@ -9,6 +9,7 @@
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
+#include "node/node_rules.h"
 
 enum {
     SEGMENT_BYTES = 8 << 20, /* three of them are in memory */
@@ -44,7 +45,8 @@ struct wal_options node_wal_options(const struct node_options *options)
                               .groups_max = options->group_count + 2 * options->groups_max};
     wal.reserve_bytes = wal.segment_bytes / 4 < RESERVE_BYTES ? wal.segment_bytes / 4 : RESERVE_BYTES;
     for (uint32_t i = 0; i < options->group_count; i++)
-        if (options->groups[i].ablations & ABLATION_ACK_BEFORE_SYNC) wal.report_before_sync = true;
+        if (rule_is_off(&options->groups[i], ABLATION_ACK_BEFORE_SYNC))
+            wal.report_before_sync = true;
     return wal;
 }
 
@@ -119,8 +121,8 @@ static int check_options(const struct node_options *options, char *why, size_t w
     for (uint32_t i = 0; i < options->group_count; i++) {
         int error = spec_check(&options->groups[i], why, why_size);
         if (error < 0) return error;
-        uint32_t off = options->groups[i].ablations | options->groups[i].safeguards_off | options->succession_ablations;
-        if (off != 0 && !options->allow_ablations) {
+        bool off = options->groups[i].ablations != 0 || options->groups[i].rules_off != NULL;
+        if (off && !options->allow_ablations) {
             snprintf(why, why_size, "rules can be switched off in the laboratory only");
             return ERROR_INVALID;
         }

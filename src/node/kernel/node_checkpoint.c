@@ -16,10 +16,11 @@
 
 #include "base/panic.h"
 #include "base/time.h"
-#include "contract/safeguard.h"
 #include "node/kernel/node_crowd.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_rules.h"
+#include "protocol/consensus/pbft_rules.h"
 
 enum {
     PIECE_BYTES = 64 * 1024,
@@ -129,7 +130,7 @@ static uint64_t gap_cut(struct member *member)
 static bool is_worth_hurry(const struct member *member)
 {
     const struct node *node = member->node;
-    bool alone = member_level(member) >= LEVEL_BOUNDS && !safeguard_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
+    bool alone = member_level(member) >= LEVEL_BOUNDS && !rule_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
     uint64_t each = alone ? CUT_BYTES_A_GROUP
                           : (uint64_t)member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
     return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, node->member_count * each, 0) != 0;
@@ -153,7 +154,7 @@ static bool is_long_to_replay(struct member *member)
     struct service_memory *memory = member->memory;
     if (memory == NULL || memory->work < REPLAY_STEPS_MAX ||
         memory->work < member->service->bytes_used(member->service_self) / 2 ||
-        safeguard_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
+        rule_is_off(member->spec, SAFEGUARD_WORK_CHECKPOINT))
         return false;
     memory->work /= 2; /* if the member does not make one now, it is asked again later */
     return true;
@@ -177,7 +178,7 @@ static uint64_t cut_due(struct member *member)
     uint64_t bytes = node->options->log_bytes, cut = 0;
     if (member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE)
         return 0;
-    if (member->spec->ablations & ABLATION_LOG_NOT_CUT)
+    if (rule_is_off(member->spec, ABLATION_LOG_NOT_CUT))
         return 0;
     if (member->cutting.asked || is_long_to_replay(member)) {
         member->cutting.asked = false;
@@ -268,7 +269,7 @@ bool member_tables_write(const struct member *member, struct buffer *out)
 {
     static const uint8_t no_sessions[4];
     FOR_PARTS_WITH(save, if (!part->save(member, out)) return false);
-    if (member->spec->ablations & ABLATION_SESSIONS_NOT_KEPT)
+    if (rule_is_off(member->spec, ABLATION_SESSIONS_NOT_KEPT))
         return buffer_append(out, no_sessions, sizeof no_sessions);
     return session_table_write(&member->sessions, out);
 }

@@ -13,6 +13,7 @@
 #include "base/test_seed.h"
 #include "base/time.h"
 #include "node/kernel/node_internal.h"
+#include "node/node_rules.h"
 #include "testing/node_testing.h"
 #include "storage/checkpoint.h"
 
@@ -773,7 +774,7 @@ static void anothers_directory_is_refused(void **state)
 static void ablations_are_for_the_laboratory(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
-    machine->spec.ablations = ABLATION_ACK_BEFORE_SYNC;
+    machine->spec.rules_off = RULE_LIST(ABLATION_ACK_BEFORE_SYNC);
     assert_int_equal(machine_start(machine, true), ERROR_INVALID);
     assert_non_null(strstr(machine->why, "laboratory"));
 }

@@ -13,7 +13,7 @@
 #include "node/kernel/node_crowd.h"
 
 #include "base/time.h"
-#include "contract/safeguard.h"
+#include "node/node_rules.h"
 
 enum {
     RECORDS_A_NUMBER = 3,       /* the request and two votes */
@@ -57,7 +57,7 @@ bool member_carries_too_much(struct member *member)
 {
     struct node *node = member->node;
     if (node->member_count == 1 || !spec_proven(member->spec) || member_level(member) < LEVEL_BOUNDS ||
-        safeguard_is_off(member->spec, SAFEGUARD_WINDOWS_BOUNDED))
+        rule_is_off(member->spec, SAFEGUARD_WINDOWS_BOUNDED))
         return false;
     uint64_t interval_records = (uint64_t)RECORDS_A_NUMBER * member->spec->tuning.checkpoint_interval;
     if (node->carried_look_ns <= node->now_ns)
@@ -73,7 +73,7 @@ bool member_may_repeat(struct member *member, const struct effect_send *send)
 {
     struct node *node = member->node;
     struct peer *peer = node_peer_of(node, send->to[0]);
-    if (peer == NULL || safeguard_is_off(member->spec, SAFEGUARD_REPEATS_PACED))
+    if (peer == NULL || rule_is_off(member->spec, SAFEGUARD_REPEATS_PACED))
         return true;
     if (peer->repeats_paid_ns > node->now_ns + BURST_MS * NS_PER_MS ||
         peer->out.size - peer->out_sent + peer->large_bytes > UNSENT_BYTES_MAX)
@@ -91,8 +91,7 @@ void member_wave_note(struct member *member, uint64_t number)
 {
     struct node *node = member->node;
     if (node->member_count == 1 || !spec_proven(member->spec) || member->spec->served_by != NULL ||
-        member->view_number == 0 || number <= member->view_number ||
-        safeguard_is_off(member->spec, SAFEGUARD_WAVE_PATIENCE))
+        member->view_number == 0 || number <= member->view_number || rule_is_off(member->spec, SAFEGUARD_WAVE_PATIENCE))
         return;
     if (node->now_ns >= node->wave_ends_ns) {
         node->wave_began_ns = node->now_ns;

@@ -219,10 +219,6 @@ void member_adopt_abandon(struct member *member);
 int member_load_piece(struct member *member, struct checkpoint_reader *reader, const struct checkpoint_head *head);
 
 /* node_member.c */
-static inline bool member_lacks(const struct member *member, enum ablation rule)
-{
-    return (member->spec->ablations & (uint32_t)rule) != 0;
-}
 static inline bool member_learns(const struct member *member)
 {
     return member->runner.core == NULL;

@@ -1,5 +1,6 @@
 /* Notices (contract/notice.h), on their way from a service to all fronts of its node. */
 #include "node/kernel/node_parts.h"
+#include "node/node_rules.h"
 
 static void tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
 {
@@ -40,7 +41,7 @@ bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
 
 void member_notices_missed(struct member *member)
 {
-    if (!member_lacks(member, ABLATION_MISSED_PUSH_IGNORED))
+    if (!rule_is_off(member->spec, ABLATION_MISSED_PUSH_IGNORED))
         tell(member->node, &(struct notices){.missed = true}, 0, 0);
 }
 

@@ -1,5 +1,6 @@
 /* The private state of the parts (node/part.h), and their checks. */
 #include "node/kernel/node_parts.h"
+#include "node/node_rules.h"
 
 #include <stdalign.h>
 #include <string.h>
@@ -79,4 +80,16 @@ const char *node_check(struct node *node)
         if (member->started && member->adopting.phase == ADOPT_NONE)
             FOR_PARTS_WITH(member_check, if (broken == NULL) broken = part->member_check(member));
     return broken;
+}
+
+static const char *const *const kernel_rules = RULE_LIST(KERNEL_RULES);
+
+const char *node_rule_at(uint32_t place)
+{
+    for (int part = -1; part < PART_COUNT; part++)
+        for (const char *const *rule = part < 0 ? kernel_rules : node_parts[part]->rules; rule != NULL && *rule != NULL;
+             rule++)
+            if (place-- == 0)
+                return *rule;
+    return NULL;
 }

@@ -27,6 +27,7 @@
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
+#include "node/node_rules.h"
 
 /* ---- what is accepted as lost ---- */
 
@@ -401,7 +402,7 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
     opening->condition = condition;
     if (condition == WAL_DAMAGED)
         node_find(node, "%s", wal_damage(wal));
-    node->torn = wal_is_torn(wal) && !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
+    node->torn = wal_is_torn(wal) && !rule_is_off(&node->options->groups[0], ABLATION_DAMAGED_END_CUT);
     node->began_torn = node->torn;
     if (wal_is_torn(wal))
         node_find(node,
@@ -433,7 +434,7 @@ static int open_log(struct opening *opening)
     wal.incarnation = node->incarnation;
     wal.durable_end = node->inventory.log_end;
     wal.same_boot = !opening->alone && opening->identity.boot != 0 && opening->identity.boot == node->options->boot &&
-                    !(node->options->groups[0].ablations & ABLATION_DAMAGED_END_CUT);
+                    !rule_is_off(&node->options->groups[0], ABLATION_DAMAGED_END_CUT);
     wal.judge = judge_log;
     wal.progress = tell_log;
     return wal_open(&node->wal, node->heap, node->disk, &wal, &condition, found, opening, opening->why,

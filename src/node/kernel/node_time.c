@@ -2,6 +2,7 @@
  * command had, within the bounds that the members' wall clocks set. time/node_clock.c finds those, and says why. */
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_rules.h"
 
 enum { SLOWER_BY = 10 /* a tenth */ };
 
@@ -22,7 +23,7 @@ uint32_t member_quorum(const struct member *member)
 /* How many of its members' clocks it takes; 0: the own one is enough. */
 uint32_t member_clocks_needed(const struct member *member)
 {
-    return (member->spec->ablations & ABLATION_OWN_CLOCK) != 0 ? 0 : member_quorum(member);
+    return rule_is_off(member->spec, ABLATION_OWN_CLOCK) ? 0 : member_quorum(member);
 }
 
 /* The clocks say that it is at least, or at most, so late. */

@@ -3,6 +3,7 @@
  *     node_memory.c   starts eviction above maxmemory
  *     node_reserve.c  keeps a share for clients' requests and answers */
 #include "node/memory/memory_internal.h"
+#include "node/memory/memory_rules.h"
 
 static void made(struct node *node)
 {
@@ -35,6 +36,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part memory_part = {
     .name = "memory",
+    .rules = RULE_LIST(MEMORY_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct node_grants),
     .member_state_size = sizeof(struct member_memory),

@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 #include "base/time.h"
-#include "contract/safeguard.h"
+#include "node/memory/memory_rules.h"
 #include "node/node_members.h"
 
 enum {
@@ -100,7 +100,7 @@ static uint64_t available(const struct member *member)
 {
     const struct node *node = member->node;
     uint64_t others = 0;
-    for (uint32_t i = 0; i < node->member_count && !safeguard_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++)
+    for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++)
         others += node->members[i] != member ? held(node->members[i]) : 0;
     return smaller(beyond(node_data_share(node), others), share_of(member));
 }
@@ -335,7 +335,7 @@ static void watch_heap(struct member *member)
     uint64_t room = beyond(allowed, grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
     if (grants_of(node)->heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
-        !safeguard_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
+        !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
         stop_too_small(member);
 }
 
@@ -343,7 +343,7 @@ void member_grant_turn(struct member *member)
 {
     struct member_grant *state = grant_of(member);
     if (member->memory == NULL || member->node->options->memory_bytes == 0 ||
-        safeguard_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
+        rule_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
         return;
     state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
     state->peak_bytes = larger(state->peak_bytes, state->next_peak_bytes);

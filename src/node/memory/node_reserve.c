@@ -1,6 +1,6 @@
 /* The share of the node's memory that is kept for its clients. The front divides it (front/front_reserve.h). */
-#include "contract/safeguard.h"
 #include "node/memory/memory_internal.h"
+#include "node/memory/memory_rules.h"
 
 static bool is_gateway(const struct node *node)
 {
@@ -40,7 +40,7 @@ static uint64_t memory_for_clients(const struct node *node)
 uint64_t node_reserve_bytes(const struct node *node)
 {
     const struct node_options *options = node->options;
-    if (options->memory_bytes == 0 || safeguard_is_off(&options->groups[0], SAFEGUARD_CLIENT_RESERVE))
+    if (options->memory_bytes == 0 || rule_is_off(&options->groups[0], SAFEGUARD_CLIENT_RESERVE))
         return NODE_RESERVE_UNLIMITED;
     /* Where address space is limited, the node's heap for bundles and answers can be the tighter limit. */
     uint64_t quarter = memory_for_clients(node) / 4;

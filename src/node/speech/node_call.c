@@ -8,6 +8,7 @@
  * word to one that is. Where either masks lies nothing is passed on: each node that belongs to both says in one what
  * its own copy of the other holds, so there must be 2k+1 such nodes. */
 #include "node/speech/speech_internal.h"
+#include "node/speech/speech_rules.h"
 #include "protocol/registry.h"
 
 enum { UNKNOWN_ROUNDS_MAX = 5 }; /* in which a node may yet hear of a group that is new */
@@ -206,7 +207,7 @@ static bool is_due(struct member *member, struct row *call, bool speaker)
 {
     if (!member_repeats(member, &call->again_ns))
         return false;
-    return call->rounds++ == 0 ? speaker : !member_lacks(member, ABLATION_CALL_NOT_REPEATED);
+    return call->rounds++ == 0 ? speaker : !rule_is_off(member->spec, ABLATION_CALL_NOT_REPEATED);
 }
 
 static void make_call(struct member *member, struct row *call)
@@ -259,7 +260,7 @@ void member_called(struct member *member, const struct word *word)
 {
     struct ledger *ledger = &speech_of(member)->ledger;
     struct row *last = ledger_find(ledger, ROW_CALLER, word->who, 0);
-    if (last != NULL && word->number <= last->value && !member_lacks(member, ABLATION_CALL_NOT_NUMBERED)) {
+    if (last != NULL && word->number <= last->value && !rule_is_off(member->spec, ABLATION_CALL_NOT_NUMBERED)) {
         if (word->number == last->value)
             answer_call(member, last, false);
         return;

@@ -7,7 +7,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
-#include "contract/safeguard.h"
+#include "node/speech/speech_rules.h"
 
 enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
 
@@ -44,7 +44,7 @@ bool node_speaks(const struct node *node, uint32_t group)
 static bool watches(void *context, uint32_t node)
 {
     const struct member *member = context;
-    if (member_level(member) < LEVEL_BOUNDS || safeguard_is_off(member->spec, SAFEGUARD_LEARNERS_WATCHED))
+    if (member_level(member) < LEVEL_BOUNDS || rule_is_off(member->spec, SAFEGUARD_LEARNERS_WATCHED))
         return spec_member_place(member->spec, node) >= 0;
     return member_seats(member, node);
 }
@@ -213,7 +213,7 @@ static void note_hearsay(struct member *member, struct span digest)
 bool member_believes(struct member *member, const struct word *word)
 {
     const struct group_spec *spec = member->spec;
-    if (!spec_proven(spec) || member_lacks(member, ABLATION_ONE_WORD_BELIEVED))
+    if (!spec_proven(spec) || rule_is_off(member->spec, ABLATION_ONE_WORD_BELIEVED))
         return true;
     uint8_t bytes[SHA256_SIZE];
     struct span digest = digest_of(word, bytes);

@@ -3,6 +3,7 @@
  * A later reply is kept until its connection waits again or ends, also when its node is given up: that node may go past
  * it by adopting a checkpoint, and would else ask for a second one. */
 #include "node/speech/speech_internal.h"
+#include "node/speech/speech_rules.h"
 
 static struct row *row_of(const struct member *member, const struct asker_id *asker)
 {
@@ -57,7 +58,7 @@ bool member_reply_later(void *context, const struct ticket *ticket, struct span 
     if (row == NULL)
         return false;
     row->flags &= ~(uint32_t)ASKER_WAITS;
-    if (!member_lacks(member, ABLATION_REPLY_NOT_KEPT))
+    if (!rule_is_off(member->spec, ABLATION_REPLY_NOT_KEPT))
         row->flags |= ASKER_ANSWERED;
     if (value.size <= SPEECH_BYTES_MAX && ledger->kept_bytes + value.size <= SPEECH_KEPT_MAX &&
         !service_left_unbuilt(value))

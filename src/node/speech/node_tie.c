@@ -6,7 +6,9 @@
  * index the time of its limit, or 0. */
 #include "node/node_tie.h"
 
+#include "node/node_rules.h"
 #include "node/speech/speech_internal.h"
+#include "node/speech/speech_rules.h"
 
 enum tie_flag {
     TIE_ASKED = 1, /* its request is in the lane */
@@ -84,7 +86,7 @@ static void settle_held(struct member *member, struct row *tie)
     if ((tie->flags & TIE_HELD) == 0 || (asker != NULL && (asker->flags & ASKER_WAITS) != 0))
         return;
     if (asker != NULL && (asker->flags & ASKER_ANSWERED) == 0) {
-        if (!member_lacks(member, ABLATION_NOT_ASKED_AGAIN))
+        if (!rule_is_off(member->spec, ABLATION_NOT_ASKED_AGAIN))
             tie->flags ^= TIE_HELD | TIE_AGAIN;
         speech_of(member)->ties_due = true;
     } else if (asker != NULL && asker->size > 0) {
@@ -102,7 +104,7 @@ void member_ties_settle(struct member *member, bool skipped)
         const struct row *asker = asker_of(member, tie);
         settle_held(member, tie);
         bool missed = asker != NULL && (asker->flags & (skipped ? ASKER_LISTENS : ASKER_DEAF)) != 0;
-        if (missed && !member_lacks(member, ABLATION_MISSED_PUSH_IGNORED))
+        if (missed && !rule_is_off(member->spec, ABLATION_MISSED_PUSH_IGNORED))
             cut(member, tie);
     }
 }
@@ -149,7 +151,7 @@ void node_untie(struct node *node, uint64_t connection)
 {
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         struct row *tie = tie_of(member, connection);
-        if (tie != NULL && !member_lacks(member, ABLATION_END_UNTOLD))
+        if (tie != NULL && !rule_is_off(member->spec, ABLATION_END_UNTOLD))
             end(member, tie);
     }
 }

@@ -6,6 +6,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/speech/speech_internal.h"
+#include "node/speech/speech_rules.h"
 
 enum { SILENCE_S = 3 }; /* of a node that no detector suspects: each is asked for the time once a second */
 
@@ -39,7 +40,7 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
         return;
     struct row *row = ledger_open(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
     bool restarted = row->value != 0 && row->value != incarnation;
-    if (row->value != incarnation && !member_lacks(member, ABLATION_FORMER_START_STAYS))
+    if (row->value != incarnation && !rule_is_off(member->spec, ABLATION_FORMER_START_STAYS))
         member_askers_leave(member, node, true);
     if (restarted)
         member_doubt_all(member);
@@ -145,7 +146,7 @@ void member_view_turn(struct member *member)
     uint32_t count;
     if (is_missing(member) && member_repeats(member, &speech_of(member)->enter_again_ns))
         (void)member_say(member, &(struct word){.op = OP_ENDED}, NODE_COOKIE_OWN);
-    if (!member_is_speaker(member) || !hears_quorum(member) || member_lacks(member, ABLATION_NOBODY_GIVEN_UP))
+    if (!member_is_speaker(member) || !hears_quorum(member) || rule_is_off(member->spec, ABLATION_NOBODY_GIVEN_UP))
         return;
     struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count; i++) {

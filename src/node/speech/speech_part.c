@@ -1,5 +1,6 @@
 /* Where the kernel calls the part for services that speak (speech_internal.h). */
 #include "node/speech/speech_internal.h"
+#include "node/speech/speech_rules.h"
 
 static void freed(struct member *member)
 {
@@ -76,6 +77,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part speech_part = {
     .name = "speech",
+    .rules = RULE_LIST(SPEECH_RULES),
     .member_check = member_check,
     .member_state_size = sizeof(struct speech),
     .on_member = {[MEMBER_MADE] = member_speech_init,

@@ -2,7 +2,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "contract/safeguard.h"
 #include "node/succession/succession_internal.h"
 
 static bool refuse(char *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -190,7 +189,7 @@ static bool keeps_seat(const struct member *member, const struct roster *cluster
     if (roster_has(cluster, node, roster_list(cluster, SEAT_PLANNED, NULL) > 0 ? SEAT_PLANNED : SEAT_MEMBER))
         return true;
     return roster_place(cluster, node) >= 0 && !roster_has(cluster, node, SEAT_MEMBER | SEAT_LEAVES) &&
-           !safeguard_is_off(member->spec, SAFEGUARD_LEARNER_JOINS_GROUPS);
+           !rule_is_off(member->spec, SAFEGUARD_LEARNER_JOINS_GROUPS);
 }
 
 static bool is_within(const struct member *member, const struct roster *cluster, const struct roster *group,

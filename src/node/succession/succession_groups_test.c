@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "contract/safeguard.h"
+#include "node/succession/succession_rules.h"
 #include "node/succession/succession_testing.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
@@ -213,10 +213,12 @@ static bool change(uint32_t of, const char *members)
 }
 
 /* Node 3 is dead. An operator takes the first step towards replacing it by node 4, which then dies too. */
-static bool survives_the_death_of_the_new_member(uint32_t safeguards_off)
+static bool survives_the_death_of_the_new_member(const char *rule_off)
 {
+    static const char *rules_off[2];
+    rules_off[0] = rule_off;
     for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++)
-        machine->spec.safeguards_off = safeguards_off;
+        machine->spec.rules_off = rules_off;
     restart_all();
     create(CLUSTER);
     machine_stop(bench_machine(bench, 3));
@@ -241,7 +243,7 @@ static void a_seat_without_a_vote_is_enough_to_join_a_group(void **state)
 static void otherwise_two_healthy_members_stop(void **state)
 {
     (void)state;
-    assert_false(survives_the_death_of_the_new_member(1u << SAFEGUARD_LEARNER_JOINS_GROUPS));
+    assert_false(survives_the_death_of_the_new_member(SAFEGUARD_LEARNER_JOINS_GROUPS));
 }
 
 int main(void)

@@ -35,6 +35,7 @@
 
 #include "node/speech/speech.h"
 #include "node/succession/succession.h"
+#include "node/succession/succession_rules.h"
 #include "node/succession/succession_state.h"
 
 enum own_record {
@@ -68,9 +69,9 @@ MESSAGE_STRUCT(fill_offer, FILL_OFFER_FIELDS)
 MESSAGE_STRUCT(say_stopped, SAY_STOPPED_FIELDS)
 MESSAGE_STRUCT(say_roster, SAY_ROSTER_FIELDS)
 
-static inline bool node_lacks(const struct node *node, enum succession_ablation rule)
+static inline bool node_lacks(const struct node *node, const char *rule)
 {
-    return (node->options->succession_ablations & rule) != 0;
+    return rule_is_off(&node->options->groups[0], rule);
 }
 static inline uint32_t liars_among(uint32_t count, bool proven)
 {

@@ -170,6 +170,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part succession_part = {
     .name = "succession",
+    .rules = RULE_LIST(SUCCESSION_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct rosters),
     .member_state_size = sizeof(struct succession),

@@ -16,6 +16,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "node/time/time_internal.h"
+#include "node/time/time_rules.h"
 
 enum {
     ROUND_TRIP_MS_MAX = 250, /* an answer that took longer, beyond the peer's distance, says little */
@@ -202,6 +203,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part time_part = {
     .name = "time",
+    .rules = RULE_LIST(TIME_RULES),
     .member_state_size = sizeof(int64_t),
     .check = check,
     .member_check = member_check,

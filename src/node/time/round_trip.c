@@ -4,8 +4,8 @@
  * what one of them took beyond that was a delay, which node_late.c deals with. A peer keeps its distance while it is
  * disconnected, because connecting again takes round trips too. A near peer counts as being at no distance at all. */
 #include "base/time.h"
-#include "contract/safeguard.h"
 #include "node/time/time_internal.h"
+#include "node/time/time_rules.h"
 
 enum {
     NEAR_MS = 10,            /* the configured timeouts cover a round trip that is shorter */
@@ -25,8 +25,7 @@ bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns)
 {
     struct peer_clock *distance = peer_clock_of(node, peer);
     /* A process that was stopped answers all the questions of that time at once. */
-    if (took_ns >= NODE_CLOCK_ASK_MS * NS_PER_MS ||
-        safeguard_is_off(&node->options->groups[0], SAFEGUARD_ROUND_TRIPS_ADDED))
+    if (took_ns >= NODE_CLOCK_ASK_MS * NS_PER_MS || rule_is_off(&node->options->groups[0], SAFEGUARD_ROUND_TRIPS_ADDED))
         return false;
     distance->samples_ns[distance->count++ % DISTANCE_SAMPLES] = took_ns;
     int64_t least_ns = shortest_ns(distance);

@@ -1,8 +1,8 @@
 /* A member of virtual synchrony (synchrony.h): how it is made, and what each event is to it. */
 #include "base/panic.h"
 #include "base/time.h"
-#include "contract/safeguard.h"
 #include "protocol/cast/synchrony_member.h"
+#include "protocol/cast/synchrony_view_rules.h"
 
 enum { TIMER_TICK, WINDOW_MIN = 4, REQUEST_BYTES_LEAST = 4 << 10, REQUEST_BYTES_MOST = 256 << 10 };
 
@@ -294,7 +294,7 @@ static void notice_standstill(struct synchrony *self, int64_t now_ns)
     const struct tuning *tuning = &self->spec->tuning;
     int64_t overdue_ns = now_ns - self->tick_ns - tuning->heartbeat_ns;
     if (overdue_ns > tuning->election_timeout_ns / 2 && overdue_ns > NS_PER_MS && self->lenient_ticks == 0 &&
-        self->view.number != 0 && !safeguard_is_off(self->spec, SAFEGUARD_SLEEPER_WAITS))
+        self->view.number != 0 && !rule_is_off(self->spec, SAFEGUARD_SLEEPER_WAITS))
         self->lenient_ticks = 1 + (uint32_t)detector_allowance(self->spec);
 }
 

@@ -8,8 +8,8 @@
  * member that holds more was left out of that attempt, and joins anew. The view that was to follow it is not taken
  * again: nobody here has installed it, so nothing safe was delivered while it lasted. */
 #include "base/hash.h"
-#include "contract/safeguard.h"
 #include "protocol/cast/synchrony_member.h"
+#include "protocol/cast/synchrony_view_rules.h"
 
 /* Is that view, or attempt, no longer what it should be? Newcomers do not spoil an attempt: they get the next. */
 static bool is_outdated(const struct synchrony *self, const struct synchrony_view *view, uint32_t wish)
@@ -33,7 +33,7 @@ static bool leaves_company_behind(const struct synchrony *self, uint32_t wish)
     for (uint32_t rest = attempt->next.members, place; places_take(&rest, &place);)
         companies |= self->peers[place].word.company;
     return !attempt->decided && (companies & wish & ~attempt->next.members) != 0 &&
-           !safeguard_is_off(self->spec, SAFEGUARD_WHOLE_COMPANY);
+           !rule_is_off(self->spec, SAFEGUARD_WHOLE_COMPANY);
 }
 
 static bool needs_attempt(const struct synchrony *self, uint32_t wish)

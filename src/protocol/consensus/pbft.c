@@ -1,6 +1,7 @@
 /* PBFT: tables, sizes, creation and the dispatch of events (pbft.h tells what the other files hold). */
 #include "base/sha256.h"
 #include "protocol/consensus/pbft_internal.h"
+#include "protocol/consensus/pbft_rules.h"
 #include "protocol/no_progress.h"
 
 #define FIELDS(S, LIST) static const struct field S##_fields[] = {MESSAGE_FIELDS(S, LIST)};
@@ -213,7 +214,7 @@ static void step(void *member, const struct event *event, struct effects *out)
     self->wall_ns = event->wall_ns;
     self->late_ns = event->late_ns + self->overload_ns;
     self->level_cuts_alone = (event->level == 0 || event->level >= LEVEL_BOUNDS) &&
-                             !safeguard_is_off(self->spec, SAFEGUARD_CUTS_ALONE);
+                             !rule_is_off(self->spec, SAFEGUARD_CUTS_ALONE);
     switch (event->kind) {
     case EVENT_RESTORE:
         pbft_restore(self, event);

@@ -4,8 +4,8 @@
  * in this view, and no other value can prepare in it (PBFT-1). committed: 2k+1 matching COMMITs, the own one among
  * them; so any quorum that forms a later view holds a correct member where it prepared (PBFT-2). Each vote waits for
  * its record. Votes for a view that this member has not reached are kept, the latest of each member. */
-#include "contract/safeguard.h"
 #include "protocol/consensus/pbft_internal.h"
+#include "protocol/consensus/pbft_rules.h"
 
 void pbft_slot_accept_note(struct pbft_slot *slot, uint64_t view, const struct pbft_value *value)
 {
@@ -65,7 +65,7 @@ static uint32_t prepares_for(const struct pbft *self, const struct pbft_slot *sl
  * for a value that once prepared here. With k backups that say the same, one of the k+1 is correct. */
 static bool offer_is_safe(const struct pbft *self, const struct pbft_slot *slot)
 {
-    if (slot->offer_vouched || slot->number > self->decided || safeguard_is_off(self->spec, SAFEGUARD_DECIDED_KEPT))
+    if (slot->offer_vouched || slot->number > self->decided || rule_is_off(self->spec, SAFEGUARD_DECIDED_KEPT))
         return true;
     if (slot->committed)
         return pbft_value_equal(&slot->committed_value, &slot->offer.value);

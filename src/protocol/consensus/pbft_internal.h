@@ -9,7 +9,6 @@
 #include "contract/command.h"
 #include "contract/event.h"
 #include "contract/level.h"
-#include "contract/safeguard.h"
 #include "protocol/consensus/pbft.h"
 #include "protocol/consensus/pbft_choose.h"
 

@@ -5,8 +5,8 @@
  * VIEW-CHANGE that it gets (ACK). The new primary admits one that 2k-1 others acknowledged; once those admitted decide
  * all numbers (pbft_choose.h), they are the NEW-VIEW. A backup believes a VIEW-CHANGE inside it when it got the same
  * itself or k+1 members acknowledged it, and comes to the choice by itself, so the primary has no say in it. */
-#include "contract/safeguard.h"
 #include "protocol/consensus/pbft_internal.h"
+#include "protocol/consensus/pbft_rules.h"
 
 size_t pbft_change_max(const struct group_spec *spec)
 {
@@ -334,7 +334,7 @@ static bool comes_late(const struct pbft *self)
     uint32_t count = 0;
     for (const struct pbft_peer *peer = self->peers; peer < self->peers + self->member_count; peer++)
         count += peer->active && peer->view == self->view && peer->silent < PBFT_SILENT_STATUSES;
-    return !self->active && count >= self->quorum && !safeguard_is_off(self->spec, SAFEGUARD_LATECOMER_WAITS);
+    return !self->active && count >= self->quorum && !rule_is_off(self->spec, SAFEGUARD_LATECOMER_WAITS);
 }
 
 /* Patience goes on doubling while the primary is heard: it may only be slow, and then no shorter time would ever do.

@@ -1,9 +1,8 @@
 /* Linearizable reads (reads.h). */
 #include "protocol/consensus/reads.h"
+#include "protocol/consensus/reads_rules.h"
 
 #include <string.h>
-
-#include "contract/safeguard.h"
 
 static bool list_add(struct reads_list *list, uint64_t first_number, uint32_t count)
 {
@@ -163,7 +162,7 @@ static void ask(struct reads *reads, uint32_t leader, const struct event *event,
         count += reads->flying.list[i].count;
     /* The answer takes the way to the leader and back, the beat that is in flight there, and the next one. */
     int64_t at_ns = event->now_ns + 2 * reads->spec->tuning.heartbeat_ns;
-    if (safeguard_is_off(reads->spec, SAFEGUARD_LATE_ANSWERS))
+    if (rule_is_off(reads->spec, SAFEGUARD_LATE_ANSWERS))
         reads->number = reads->last_number + 1;
     else
         at_ns += 3 * event->late_ns;

@@ -8,11 +8,11 @@
  * freed. So the cost of a delivery is that of its command plus a constant. */
 #include "service/kv/kv.h"
 
-#include "contract/safeguard.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_call.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/kv_rules.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/tx/tx.h"
@@ -216,8 +216,7 @@ static void finish_update(struct kv *kv, uint64_t command_size)
 
 static void prepare_answers(struct kv *kv, uint32_t level, const struct service_out *out)
 {
-    kv->answer.rooms_count = (level == 0 || level >= LEVEL_BOUNDS) &&
-                             !safeguard_is_off(kv->spec, SAFEGUARD_ANSWER_ROOM);
+    kv->answer.rooms_count = (level == 0 || level >= LEVEL_BOUNDS) && !rule_is_off(kv->spec, SAFEGUARD_ANSWER_ROOM);
     kv->answer.bytes_left = out->built_max != 0 ? out->built_max : SIZE_MAX / 2;
 }
 

@@ -5,9 +5,9 @@
 #include "service/kv/kv_answer.h"
 
 #include "base/panic.h"
-#include "contract/safeguard.h"
 #include "contract/text.h"
 #include "service/kv/kv_room.h"
+#include "service/kv/kv_rules.h"
 
 #define ERROR_ANSWER "ERR the command was executed, but its answer is over the limit of 1 GiB, and was dropped"
 
@@ -139,7 +139,7 @@ void kv_answer_begin(struct kv_call *call, bool awaited)
     struct kv_answer *answer = &kv->answer;
     size_t wanted = awaited && answer->bytes_left > SERVICE_ANSWER_KEPT_MAX ? answer->bytes_left
                                                                             : SERVICE_ANSWER_KEPT_MAX;
-    if (!awaited && safeguard_is_off(kv->spec, SAFEGUARD_ANSWER_AT_CLIENT))
+    if (!awaited && rule_is_off(kv->spec, SAFEGUARD_ANSWER_AT_CLIENT))
         wanted = kv->answer_max;
     answer->begin = call->reply->size;
     answer->gap = answer->needed = 0;

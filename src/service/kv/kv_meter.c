@@ -1,10 +1,10 @@
 /* The meter of commands (kv_meter.h). Logs are executed again by these numbers, so they change only with a level. */
 #include "service/kv/kv_meter.h"
 
-#include "contract/safeguard.h"
 #include "contract/text.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
+#include "service/kv/kv_rules.h"
 
 enum {
     NS_A_STEP = 2,         /* of being busy: less than a step takes on any machine, so no throughput is lost */
@@ -130,7 +130,7 @@ static bool is_to_be_cut(const struct kv *kv)
 {
     enum { BUDGETS = 10, STEPS_A_BYTE = 32 };
     uint64_t work = kv->pool.usage.work;
-    if (!kv->meter.running || work <= kv->meter.work_max || safeguard_is_off(kv->spec, SAFEGUARD_WORK_COUNTED))
+    if (!kv->meter.running || work <= kv->meter.work_max || rule_is_off(kv->spec, SAFEGUARD_WORK_COUNTED))
         return false;
     return kv->meter.may_cut || beyond(work, STEPS_A_BYTE * kv->meter.bytes_before) / BUDGETS > kv->meter.work_max;
 }
@@ -235,7 +235,7 @@ void kv_meter_forgive(const struct kv_call *call, uint64_t work_before, uint64_t
     uint64_t usual = STEPS_A_COMMAND + STEPS_AN_ARGUMENT * (uint64_t)command->argc + command->whole.size / BYTES_A_STEP;
     uint64_t steps = kv->pool.usage.work - work_before;
     if (!runs_lua(call->spec))
-        steps = safeguard_is_off(kv->spec, SAFEGUARD_WORK_COUNTED) ? 0 : beyond(steps, usual);
+        steps = rule_is_off(kv->spec, SAFEGUARD_WORK_COUNTED) ? 0 : beyond(steps, usual);
     kv->memory.steps += (kv->pool.usage.work - work_before - steps) * factor_of(kv);
     kv->pool.usage.work = work_before + steps;
     if (!runs_lua(call->spec) && !kv->meter.on_trial && steps > *longest) {
@@ -319,7 +319,7 @@ static void count_busy(struct kv_call *call)
     kv->memory.steps += steps;
     kv->memory.work += call->read ? 0 : steps;
     /* A group without grants has no node that would wait for it. */
-    if (kv->memory.share == 0 || safeguard_is_off(kv->spec, SAFEGUARD_WORK_PACED))
+    if (kv->memory.share == 0 || rule_is_off(kv->spec, SAFEGUARD_WORK_PACED))
         return;
     int64_t busy_ns = (int64_t)smaller(NS_A_STEP * steps + (NS_A_WASTED_STEP - NS_A_STEP) * wasted,
                                        BUSY_MS_MAX * NS_PER_MS);

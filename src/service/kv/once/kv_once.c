@@ -14,10 +14,10 @@
  * from another process; so a token is any text, and each record has a lifetime of its own. */
 #include "service/kv/once/kv_once.h"
 
-#include "contract/safeguard.h"
 #include "service/directory/directory_borders.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/kv_rules.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/users/user.h"
@@ -283,7 +283,7 @@ void kv_tx_once(struct kv_call *call)
     kv_execute(&inner, &command);
     struct span reply = kv_answer_since(call, call->reply_begin);
     bool committed = !tx_is_hindered(kv) && reply.data != NULL && reply.data[0] == '*';
-    if (!committed || safeguard_is_off(kv->spec, SAFEGUARD_TOKEN_AT_HOME))
+    if (!committed || rule_is_off(kv->spec, SAFEGUARD_TOKEN_AT_HOME))
         return;
     record_find(kv, token, &record); /* the step has changed the table that the spot pointed into */
     record_make_for_transaction(call, &record, fingerprint, user, known, step.others);

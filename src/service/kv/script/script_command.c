@@ -1,9 +1,9 @@
 /* redis.call: a command from inside a script. It is laid out in the scratch buffer; its answer stands for a moment
  * where the script's will. No budget ends a script while the command runs. */
 #include "base/crc32c.h"
-#include "contract/safeguard.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/kv_rules.h"
 #include "service/kv/script/script.h"
 #include "service/kv/tx/tx.h"
 
@@ -230,7 +230,7 @@ static uint64_t execute_metered(struct script *script, const struct command_spec
     if (kv->meter.end != METER_GOES_ON)
         script_stop(SCRIPT_STOPPED);
     uint64_t steps = kv->pool.usage.work - before;
-    if (!safeguard_is_off(kv->spec, SAFEGUARD_WORK_COUNTED))
+    if (!rule_is_off(kv->spec, SAFEGUARD_WORK_COUNTED))
         return steps > covered ? steps - covered : 0;
     kv->memory.steps += steps * kv->spec->tuning.work_factor;
     return 0;

@@ -22,7 +22,7 @@ static bool stops_reader(struct kv *kv, uint32_t db, struct span key)
     struct draft draft;
     struct tx_part part;
     if (!part_holder(kv, key, &holder) || !draft_find(kv, holder, db, key, &draft) || !part_find(kv, holder, &part) ||
-        (part.state != TX_PREPARED && kv->now_ms < draft.outdated_ms) || tx_lacks(kv->spec, TX_READERS_PASS))
+        (part.state != TX_PREPARED && kv->now_ms < draft.outdated_ms) || rule_is_off(kv->spec, TX_READERS_PASS))
         return false;
     kv->tx.hindrance = (struct tx_hindrance){HINDERED_KEY, holder};
     return true;
@@ -120,7 +120,7 @@ static bool would_overtake(const struct kv_call *call, const struct command *com
 {
     struct span value;
     return !call->read && (command->flags & KV_FLAG_FOLLOWS) != 0 &&
-           kv_row_get(call->kv, TX_DEFERRING, origin, &value) && !tx_lacks(call->kv->spec, TX_FOLLOWERS_PASS);
+           kv_row_get(call->kv, TX_DEFERRING, origin, &value) && !rule_is_off(call->kv->spec, TX_FOLLOWERS_PASS);
 }
 
 void tx_defer_for_room(struct kv_call *call, const struct command *command)

@@ -111,7 +111,7 @@ static enum tx_word answer_group(struct kv *kv, uint32_t from, struct tx_id id)
         return TX_COMMIT;
     if (part_find(kv, id, &part) && part.home == kv->spec->group)
         part_end(kv, &part, false);
-    else if (!mail_is_fenced(kv, id) && !tx_lacks(kv->spec, TX_NO_FENCE))
+    else if (!mail_is_fenced(kv, id) && !rule_is_off(kv->spec, TX_NO_FENCE))
         kv_row_put(kv, TX_FENCES, fence_key(id), span_of(tx_key(id).head, TX_ID_SIZE));
     return TX_ABORT;
 }

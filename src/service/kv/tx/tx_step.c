@@ -129,7 +129,7 @@ static void decide(struct kv *kv, const struct tx_part *part, const struct tx_st
 {
     struct span others = step->others;
     for (const uint8_t *other; (other = span_take(&others, 4)) != NULL;) {
-        if ((load_u32(other) & SPEECH_CONNECTOR) != 0 || tx_lacks(kv->spec, TX_DECISION_NOT_KEPT))
+        if ((load_u32(other) & SPEECH_CONNECTOR) != 0 || rule_is_off(kv->spec, TX_DECISION_NOT_KEPT))
             continue;
         mail_write(kv, load_u32(other), (struct tx_letter){part->id, TX_COMMIT});
         history_note_decision(kv, step, load_u32(other));

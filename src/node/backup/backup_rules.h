@@ -1,0 +1,23 @@
+/* The rules of the node's part `backup` that the laboratory can switch off (contract/rules.h).
+ * Each comment says what happens without the rule. */
+#ifndef LOCKSTEP_NODE_BACKUP_BACKUP_RULES_H
+#define LOCKSTEP_NODE_BACKUP_BACKUP_RULES_H
+
+#include "contract/rules.h"
+
+/* A new cluster inherits parts, letters and fences. */
+#define SAFEGUARD_FORMER_TRANSACTIONS "restore:transactions-kept"
+/* A new cluster inherits the numbers of calls between groups. */
+#define SAFEGUARD_FORMER_CALLS "restore:calls-kept"
+/* A recovery leaves half of a transaction unnamed. */
+#define SAFEGUARD_RECOVERY_HISTORY "restore:history-ignored"
+/* A group goes on executing behind its marker. */
+#define MARKER_NOTHING_HELD "backup:nothing-held"
+/* A round ends before every group has its marker. */
+#define MARKER_NOBODY_AWAITED "backup:nobody-awaited"
+
+#define BACKUP_RULES                                                                                                   \
+    SAFEGUARD_FORMER_TRANSACTIONS, SAFEGUARD_FORMER_CALLS, SAFEGUARD_RECOVERY_HISTORY, MARKER_NOTHING_HELD,            \
+        MARKER_NOBODY_AWAITED
+
+#endif

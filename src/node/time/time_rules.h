@@ -1,0 +1,13 @@
+/* The rules of the node's part `time` that the laboratory can switch off (contract/rules.h).
+ * Each comment says what happens without the rule. */
+#ifndef LOCKSTEP_NODE_TIME_TIME_RULES_H
+#define LOCKSTEP_NODE_TIME_TIME_RULES_H
+
+#include "contract/rules.h"
+
+/* All timeouts are those of a near network. */
+#define SAFEGUARD_ROUND_TRIPS_ADDED "distance:round-trips-ignored"
+
+#define TIME_RULES SAFEGUARD_ROUND_TRIPS_ADDED
+
+#endif
