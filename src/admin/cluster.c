@@ -96,7 +96,7 @@ enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_
     if (outcome == CLUSTER_UNKNOWN)
         advice = "; it is not lockstep, or needs an upgrade";
     else if (link->login.from_environment && cluster_error_is(link, "NOAUTH"))
-        advice = " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER.";
+        advice = " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER or --user.";
     return fail(link, outcome, "%.100s answers: %.320s%s", link->address, link->error, advice);
 }
 
