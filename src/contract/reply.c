@@ -135,11 +135,6 @@ bool reply_double(struct buffer *out, double value)
     return true;
 }
 
-bool reply_boolean(struct buffer *out, bool value)
-{
-    return buffer_append(out, value ? "#t\r\n" : "#f\r\n", 4);
-}
-
 bool reply_verbatim(struct buffer *out, struct span bytes)
 {
     return append_counted(out, '=', span_string("txt:"), bytes);

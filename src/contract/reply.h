@@ -18,7 +18,6 @@ bool reply_array(struct buffer *out, uint64_t count);               /* *n, then 
 bool reply_map(struct buffer *out, uint64_t pairs);                 /* %n, then 2n values */
 bool reply_set(struct buffer *out, uint64_t count);                 /* ~n */
 bool reply_double(struct buffer *out, double value);                /* ,1.5 */
-bool reply_boolean(struct buffer *out, bool value);                 /* #t */
 bool reply_verbatim(struct buffer *out, struct span bytes);         /* =n txt:… */
 bool reply_append(struct buffer *out, struct span value);           /* a value that is encoded already */
 

@@ -40,10 +40,6 @@ static void scalars(void **state)
     assert_written(":-9223372036854775808\r\n");
     assert_true(reply_null(&out));
     assert_written("_\r\n");
-    assert_true(reply_boolean(&out, true));
-    assert_written("#t\r\n");
-    assert_true(reply_boolean(&out, false));
-    assert_written("#f\r\n");
 }
 
 static void doubles_are_the_shortest_that_read_back(void **state)

@@ -20,11 +20,6 @@ void connection_set_tls(struct connection *connection)
     connection->tls = true;
 }
 
-bool connection_has_tls(const struct connection *connection)
-{
-    return connection->tls;
-}
-
 struct span front_own_address(const struct connection *connection)
 {
     const char *address = connection->tls ? connection->front->tls_address : connection->front->options.client_address;

@@ -34,7 +34,6 @@ struct front_tls_door {
 /* The plain port as it is listened on, that for TLS as clients reach it; 0: closed. */
 void front_set_ports(struct front *front, uint32_t plain, uint32_t tls);
 void connection_set_tls(struct connection *connection);
-bool connection_has_tls(const struct connection *connection);
 
 /* ---- within the front ---- */
 

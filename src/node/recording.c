@@ -135,8 +135,6 @@ void recorder_begin(struct recorder *recorder, struct heap *heap, const struct n
     }
 }
 
-void recorder_free(struct recorder *recorder) { buffer_free(&recorder->out); }
-
 /* ---- events ---- */
 
 static void put_seal(struct recorder *recorder, const struct sha256_seal *seal)

@@ -49,7 +49,6 @@ struct recorder {
 void recorder_begin(struct recorder *recorder, struct heap *heap, const struct node_options *options,
                     const char *build);
 struct node_observer recorder_observer(struct recorder *recorder);
-void recorder_free(struct recorder *recorder);
 
 /* ---- reading ---- */
 

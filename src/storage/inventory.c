@@ -162,13 +162,6 @@ int inventory_read(struct disk *disk, struct heap *heap, struct inventory *out)
     return result;
 }
 
-void inventory_free(struct inventory *inventory, struct heap *heap)
-{
-    heap_free(heap, inventory->groups);
-    heap_free(heap, inventory->losses);
-    *inventory = (struct inventory){0};
-}
-
 /* Hands the next writing to that function of the disk. */
 static int copy_write(struct inventory_file *file, const struct inventory *inventory,
                       int (*hand)(struct disk *disk, const struct disk_request *request))

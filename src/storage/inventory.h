@@ -57,7 +57,6 @@ struct inventory_file {
 
 /* 0, also when there is none that can be read: `out` is empty then. Else ERROR_NO_MEMORY. */
 int inventory_read(struct disk *disk, struct heap *heap, struct inventory *out);
-void inventory_free(struct inventory *inventory, struct heap *heap);
 /* Writes it, durably, and keeps the file open. 0 or a negative error. */
 int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *heap, const struct inventory *inventory);
 /* Begins another writing, none being under way; its token has the owner DISK_TOKEN_INVENTORY. What fails is made good

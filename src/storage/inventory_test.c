@@ -59,7 +59,8 @@ static void write_and_read(uint32_t group_count, uint32_t loss_count)
     for (uint32_t i = 0; i < loss_count; i++)
         assert_true(got.losses[i].group == i && got.losses[i].first == losses[i].first &&
                     got.losses[i].end == losses[i].end);
-    inventory_free(&got, heap);
+    heap_free(heap, got.groups);
+    heap_free(heap, got.losses);
 }
 
 static void test_it_is_read_as_written(void **state)
@@ -75,7 +76,8 @@ static void test_it_is_read_as_written(void **state)
     disk_testing_file(&disk, "inventory")->seen[5 * DISK_ALIGNMENT] ^= 1; /* in the later blocks of one long copy */
     assert_int_equal(inventory_read(&disk.door, heap, &got), OK);
     assert_true(got.group_count == INVENTORY_GROUPS_MAX && got.groups[305].checkpoint == 305 * UINT64_C(0x100000001));
-    inventory_free(&got, heap);
+    heap_free(heap, got.groups);
+    heap_free(heap, got.losses);
     write_and_read(3, 1);
 }
 

@@ -44,19 +44,6 @@ void linearizable_free(struct linearizable *checker)
     heap_free(checker->heap, checker);
 }
 
-const char *linearizable_verdict_name(enum linearizable_verdict verdict)
-{
-    switch (verdict) {
-    case LINEARIZABLE_YES:
-        return "ok";
-    case LINEARIZABLE_NO:
-        return "illegal";
-    case LINEARIZABLE_UNKNOWN:
-        break;
-    }
-    return "unknown";
-}
-
 /* A sentence that grows piece by piece and is cut where the room ends. */
 struct sentence {
     char *text;

@@ -49,6 +49,4 @@ void linearizable_free(struct linearizable *checker);
 enum linearizable_verdict linearizable_check(struct linearizable *checker, struct history *history, uint64_t work_max,
                                              struct linearizable_result *out);
 
-const char *linearizable_verdict_name(enum linearizable_verdict verdict);
-
 #endif

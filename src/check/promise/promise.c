@@ -21,11 +21,6 @@ static const struct {
 #undef OBSERVED_TEXT
 };
 
-const char *observed_name(enum observed kind)
-{
-    return (unsigned)kind < OBSERVED_COUNT ? kinds[kind].name : "?";
-}
-
 const char *observed_first(enum observed kind)
 {
     return (unsigned)kind < OBSERVED_COUNT ? kinds[kind].first : "";
@@ -44,19 +39,6 @@ bool observed_find(struct span name, enum observed *out)
             return true;
         }
     return false;
-}
-
-size_t observation_print(const struct observation *observation, char *out, size_t size)
-{
-    const char *first = observed_first(observation->kind), *second = observed_second(observation->kind);
-    int length = snprintf(out, size, "process %u: %s", observation->process, observed_name(observation->kind));
-    if (length >= 0 && (size_t)length < size && first[0] != '\0')
-        length += snprintf(out + length, size - (size_t)length, " %s %llu", first,
-                           (unsigned long long)observation->first);
-    if (length >= 0 && (size_t)length < size && second[0] != '\0')
-        length += snprintf(out + length, size - (size_t)length, " %s %llu", second,
-                           (unsigned long long)observation->second);
-    return length < 0 ? 0 : (size_t)length < size ? (size_t)length : size - 1;
 }
 
 /* ---- observations ---- */

@@ -70,13 +70,10 @@ void observations_clear(struct observations *observations);
 void observe(struct observations *observations, enum observed kind, uint32_t process, uint64_t first, uint64_t second,
              int64_t time_ns);
 
-const char *observed_name(enum observed kind);
 /* Names of the two numbers; "" where there is none. */
 const char *observed_first(enum observed kind);
 const char *observed_second(enum observed kind);
 bool observed_find(struct span name, enum observed *out);
-/* Prints "process 2 delivers message 7"; returns the length. */
-size_t observation_print(const struct observation *observation, char *out, size_t size);
 
 /* ---- the promises ---- */
 

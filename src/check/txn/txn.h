@@ -35,8 +35,6 @@ enum { TXN_LEVELS = TXN_READ_UNCOMMITTED + 1 };
 
 /* "strict-serializable" and so on. */
 const char *txn_level_name(enum txn_level level);
-/* The level of that name; false when there is none. */
-bool txn_level_find(const char *name, enum txn_level *level);
 
 /* Checks a history at a level. The verdict's lists lie on `heap`, which also lends what the check needs meanwhile; when
  * it is full the verdict is unknown. A history that does not fit the model (other functions, values that are written

@@ -17,16 +17,6 @@ const char *txn_level_name(enum txn_level level)
     return NAMES[level];
 }
 
-bool txn_level_find(const char *name, enum txn_level *level)
-{
-    for (int at = 0; at < TXN_LEVELS; at++)
-        if (strcmp(name, NAMES[at]) == 0) {
-            *level = (enum txn_level)at;
-            return true;
-        }
-    return false;
-}
-
 unsigned txn_level_kinds(enum txn_level level)
 {
     if (level == TXN_READ_UNCOMMITTED)

@@ -147,17 +147,6 @@ static void registers(void **state)
             expect(*state, &REGISTERS[at], (enum txn_level)level, false);
 }
 
-static void names(void **state)
-{
-    (void)state;
-    enum txn_level level;
-    for (int at = 0; at < TXN_LEVELS; at++) {
-        assert_true(txn_level_find(txn_level_name((enum txn_level)at), &level));
-        assert_int_equal(level, at);
-    }
-    assert_false(txn_level_find("linearizable", &level));
-}
-
 /* What does not fit is unknown, and says why. */
 static void misfits(void **state)
 {
@@ -243,7 +232,7 @@ static void verifier_refuses(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lists),       cmocka_unit_test(registers),       cmocka_unit_test(names),
+        cmocka_unit_test(lists),       cmocka_unit_test(registers),
         cmocka_unit_test(misfits),     cmocka_unit_test(small_heaps),     cmocka_unit_test(verifier_refuses),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -47,11 +47,6 @@ static inline struct fingerprint fingerprint_add(struct fingerprint a, struct fi
     return (struct fingerprint){low, a.high + b.high + (low < a.low)};
 }
 
-static inline struct fingerprint fingerprint_subtract(struct fingerprint a, struct fingerprint b)
-{
-    return (struct fingerprint){a.low - b.low, a.high - b.high - (a.low < b.low)};
-}
-
 static inline bool fingerprint_less(struct fingerprint a, struct fingerprint b)
 {
     return a.high != b.high ? a.high < b.high : a.low < b.low;

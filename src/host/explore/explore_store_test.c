@@ -89,7 +89,7 @@ static void pool_gives_zeroed_memory_until_it_is_full(void **state)
     pool_close(&pool);
 }
 
-static void sums_undo_and_do_not_depend_on_order(void **state)
+static void sums_do_not_depend_on_order(void **state)
 {
     (void)state;
     struct random random;
@@ -98,7 +98,6 @@ static void sums_undo_and_do_not_depend_on_order(void **state)
         const struct fingerprint a = {random_u64(&random), random_u64(&random)};
         const struct fingerprint b = {random_u64(&random), random_u64(&random)};
         assert_true(fingerprint_equal(fingerprint_add(a, b), fingerprint_add(b, a)));
-        assert_true(fingerprint_equal(fingerprint_subtract(fingerprint_add(a, b), b), a));
         assert_true(fingerprint_less(a, b) != fingerprint_less(b, a));
     }
     const struct fingerprint most = {UINT64_MAX, 0}, one = {1, 0}, carried = {0, 1};
@@ -121,7 +120,7 @@ int main(void)
         cmocka_unit_test(set_knows_its_keys_and_has_no_values),
         cmocka_unit_test(pool_keeps_what_lies_behind_what_is_released),
         cmocka_unit_test(pool_gives_zeroed_memory_until_it_is_full),
-        cmocka_unit_test(sums_undo_and_do_not_depend_on_order),
+        cmocka_unit_test(sums_do_not_depend_on_order),
         cmocka_unit_test(fingerprints_tell_bytes_and_sizes_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

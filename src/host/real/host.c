@@ -504,11 +504,6 @@ bool real_host_begins_anew(const struct real_host *host)
     return node_begins_anew(host->node);
 }
 
-const char *real_host_failure(const struct real_host *host)
-{
-    return node_failure(host->node);
-}
-
 const struct host_options *real_host_options(const struct real_host *host)
 {
     return &host->options;

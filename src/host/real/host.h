@@ -151,8 +151,6 @@ bool real_host_signalled(const struct real_host *host);
 int real_host_handle_signals(struct real_host *host);
 /* It stopped only to begin anew on its directory: make it again with the same options. */
 bool real_host_begins_anew(const struct real_host *host);
-/* Why the node had to stop, or NULL. */
-const char *real_host_failure(const struct real_host *host);
 void real_host_destroy(struct real_host *host);
 
 /* Calls turn at the end of the present pass, although nothing arrived from outside: a request came from within. */

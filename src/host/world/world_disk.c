@@ -500,8 +500,3 @@ bool world_disk_flip(struct world_disk *disk, const char *name, uint64_t offset,
         flip(disk->heap, &file->durable, offset, bit);
     return true;
 }
-
-uint64_t world_disk_used(const struct world_disk *disk)
-{
-    return disk->used_bytes;
-}

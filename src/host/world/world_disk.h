@@ -134,7 +134,4 @@ void world_disk_well(struct world_disk *disk);
 /* An empty disk gets what is durable on another. */
 void world_disk_copy(struct world_disk *to, const struct world_disk *from);
 
-/* Bytes in files. */
-uint64_t world_disk_used(const struct world_disk *disk);
-
 #endif

@@ -252,7 +252,7 @@ static void a_removed_file_lives_while_it_is_open(void **state)
     disk.door.close(&disk.door, handle);
     int status;
     assert_int_equal(finish(0, &status), 1);
-    assert_int_equal(world_disk_used(&disk), 0);
+    assert_int_equal(disk.used_bytes, 0);
 }
 
 static void a_full_disk_refuses_growth_only(void **state)

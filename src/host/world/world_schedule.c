@@ -17,12 +17,6 @@ void schedule_init(struct schedule *schedule, struct heap *heap)
     *schedule = (struct schedule){.heap = heap};
 }
 
-void schedule_free(struct schedule *schedule)
-{
-    heap_free(schedule->heap, schedule->entries);
-    schedule_init(schedule, schedule->heap);
-}
-
 static bool earlier(const struct schedule_entry *a, const struct schedule_entry *b)
 {
     return a->at_ns != b->at_ns ? a->at_ns < b->at_ns : a->sequence < b->sequence;

@@ -34,8 +34,6 @@ struct schedule {
 };
 
 void schedule_init(struct schedule *schedule, struct heap *heap);
-/* Gives the memory back; what is still waiting is forgotten. */
-void schedule_free(struct schedule *schedule);
 /* Adds an entry of the last rank. A full heap stops the run (invariant): the world's region is sized for its bounds. */
 void schedule_push(struct schedule *schedule, int64_t at_ns, uint32_t kind, uint32_t target, void *object);
 void schedule_push_ranked(struct schedule *schedule, enum schedule_rank rank, int64_t at_ns, uint32_t kind,

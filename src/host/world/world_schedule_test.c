@@ -13,6 +13,13 @@
 
 enum { ENTRIES = 3000 };
 
+/* Gives the memory back; what is still waiting is forgotten. */
+static void schedule_free(struct schedule *schedule)
+{
+    heap_free(schedule->heap, schedule->entries);
+    schedule_init(schedule, schedule->heap);
+}
+
 static void ties_come_out_in_the_order_of_pushing(void **state)
 {
     (void)state;

@@ -158,8 +158,6 @@ static inline struct span trace_text(const struct trace *trace, uint32_t string)
     return string == TRACE_NONE ? (struct span){0} : intern_span(&trace->strings, string);
 }
 
-/* The state of the item's member before the step: TRACE_NONE when none was told since it last started. */
-uint32_t trace_state_before(const struct trace *trace, uint32_t item);
 /* Place of a line, or TRACE_NONE. A binary search. */
 uint32_t trace_find_line(const struct trace *trace, uint32_t node, uint32_t group);
 /* The first WORLD_MARK_VIOLATION, or TRACE_NONE. */

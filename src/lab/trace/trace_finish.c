@@ -431,19 +431,6 @@ bool trace_finish(struct trace *trace)
     return trace->finished;
 }
 
-uint32_t trace_state_before(const struct trace *trace, uint32_t item)
-{
-    const struct trace_item *after = &trace->items[item];
-    for (uint32_t i = item; i-- > 0;) {
-        const struct trace_item *at = &trace->items[i];
-        if (at->kind == TRACE_STEP && at->line == after->line)
-            return at->state;
-        if (at->kind == TRACE_MARK && at->mark == WORLD_MARK_DOWN && at->node == after->node)
-            return TRACE_NONE;
-    }
-    return TRACE_NONE;
-}
-
 uint32_t trace_first_violation(const struct trace *trace)
 {
     for (uint32_t i = 0; i < trace->item_count; i++)

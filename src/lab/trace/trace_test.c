@@ -268,6 +268,20 @@ static void spans_end_where_their_marks_say(void **state)
     }
 }
 
+/* The state of the item's member before the step: TRACE_NONE when none was told since it last started. */
+static uint32_t trace_state_before(const struct trace *trace, uint32_t item)
+{
+    const struct trace_item *after = &trace->items[item];
+    for (uint32_t i = item; i-- > 0;) {
+        const struct trace_item *at = &trace->items[i];
+        if (at->kind == TRACE_STEP && at->line == after->line)
+            return at->state;
+        if (at->kind == TRACE_MARK && at->mark == WORLD_MARK_DOWN && at->node == after->node)
+            return TRACE_NONE;
+    }
+    return TRACE_NONE;
+}
+
 static void states_before_a_step_end_at_a_crash(void **state)
 {
     struct trace *trace = &((struct fixture *)*state)->trace;

@@ -167,8 +167,6 @@ enum paxos_role paxos_role(const void *self);
 const char *paxos_role_name(enum paxos_role role);
 bool paxos_recovering(const void *self);
 uint64_t paxos_commit_slot(const void *self);  /* all up to it are known to be chosen */
-uint64_t paxos_applied_slot(const void *self); /* … and delivered */
-uint64_t paxos_applied_index(const void *self);
 uint64_t paxos_first_slot(const void *self); /* that is kept in memory; top + 1 when there is none */
 uint64_t paxos_top_slot(const void *self);   /* highest one that was accepted, or the one before the first */
 

@@ -36,16 +36,6 @@ uint64_t paxos_commit_slot(const void *self)
     return ((const struct paxos *)self)->commit;
 }
 
-uint64_t paxos_applied_slot(const void *self)
-{
-    return ((const struct paxos *)self)->applied;
-}
-
-uint64_t paxos_applied_index(const void *self)
-{
-    return ((const struct paxos *)self)->applied_index;
-}
-
 uint64_t paxos_first_slot(const void *self)
 {
     return ((const struct paxos *)self)->window.head;

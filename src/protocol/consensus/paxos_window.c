@@ -30,22 +30,6 @@ struct paxos_cell *paxos_window_put(struct paxos_window *window, const struct pa
     return place;
 }
 
-/* The top is a slot that is held, so that "the highest accepted slot" needs no search. */
-static void lower_top(struct paxos_window *window)
-{
-    while (window->top >= window->head && window->ring[window->top & window->mask].position == 0)
-        window->top--;
-}
-
-void paxos_window_drop(struct paxos_window *window, uint64_t slot)
-{
-    struct paxos_cell *cell = paxos_window_at(window, slot);
-    if (cell == 0)
-        return;
-    *cell = (struct paxos_cell){.slot = slot};
-    lower_top(window);
-}
-
 void paxos_window_evict(struct paxos_window *window, uint64_t head)
 {
     if (head <= window->head)

@@ -58,9 +58,6 @@ static inline bool paxos_window_fits(const struct paxos_window *window, uint64_t
 /* Takes a cell into the place of its slot, which must fit (invariant); what was there is replaced. */
 struct paxos_cell *paxos_window_put(struct paxos_window *window, const struct paxos_cell *cell);
 
-/* The slot becomes a hole. */
-void paxos_window_drop(struct paxos_window *window, uint64_t slot);
-
 /* Drops the slots before this one; a head above the top empties the window. Never moves backwards. */
 void paxos_window_evict(struct paxos_window *window, uint64_t head);
 

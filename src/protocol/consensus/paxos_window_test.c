@@ -55,13 +55,10 @@ static void random_changes(uint64_t seed)
     for (uint64_t i = 1; i < 4000 && model.head < SLOTS_MAX - 3 * CAPACITY; i++) {
         uint64_t slot = model.head + random_below(&random, CAPACITY);
         uint64_t what = random_below(&random, 100);
-        if (what < 60) {
+        if (what < 85) {
             const struct paxos_cell cell = {.slot = slot, .ballot = {1, 1}, .position = i, .count = 1};
             assert_int_equal(paxos_window_put(&window, &cell)->position, i);
             model.position[slot] = i;
-        } else if (what < 85) {
-            paxos_window_drop(&window, slot);
-            model.position[slot] = 0;
         } else if (what < 98) {
             uint64_t head = model.head + random_below(&random, 4);
             paxos_window_evict(&window, head);

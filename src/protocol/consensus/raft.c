@@ -364,11 +364,6 @@ uint64_t raft_commit_index(const void *self)
     return ((const struct raft *)self)->commit;
 }
 
-uint64_t raft_applied_index(const void *self)
-{
-    return ((const struct raft *)self)->applied;
-}
-
 uint64_t raft_first_index(const void *self)
 {
     return ((const struct raft *)self)->log.base_index + 1;

@@ -152,7 +152,6 @@ enum raft_role raft_role(const void *self);
 const char *raft_role_name(enum raft_role role);
 uint32_t raft_voted_for(const void *self);       /* in this term; 0: nobody yet */
 uint64_t raft_commit_index(const void *self);
-uint64_t raft_applied_index(const void *self);
 uint64_t raft_first_index(const void *self);     /* of the log kept in memory; last + 1 when it is empty */
 uint64_t raft_last_index(const void *self);
 bool raft_recovering(const void *self);

@@ -262,11 +262,6 @@ void signed_messages_look(const void *state, struct agreement_seen *out)
     rounds_look(&self->rounds, &out->rounds);
 }
 
-uint64_t signed_messages_rejected(const void *state)
-{
-    return ((const struct member *)state)->rejected;
-}
-
 static const char *const ablations[] = {
     [SIGNED_ACCEPT_FORGED] = "accept-forged",
     [SIGNED_ACCEPT_SHORT] = "accept-short-chain",

@@ -49,7 +49,5 @@ uint32_t signed_messages_m(uint32_t member_count);
 /* ---- what the laboratory looks at ---- */
 
 void signed_messages_look(const void *self, struct agreement_seen *out);
-/* Chains that were not accepted since the start: signatures that are wrong, too few, or in the wrong order. */
-uint64_t signed_messages_rejected(const void *self);
 
 #endif

@@ -67,10 +67,4 @@ struct chandy_lamport_cut {
 /* The newest snapshot of that initiator at this member; false when there is none. */
 bool chandy_lamport_cut(const void *self, uint32_t initiator, struct chandy_lamport_cut *out);
 
-/* Snapshots of this member, as initiator, that all members have completed. */
-uint64_t chandy_lamport_completed(const void *self);
-
-/* Messages dropped because a channel was full. */
-uint64_t chandy_lamport_dropped(const void *self);
-
 #endif

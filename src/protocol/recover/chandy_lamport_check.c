@@ -52,13 +52,3 @@ bool chandy_lamport_cut(const void *state, uint32_t initiator, struct chandy_lam
                                        .answer = buffer_span(&snapshot->answer)};
     return true;
 }
-
-uint64_t chandy_lamport_completed(const void *self)
-{
-    return ((const struct cl_member *)self)->gathering.completed;
-}
-
-uint64_t chandy_lamport_dropped(const void *self)
-{
-    return ((const struct cl_member *)self)->dropped;
-}

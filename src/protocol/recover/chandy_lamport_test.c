@@ -13,6 +13,7 @@
 
 #include "base/time.h"
 #include "contract/reply.h"
+#include "protocol/recover/chandy_lamport_member.h"
 #include "testing/protocol_driver.h"
 
 enum { OP_PASS = 30, OP_HELD = 31, REGION_SIZE = 128 << 20, TOKENS = 12 };
@@ -133,6 +134,12 @@ static void run_quietly(uint32_t rounds)
         for (uint32_t node = 1; node <= driver->member_count; node++)
             driver_turn(driver, node, 3);
     }
+}
+
+/* Snapshots of this member, as initiator, that all members have completed. */
+static uint64_t chandy_lamport_completed(const void *self)
+{
+    return ((const struct cl_member *)self)->gathering.completed;
 }
 
 static void snapshot_finds_every_token(void **state) /* CL-1 to CL-3 */

@@ -38,14 +38,10 @@ enum { ANTI_ENTROPY_BYTES_MAX = 60 << 10, /* of one command */ ANTI_ENTROPY_QUEU
 
 extern const struct protocol anti_entropy_protocol;
 
-/* Updates of that node which this member has delivered. */
-uint64_t anti_entropy_delivered(const void *self, uint32_t node);
 /* The most own updates that a member of this group keeps while some member lacks them. */
 uint32_t anti_entropy_own_max(const struct group_spec *spec);
 /* True when it takes no part any more: it has lost what it stored. */
 bool anti_entropy_is_inert(const void *self);
-/* Updates that its log holds, because some member may lack them. */
-uint32_t anti_entropy_logged(const void *self);
 
 struct anti_entropy_update {
     uint32_t origin;   /* node */

@@ -123,21 +123,9 @@ bool ae_progress(const void *state, uint32_t place, struct member_progress *out)
 
 /* ---- accessors ---- */
 
-uint64_t anti_entropy_delivered(const void *state, uint32_t node)
-{
-    const struct ae_member *self = state;
-    int place = spec_member_place(self->spec, node);
-    return place < 0 ? 0 : self->delivered[place];
-}
-
 bool anti_entropy_is_inert(const void *state)
 {
     return ((const struct ae_member *)state)->inert;
-}
-
-uint32_t anti_entropy_logged(const void *state)
-{
-    return ((const struct ae_member *)state)->log_count;
 }
 
 bool anti_entropy_update(const void *state, uint32_t back, struct anti_entropy_update *out)

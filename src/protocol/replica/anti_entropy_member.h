@@ -106,11 +106,6 @@ static inline uint64_t *ae_known(const struct ae_member *self, uint32_t place)
     return &self->known[(size_t)place * self->count];
 }
 
-static inline struct ae_entry *ae_last(const struct ae_member *self)
-{
-    return &self->log[self->log_count - 1];
-}
-
 /* Something is durable and not delivered yet. */
 static inline bool ae_owes_delivery(const struct ae_member *self)
 {

@@ -154,6 +154,14 @@ static void a_member_answers_alone(void **state)
     assert_string_equal(answer(1, 1), "+OK\r\n");
 }
 
+/* Updates of that node which this member has delivered. */
+static uint64_t anti_entropy_delivered(const void *state, uint32_t node)
+{
+    const struct ae_member *self = state;
+    int place = spec_member_place(self->spec, node);
+    return place < 0 ? 0 : self->delivered[place];
+}
+
 static void an_answer_waits_for_the_disk(void **state)
 {
     (void)state;
@@ -376,6 +384,12 @@ static void who_lost_its_disk_takes_no_part(void **state)
 }
 
 /* ---- the log's bounds ---- */
+
+/* Updates that its log holds, because some member may lack them. */
+static uint32_t anti_entropy_logged(const void *state)
+{
+    return ((const struct ae_member *)state)->log_count;
+}
 
 static void what_all_hold_leaves_the_log(void **state)
 {

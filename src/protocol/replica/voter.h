@@ -41,6 +41,5 @@ extern const struct protocol voter_protocol; /* its messages are client_messages
 
 /* For checkers and status; `self` is what voter_protocol.create returned. */
 uint64_t voter_wrong_answers(const void *self, uint32_t place); /* of the member at that place */
-uint64_t voter_looks_agreed(const void *self), voter_looks_ordered(const void *self);
 
 #endif

@@ -139,13 +139,3 @@ uint64_t voter_wrong_answers(const void *self, uint32_t place)
     const struct voter *voter = self;
     return place < voter->spec->member_count ? voter->wrong[place] : 0;
 }
-
-uint64_t voter_looks_agreed(const void *self)
-{
-    return ((const struct voter *)self)->agreed;
-}
-
-uint64_t voter_looks_ordered(const void *self)
-{
-    return ((const struct voter *)self)->ordered;
-}

@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "contract/client.h"
 #include "contract/command.h"
+#include "protocol/replica/voter_internal.h"
 #include "testing/protocol_driver.h"
 
 enum { GATEWAY = 9, INCARNATION = 5, MEMBERS_MOST = 7 };
@@ -283,6 +284,16 @@ static void crash_masking_groups_are_asked_where_the_order_is_made(void **state)
     expect_reply(&booth, REPLY_ORDER, true, 1, NULL);
     assert_int_equal(only(&booth, EFFECT_REPLY)->reply.count, 4);
     booth_close(&booth);
+}
+
+static uint64_t voter_looks_agreed(const void *self)
+{
+    return ((const struct voter *)self)->agreed;
+}
+
+static uint64_t voter_looks_ordered(const void *self)
+{
+    return ((const struct voter *)self)->ordered;
 }
 
 static void looks_need_a_quorum(void **state)

@@ -100,18 +100,6 @@ bool kv_segment_insert(const struct table *table, struct segment *segment, uint6
     return true;
 }
 
-uint32_t kv_segment_find(const struct table *table, const struct segment *segment, uint64_t hash, struct span key)
-{
-    uint64_t tag = tag_of(hash, segment->depth);
-    for (uint32_t at = tag_home(tag);; at++) {
-        uint64_t slot = segment->slots[at];
-        if (slot == 0 || slot_tag(slot) > tag)
-            return UINT32_MAX;
-        if (slot_tag(slot) == tag && span_equal(entry_key(slot_entry(table->heap, slot)), key))
-            return at;
-    }
-}
-
 uint32_t kv_segment_slot_of(const struct table *table, const struct segment *segment, uint64_t hash,
                             const struct entry *entry)
 {

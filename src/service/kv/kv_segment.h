@@ -84,9 +84,6 @@ void kv_segment_list(const struct table *table, const struct segment *segment, s
 /* Puts an entry in its order. False when there is no slot for it. */
 bool kv_segment_insert(const struct table *table, struct segment *segment, uint64_t hash, const struct entry *entry);
 
-/* Slot of the entry with that key; UINT32_MAX when it is not there. */
-uint32_t kv_segment_find(const struct table *table, const struct segment *segment, uint64_t hash, struct span key);
-
 /* Slot of that entry, which must be there. */
 uint32_t kv_segment_slot_of(const struct table *table, const struct segment *segment, uint64_t hash,
                             const struct entry *entry);

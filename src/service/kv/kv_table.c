@@ -98,11 +98,6 @@ static bool occupy(struct table *table)
     return true;
 }
 
-struct table *kv_table_create(struct heap *heap, const uint64_t hash_key[2])
-{
-    return kv_table_create_sized(heap, hash_key, 0);
-}
-
 static void segment_free_entries(struct table *table, struct segment *segment, uint64_t *bytes)
 {
     for (uint32_t i = segment->capacity; i > 0 && segment->count > 0 && *bytes > 0; i--) {

@@ -44,10 +44,7 @@ struct table_cursor {
     uint32_t slot;
 };
 
-/* An empty table, or NULL when the heap is full. */
-struct table *kv_table_create(struct heap *heap, const uint64_t hash_key[2]);
-
-/* The same with room for so many entries, which may then be inserted in any order without a split. */
+/* An empty table, or NULL when the heap is full. `count` entries can be inserted in any order without a split. */
 struct table *kv_table_create_sized(struct heap *heap, const uint64_t hash_key[2], uint64_t count);
 /* Most databases never have a key. Until their first they share a *vacancy*, an empty segment in the same heap. */
 struct segment *kv_table_vacancy(struct heap *heap);

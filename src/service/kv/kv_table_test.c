@@ -44,7 +44,7 @@ static void test_against_array(void **state)
     (void)state;
     enum { NUMBERS = 20000, STEPS = 300000 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create(heap, hash_key);
+    struct table *table = kv_table_create_sized(heap, hash_key, 0);
     static struct entry *entries[NUMBERS];
     memset(entries, 0, sizeof entries);
     struct random random;
@@ -89,7 +89,7 @@ static void test_seek(void **state)
     (void)state;
     enum { NUMBERS = 3000 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create(heap, hash_key);
+    struct table *table = kv_table_create_sized(heap, hash_key, 0);
     static uint64_t hashes[NUMBERS];
     for (uint64_t number = 0; number < NUMBERS; number++) {
         hashes[number] = hash_of(table, number);
@@ -119,7 +119,7 @@ static void test_collisions(void **state)
     (void)state;
     enum { KEYS = 3000, PREFIX_BITS = 10 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create(heap, hash_key);
+    struct table *table = kv_table_create_sized(heap, hash_key, 0);
     static uint64_t numbers[KEYS];
     uint32_t count = 0;
     for (uint64_t number = 0; count < KEYS; number++) {
@@ -165,7 +165,7 @@ static void test_full_heap(void **state)
 {
     (void)state;
     struct heap *heap = heap_create_system((size_t)256 << 10);
-    struct table *table = kv_table_create(heap, hash_key);
+    struct table *table = kv_table_create_sized(heap, hash_key, 0);
     uint64_t number = 0;
     for (;; number++) {
         struct entry *entry = heap_alloc(heap, sizeof *entry + sizeof number);
