@@ -159,7 +159,8 @@ static void send_alike(struct member *member, const struct effect_send *send)
 /* Once for all receivers, unless they may be told different things. */
 static void interpret_send(struct member *member, const struct effect_send *send)
 {
-    if ((send->repeated && !member_may_repeat(member, send)) || (send->fetches && node_awaits_bulk(member->node, member->spec->group)))
+    if ((send->repeated && !member_may_repeat(member, send)) ||
+        (send->fetches && node_awaits_bulk(member->node, member->spec->group)))
         return;
     if (member->node->tamper.sends_to == NULL) {
         send_alike(member, send);
