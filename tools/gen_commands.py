@@ -50,7 +50,8 @@ def bits(column, prefix):
 
 
 def text_of(literal):
-    return literal.strip('"').replace("|", "\\|")
+    """Adjacent string literals are joined, as in C."""
+    return re.sub(r'"\s*\n\s*"', "", literal).strip('"').replace("|", "\\|")
 
 
 def arguments(entry):

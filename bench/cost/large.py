@@ -165,8 +165,9 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
                   f"{REQUESTS_A_SECOND:,} SETs and GETs per second. The table shows that client's 99.9th percentile "
                   "of latency in milliseconds, counted from when each request was due. It covers the whole event, "
                   f"and at least {own.window_s:.1f} s. The *rise* is the median of an event's runs minus the median "
-                  f"of the quiet periods before the runs. That was {own.noise()} for lockstep and {other.noise()} for "
-                  "Redis, which runs each event once. A checkpoint is BGSAVE on all nodes at once. Checkpoints and "
+                  f"of the quiet periods before the runs. The quiet median was {own.noise()} for lockstep and "
+                  f"{other.noise()} for Redis, which runs each event once. "
+                  "A checkpoint is BGSAVE on all nodes at once. Checkpoints and "
                   "the expiry of many keys take about ten seconds, so they run into more stalls of the disk than a "
                   "quiet period does. The row *nothing* shows the effect of those stalls alone.",
                   ["event", "lockstep, each run", "rise", "redis, rise"],
