@@ -2,7 +2,7 @@
 #define PEER_PROTOCOL "raft"
 #include "peer_fuzzing.h"
 
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 
 static void oblige_message(uint16_t type, struct span bytes)
 {

@@ -2,7 +2,7 @@
 #define PEER_PROTOCOL "paxos"
 #include "peer_fuzzing.h"
 
-#include "protocol/consensus/paxos.h"
+#include "protocol/consensus/paxos/paxos.h"
 
 static void oblige_message(uint16_t type, struct span bytes)
 {

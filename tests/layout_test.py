@@ -37,9 +37,13 @@ FLOORS = [
 ]
 HEIGHT = {name: height for height, names in enumerate(FLOORS) for name in names}
 
+# The folders of protocol/consensus/ beside shared/, which they may include and which includes none of them.
+CONSENSUS = ["raft", "paxos", "pbft", "rounds"]
+
 # Neighbours on one floor that must not know each other: else a service could depend on a protocol, or the simulated
 # host on the real one.
 STRANGERS = [
+    [f"protocol/consensus/{name}" for name in CONSENSUS],
     ["protocol", "service"],
     ["lab", "admin"],
     FRONTS,
@@ -149,6 +153,8 @@ def complaints_about(root, path):
         text = file.read()
     if TEST_NAME.search(path) and path.endswith(".c") and not path.endswith("_test.c") and floor != "testing":
         yield f"src/{path}: would be compiled into a library that is installed; move it to src/testing/"
+    if os.path.dirname(path) == "protocol/consensus":
+        yield f"src/{path}: belongs into one of the folders {', '.join(CONSENSUS)} or shared"
     for part in foreign_state(path, text):
         yield f"src/{path}: only the part {part} may name its own state"
     for match in INCLUDE.finditer(text):
@@ -172,6 +178,9 @@ def complaints_about(root, path):
             yield f"{place}: {floor} must not include {match[2]}: it knows that front by the list of fronts alone"
         if why := node_complaint(root, path, target):
             yield f"{place}: {why}"
+        if path.startswith("protocol/consensus/shared/") and target.startswith(
+                tuple(f"protocol/consensus/{name}/" for name in CONSENSUS)):
+            yield f"{place}: code that protocols share must not include {match[2]}, which belongs to one of them"
         if names_a_service(path, target):
             yield f"{place}: only host/world/workload/ may include {match[2]}"
         for group in STRANGERS:
@@ -199,7 +208,10 @@ def self_test():
         {"base/b.c": '#include "node/n.h"\n'},
         {"base/b.c": '#  include <node/n.h>\n'},
         {"base/b.c": '#include "../node/n.h"\n'},
-        {"protocol/consensus/raft.c": '#include "service/kv/kv.h"\n'},
+        {"protocol/consensus/raft/r.c": '#include "protocol/consensus/paxos/p.h"\n'},
+        {"protocol/consensus/shared/s.c": '#include "protocol/consensus/pbft/p.h"\n'},
+        {"protocol/consensus/r.c": ""},
+        {"protocol/consensus/raft/raft.c": '#include "service/kv/kv.h"\n'},
         {"host/world/w.c": '#include "host/real/r.h"\n'},
         {"host/world/w.h": '#include "lab/l.h"\n'},
         {"check/c.c": '#include "node/n.h"\n'},

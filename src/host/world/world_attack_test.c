@@ -14,7 +14,7 @@
 #include "host/world/world_attack.h"
 #include "host/world/world_plan.h"
 #include "host/world/world_state.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/registry.h"
 #include "service/registry.h"
 

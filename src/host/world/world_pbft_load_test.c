@@ -10,8 +10,8 @@
  * `world_pbft_load_test FIRST LAST` runs the large values under all faults with those seeds. */
 #include "host/world/world_sites_testing.h"
 #include "node/node_rules.h"
-#include "protocol/consensus/pbft_choose.h"
-#include "protocol/consensus/pbft_rules.h"
+#include "protocol/consensus/pbft/pbft_choose.h"
+#include "protocol/consensus/pbft/pbft_rules.h"
 #include "service/directory/kv_groups.h"
 
 enum {

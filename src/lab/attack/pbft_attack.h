@@ -3,7 +3,7 @@
 #define LOCKSTEP_LAB_PBFT_ATTACK_H
 
 #include "lab/attack/attack.h"
-#include "protocol/consensus/pbft.h"
+#include "protocol/consensus/pbft/pbft.h"
 
 static inline uint32_t foe_primary(const struct attack_scene *scene, uint64_t view)
 {

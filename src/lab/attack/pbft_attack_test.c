@@ -15,7 +15,7 @@
 #include "host/world/world_plan.h"
 #include "lab/attack/attack.h"
 #include "lab/search/campaign.h"
-#include "protocol/consensus/pbft.h"
+#include "protocol/consensus/pbft/pbft.h"
 #include "service/registry.h"
 
 enum { NODES = 4, SEEDS_MAX = 60, LIARS_SEEDS_MAX = 600, PLAN_BYTES = 16 << 20 };

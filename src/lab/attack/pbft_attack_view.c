@@ -5,7 +5,7 @@
 #include "contract/message.h"
 #include "host/world/world.h"
 #include "lab/attack/pbft_attack.h"
-#include "protocol/consensus/pbft_choose.h"
+#include "protocol/consensus/pbft/pbft_choose.h"
 
 enum {
     WINDOW_MAX = 64,        /* numbers that a false VIEW-CHANGE speaks of */

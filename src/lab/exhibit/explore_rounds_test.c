@@ -10,10 +10,10 @@
 #include <cmocka.h>
 
 #include "lab/exhibit/exhibit.h"
-#include "protocol/consensus/byzantine_vectors.h"
-#include "protocol/consensus/flooding.h"
-#include "protocol/consensus/oral_messages.h"
-#include "protocol/consensus/signed_messages.h"
+#include "protocol/consensus/rounds/byzantine_vectors.h"
+#include "protocol/consensus/rounds/flooding.h"
+#include "protocol/consensus/rounds/oral_messages.h"
+#include "protocol/consensus/rounds/signed_messages.h"
 
 static uint32_t without(uint32_t rule)
 {

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "lab/exhibit/exhibit.h"
-#include "protocol/consensus/synod.h"
+#include "protocol/consensus/paxos/synod.h"
 
 static struct explore_config usual(uint32_t retries, uint32_t crashes)
 {

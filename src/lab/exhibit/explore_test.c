@@ -12,9 +12,9 @@
 
 #include "lab/exhibit/exhibit.h"
 #include "protocol/commit/two_phase_commit.h"
-#include "protocol/consensus/paxos.h"
-#include "protocol/consensus/raft.h"
-#include "protocol/consensus/synod.h"
+#include "protocol/consensus/paxos/paxos.h"
+#include "protocol/consensus/paxos/synod.h"
+#include "protocol/consensus/raft/raft.h"
 
 static struct explore_config config_of(const struct protocol *protocol)
 {

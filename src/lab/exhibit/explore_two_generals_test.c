@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "lab/exhibit/exhibit.h"
-#include "protocol/consensus/two_generals.h"
+#include "protocol/consensus/rounds/two_generals.h"
 
 enum { BOUND_MAX = 8 };
 

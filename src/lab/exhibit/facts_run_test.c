@@ -13,10 +13,10 @@
 #include "lab/exhibit/facts_run.h"
 #include "lab/search/campaign.h"
 #include "lab/search/mutants.h"
-#include "protocol/consensus/byzantine_vectors.h"
-#include "protocol/consensus/flooding.h"
-#include "protocol/consensus/rounds_testing.h"
-#include "protocol/consensus/two_generals.h"
+#include "protocol/consensus/rounds/byzantine_vectors.h"
+#include "protocol/consensus/rounds/flooding.h"
+#include "protocol/consensus/rounds/rounds_testing.h"
+#include "protocol/consensus/rounds/two_generals.h"
 #include "protocol/registry.h"
 
 /* ---- members at a table ---- */

@@ -2,7 +2,7 @@
  * ever decided, of the early one among correct members; FLD-3 termination; with FLD-4 in the member's own check(). */
 #include "lab/exhibit/exhibit.h"
 
-#include "protocol/consensus/flooding.h"
+#include "protocol/consensus/rounds/flooding.h"
 
 /* ---- what members state ---- */
 

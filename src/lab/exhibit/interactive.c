@@ -4,9 +4,9 @@
 #include "lab/exhibit/exhibit.h"
 
 #include "lab/exhibit/signed_lies.h"
-#include "protocol/consensus/byzantine_vectors.h"
-#include "protocol/consensus/oral_messages.h"
-#include "protocol/consensus/signed_messages.h"
+#include "protocol/consensus/rounds/byzantine_vectors.h"
+#include "protocol/consensus/rounds/oral_messages.h"
+#include "protocol/consensus/rounds/signed_messages.h"
 
 /* ---- what members state ---- */
 

@@ -8,9 +8,9 @@
 #include <cmocka.h>
 
 #include "lab/exhibit/exhibit.h"
-#include "protocol/consensus/byzantine_vectors.h"
-#include "protocol/consensus/oral_messages.h"
-#include "protocol/consensus/signed_messages.h"
+#include "protocol/consensus/rounds/byzantine_vectors.h"
+#include "protocol/consensus/rounds/oral_messages.h"
+#include "protocol/consensus/rounds/signed_messages.h"
 #include "testing/protocol_driver.h"
 
 enum { N = 4, LIES_MAX = 64 };

@@ -9,7 +9,7 @@
 #include "lab/attack/attack.h"
 #include "lab/exhibit/exhibit.h"
 
-#include "protocol/consensus/pbft.h"
+#include "protocol/consensus/pbft/pbft.h"
 
 /* ---- what members state ---- */
 

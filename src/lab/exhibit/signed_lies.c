@@ -6,7 +6,7 @@
  * loyal commanders are each one that traitors were sent, as it is and under its own signature; and forged ones, in
  * which the commander signs a value that it never sent. */
 #include "lab/exhibit/signed_lies.h"
-#include "protocol/consensus/signed_messages.h"
+#include "protocol/consensus/rounds/signed_messages.h"
 
 enum { CHAINS_MAX = 32 };
 

@@ -7,7 +7,7 @@
  * is a plan with at most b + 1 messages. */
 #include "lab/exhibit/exhibit.h"
 
-#include "protocol/consensus/two_generals.h"
+#include "protocol/consensus/rounds/two_generals.h"
 
 /* ---- what members state ---- */
 

@@ -12,8 +12,8 @@
 #define LOCKSTEP_LAB_PAXOS_CHECK_H
 
 #include "host/explore/explore.h"
-#include "protocol/consensus/paxos.h"
-#include "protocol/consensus/synod.h"
+#include "protocol/consensus/paxos/paxos.h"
+#include "protocol/consensus/paxos/synod.h"
 
 /* Numbers are slots. */
 enum paxos_fact {

@@ -12,7 +12,7 @@
 #define LOCKSTEP_LAB_RAFT_CHECK_H
 
 #include "host/explore/explore.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 
 /* An entry's number is the index of its first command. */
 enum raft_fact {

@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "lab/exhibit/facts_run.h"
-#include "protocol/consensus/raft_internal.h"
+#include "protocol/consensus/raft/raft_internal.h"
 
 /* A member built by hand, and seen through accessors of its own: entries of `count` commands each. */
 enum { LOG_MAX = 4096 };

@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/registry.h"
 
 enum { NODES = 5 };

@@ -12,7 +12,7 @@
 
 #include "base/error.h"
 #include "node/node_rules.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/registry.h"
 
 static void rules_are_found_with_and_without_their_owner(void **state)

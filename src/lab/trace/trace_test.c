@@ -16,7 +16,7 @@
 #include "lab/trace/trace_store.h"
 #include "lab/trace/trace_testing.h"
 #include "lab/trace/trace_vectors.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/replica/voter.h"
 
 struct fixture {

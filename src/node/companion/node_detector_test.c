@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "testing/node_testing.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/detect/heartbeat.h"
 #include "protocol/detect/silence.h"
 

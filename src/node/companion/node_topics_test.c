@@ -11,7 +11,7 @@
 #include "base/test_seed.h"
 #include "testing/node_testing.h"
 #include "node/node_topics.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/detect/heartbeat.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"

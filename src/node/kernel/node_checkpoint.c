@@ -20,7 +20,7 @@
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 #include "node/node_rules.h"
-#include "protocol/consensus/pbft_rules.h"
+#include "protocol/consensus/pbft/pbft_rules.h"
 
 enum {
     PIECE_BYTES = 64 * 1024,

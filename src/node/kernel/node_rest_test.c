@@ -10,7 +10,7 @@
 
 #include "contract/command.h"
 #include "node/kernel/node_internal.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "service/commands.h"
 
 enum { NODES = 3, GROUPS = 3 };

@@ -11,7 +11,7 @@
  *   - everything, of a group that had something here and has nothing.
  *
  * When just the last write is damaged, and the machine has not stopped since, that is missing too. After a boot of the
- * machine it may as well have been torn, so members start in doubt (protocol/consensus/refill.h). A log at
+ * machine it may as well have been torn, so members start in doubt (protocol/consensus/shared/refill.h). A log at
  * rest is noted in the inventory, so that only what was written in the last moments can be in doubt.
  *
  * ALONE. A cluster of one has nobody to be filled from, and never adopted a checkpoint. So an older checkpoint is as

@@ -1,7 +1,7 @@
 /* Waiters that are gone swallow nothing, though the push is handed in before anything else could be said of them. */
 #include "node/speech/speech_internal.h"
 #include "testing/node_testing.h"
-#include "protocol/consensus/raft.h"
+#include "protocol/consensus/raft/raft.h"
 #include "protocol/registry.h"
 #include "service/kv/kv_test.h"
 

@@ -6,7 +6,7 @@
 #define LOCKSTEP_PROTOCOL_GROUP_FOOTING_H
 
 #include "protocol/cast/fifo_channel.h"
-#include "protocol/consensus/own_disk.h"
+#include "protocol/consensus/shared/own_disk.h"
 #include "protocol/detect/adaptive_heartbeat.h"
 #include "protocol/no_progress.h"
 

@@ -1,8 +1,0 @@
-/* Paxos' members get back what they wrote before their disks were lost (replica_refilled.h). */
-#include "protocol/consensus/paxos_testing.h"
-#include "protocol/consensus/replica_refilled.h"
-
-int main(void)
-{
-    return refilled_main(&paxos_subject, PAXOS_ABLATION_PART_BY_NAME);
-}

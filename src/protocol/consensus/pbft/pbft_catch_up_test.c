@@ -1,0 +1,181 @@
+/* PBFT: members that were restarted or cut off take part again within a few heartbeats, however much they missed; and
+ * what one that lies can make others send is bounded. Time is the driver's, so these bounds hold on any machine. */
+#include "protocol/consensus/pbft/pbft_testing.h"
+
+enum { NUMBERS = 100, HEARTBEATS = 5 /* of 50 ms */ };
+
+static const int64_t SOON_NS = HEARTBEATS * 50 * NS_PER_MS;
+
+/* Each request gets a number of its own. */
+static void execute(uint32_t node, uint64_t first, uint32_t count)
+{
+    for (uint64_t number = first; number < first + count; number++) {
+        driver_request(driver, node, number, OP_ADD, span_string("a"));
+        assert_true(driver_settle(driver));
+    }
+}
+
+static void restart(uint32_t node)
+{
+    driver_crash(driver, node);
+    driver_restart(driver, node, START_RESTARTED);
+}
+
+static void all_that_are_restarted_go_on(void **state)
+{
+    (void)state;
+    begin_ablated(1, 0);
+    execute(2, 1, NUMBERS);
+    assert_all_have(NUMBERS);
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        restart(node);
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        assert_int_equal(chain_of(node).count, 0);
+    driver_advance(driver, SOON_NS);
+    assert_all_have(NUMBERS);
+    execute(3, 1, 1);
+    assert_all_have(NUMBERS + 1);
+    assert_int_equal(pbft_view(pbft_of(1)), 1);
+}
+
+static bool lose_1(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from == 1 || message->to == 1;
+}
+
+/* Its NEW-VIEW is forgotten, so it gives its view up; nobody waits for it. */
+static void a_primary_that_is_restarted_is_followed(void **state)
+{
+    (void)state;
+    begin_ablated(2, 0);
+    driver->lose = lose_1;
+    driver_request(driver, 4, 1, OP_ADD, span_string("a"));
+    driver_advance(driver, 3 * NS_PER_S);
+    driver->lose = NULL;
+    driver_advance(driver, SOON_NS);
+    for (uint64_t view = 2; view <= MEMBERS; view++) {
+        assert_all_have(view - 1);
+        for (uint32_t node = 1; node <= MEMBERS; node++)
+            assert_int_equal(pbft_view(pbft_of(node)), view);
+        restart((uint32_t)view); /* node N leads view N */
+        driver_advance(driver, SOON_NS);
+        execute(1, view - 1, 1);
+    }
+}
+
+static bool lose_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from == 4 || message->to == 4;
+}
+
+static bool lose_all(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    (void)message;
+    return true;
+}
+
+static void who_was_cut_off_takes_part_again(void **state)
+{
+    (void)state;
+    begin_ablated(3, 0);
+    execute(4, 1, 1);
+    driver->lose = lose_4;
+    execute(2, 1, NUMBERS);
+    driver_request(driver, 4, 2, OP_ADD, span_string("b"));
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_int_equal(chain_of(4).count, 1);
+    driver->lose = NULL;
+    driver_advance(driver, SOON_NS);
+    assert_all_have(NUMBERS + 2);
+    assert_true(pbft_of(4)->active && pbft_view(pbft_of(4)) == 1);
+}
+
+/* None of them blames the primary, so none is more patient afterwards, or in another view. */
+static void who_hears_nobody_waits(void **state)
+{
+    (void)state;
+    begin_ablated(4, 0);
+    execute(2, 1, 1);
+    driver->lose = lose_all;
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        driver_request(driver, node, node == 2 ? 2 : 1, OP_ADD, span_string("b"));
+    driver_advance(driver, 10 * NS_PER_S);
+    driver->lose = NULL;
+    driver_advance(driver, SOON_NS);
+    assert_all_have(1 + MEMBERS);
+    for (uint32_t node = 1; node <= MEMBERS; node++) {
+        assert_int_equal(pbft_view(pbft_of(node)), 1);
+        assert_int_equal(pbft_of(node)->changes_tried, 0);
+    }
+}
+
+/* ---- what a liar can make others send ---- */
+
+static uint32_t sent_to_4[PBFT_MESSAGE_COUNT];
+
+static bool count_for_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    sent_to_4[message->type] += message->from == 1 && message->to == 4;
+    return message->to == 4;
+}
+
+static void say_as_4(uint16_t type, const void *body)
+{
+    uint8_t *bytes = heap_alloc(driver->heap, MESSAGE_HEAD_SIZE_MAX);
+    struct span tail;
+    assert_non_null(bytes);
+    size_t size = message_encode(&pbft_messages.types[type], body, bytes, &tail);
+    driver->messages[driver->message_count++] = (struct driver_message){
+        .from = 4, .to = 1, .incarnation = driver_member(driver, 4)->incarnation, .type = type, .bytes = {bytes, size}};
+    assert_true(driver_settle(driver));
+}
+
+static void a_liar_is_shown_each_number_once_in_a_while(void **state)
+{
+    (void)state;
+    begin_ablated(5, 0);
+    driver->lose = lose_4;
+    execute(2, 1, NUMBERS);
+    driver_advance(driver, NS_PER_S);
+    driver->lose = count_for_4;
+    memset(sent_to_4, 0, sizeof sent_to_4);
+    for (uint64_t i = 0; i < 3000; i++) /* it goes on, and begins anew */
+        say_as_4(PBFT_STATUS, &(struct pbft_status){.view = 1, .active = 1, .executed = i * 7 % NUMBERS});
+    assert_true(sent_to_4[PBFT_COMMITTED] >= NUMBERS - PBFT_RESENDS_MAX);
+    assert_in_range(sent_to_4[PBFT_COMMITTED], 1, NUMBERS + PBFT_RESENDS_MAX);
+}
+
+static void a_liar_is_given_a_request_once_in_a_while(void **state)
+{
+    (void)state;
+    begin_ablated(6, 0);
+    driver->lose = lose_4;
+    execute(2, 1, 1);
+    driver->lose = count_for_4;
+    memset(sent_to_4, 0, sizeof sent_to_4);
+    const uint64_t *digest = pbft_known_first(pbft_of(1))->digest;
+    const struct pbft_fetch fetch = {digest[0], digest[1], digest[2], digest[3]};
+    for (uint32_t i = 0; i < 100; i++)
+        say_as_4(PBFT_FETCH, &fetch);
+    assert_int_equal(sent_to_4[PBFT_BODY], 1);
+    driver_advance(driver, 200 * NS_PER_MS);
+    say_as_4(PBFT_FETCH, &fetch);
+    assert_int_equal(sent_to_4[PBFT_BODY], 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(all_that_are_restarted_go_on, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_primary_that_is_restarted_is_followed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(who_was_cut_off_takes_part_again, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(who_hears_nobody_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_liar_is_shown_each_number_once_in_a_while, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_liar_is_given_a_request_once_in_a_while, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

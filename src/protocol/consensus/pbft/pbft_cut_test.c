@@ -1,0 +1,378 @@
+/* PBFT: extra checkpoints (pbft_cut.c), and the view changes and members left behind that follow from them. */
+#include "protocol/consensus/pbft/pbft_testing.h"
+
+static uint64_t numbers[MEMBERS + 1]; /* of the last request of each node */
+
+static void begin(void)
+{
+    memset(numbers, 0, sizeof numbers);
+    begin_ablated(1, 0);
+}
+
+static void write_at(uint32_t node, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        driver_request(driver, node, ++numbers[node], OP_ADD, span_string("a"));
+        assert_true(driver_settle(driver));
+    }
+}
+
+/* Its node wants all of the log gone. */
+static void cut(uint32_t node)
+{
+    const struct driver_member *member = driver_member(driver, node);
+    const struct event_stored stored = {.position = member->stored, .room_bytes = 1 << 20, .cut = member->stored + 1};
+    driver_step(driver, node, (struct event){.kind = EVENT_STORED, .stored = stored});
+    driver_advance(driver, 100 * NS_PER_MS);
+}
+
+static void restart(uint32_t node)
+{
+    driver_crash(driver, node);
+    driver_restart(driver, node, START_RESTARTED);
+    numbers[node] = 0;
+}
+
+static void a_member_cuts_its_log_without_a_quorum(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 100);
+    driver_crash(driver, 3);
+    driver_crash(driver, 4);
+    uint64_t last = driver_member(driver, 2)->last_position;
+    cut(2);
+    assert_int_equal(driver_member(driver, 2)->checkpoint_index, 100);
+    assert_true(driver_member(driver, 2)->keep_from > last);
+    assert_int_equal(pbft_stable(pbft_of(2)), 0);
+    restart(2);
+    driver_restart(driver, 3, START_RESTARTED);
+    driver_restart(driver, 4, START_RESTARTED);
+    write_at(2, 1);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_all_have(101);
+}
+
+static void a_request_that_is_accepted_and_not_executed_stays(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 5);
+    driver_crash(driver, 3);
+    driver_crash(driver, 4);
+    write_at(2, 1);
+    driver_advance(driver, NS_PER_S);
+    cut(1);
+    cut(2);
+    uint64_t last = driver_member(driver, 2)->last_position;
+    driver_client_request(driver, 2, CLIENT, 1, 1, OP_ADD, span_string("refused"));
+    assert_true(driver_settle(driver));
+    assert_int_equal(driver_member(driver, 2)->last_position, last); /* it would keep more and more of the log */
+    restart(1);
+    restart(2);
+    driver_restart(driver, 3, START_RESTARTED);
+    driver_restart(driver, 4, START_RESTARTED);
+    driver_advance(driver, 10 * NS_PER_S);
+    assert_all_have(6);
+}
+
+static void the_low_water_mark_follows_checkpoints_at_different_numbers(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 100);
+    for (uint32_t node = 2; node <= MEMBERS; node++) {
+        assert_int_equal(pbft_stable(pbft_of(2)), 0);
+        cut(node);
+        write_at(2, 3);
+    }
+    for (uint32_t node = 2; node <= MEMBERS; node++)
+        assert_int_equal(pbft_stable(pbft_of(node)), 100);
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    driver_advance(driver, NS_PER_S);
+    assert_int_equal(pbft_view(pbft_of(3)), 2);
+    assert_int_equal(chain_of(3).count, 110);
+    assert_int_equal(pbft_of(3)->change_size, PBFT_CHANGE_HEAD_SIZE + 2 * PBFT_MARK_SIZE + 2 * 9 * PBFT_ENTRY_SIZE);
+    assert_null(driver->failed);
+}
+
+/* Member 4 is away while the others drop their requests, each at another number. */
+static void leave_4_behind(void)
+{
+    begin();
+    driver_crash(driver, 4);
+    write_at(2, 100);
+    for (uint32_t node = 1; node <= 3; node++) {
+        cut(node);
+        write_at(2, 3);
+    }
+    driver_drop_all(driver);
+    driver_restart(driver, 4, START_RESTARTED);
+}
+
+static void a_member_that_is_stuck_gets_checkpoints_at_one_number(void **state)
+{
+    (void)state;
+    leave_4_behind();
+    driver_advance(driver, 2 * NS_PER_S);
+    assert_all_have(109);
+    assert_int_equal(driver_member(driver, 4)->checkpoint_index, 109);
+}
+
+static void it_gets_them_while_the_group_works(void **state)
+{
+    (void)state;
+    leave_4_behind();
+    for (uint32_t i = 0; i < 100; i++) {
+        write_at(2, 1);
+        driver_advance(driver, 20 * NS_PER_MS);
+    }
+    assert_all_have(209);
+    assert_int_equal(pbft_view(pbft_of(4)), 1);
+}
+
+static void it_gets_them_when_the_primary_dies_too(void **state)
+{
+    (void)state;
+    leave_4_behind();
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    driver_advance(driver, 10 * NS_PER_S);
+    for (uint32_t node = 2; node <= MEMBERS; node++)
+        assert_int_equal(chain_of(node).count, 110);
+    assert_null(driver->failed);
+}
+
+static bool lose_first_numbers_to_3(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    bool vote = message->type >= PBFT_PRE_PREPARE && message->type <= PBFT_COMMITTED;
+    return message->to == 3 && (message->type == PBFT_BODY || (vote && load_u64(message->bytes.data + 8) <= 10));
+}
+
+static void an_adoption_keeps_the_accepted_requests_of_later_numbers(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_first_numbers_to_3;
+    write_at(2, 10);
+    driver->cut[0][2] = true; /* member 3 hears of one checkpoint only, until it has accepted number 11 */
+    cut(1);
+    cut(2);
+    driver_drop_all(driver);
+    driver->cut[0][2] = false;
+    write_at(2, 1);
+    assert_int_equal(pbft_executed(pbft_of(3)), 0);
+    driver_advance(driver, 300 * NS_PER_MS);
+    assert_int_equal(driver_member(driver, 3)->checkpoint_index, 10);
+    assert_all_have(11);
+}
+
+static void say(uint32_t from, uint32_t to, uint16_t type, const void *body)
+{
+    struct event event = {.kind = EVENT_MESSAGE, .message = {.from = {from, 0}, .type = type, .body = body}};
+    driver_step(driver, to, event);
+    assert_true(driver_settle(driver));
+}
+
+static void one_liar_moves_no_mark_and_gives_no_state(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 100);
+    cut(2);
+    say(4, 2, PBFT_CHECKPOINT, &(struct pbft_checkpoint){.number = 1001, .index = 1001, .size = 1});
+    say(4, 2, PBFT_STATUS, &(struct pbft_status){.view = 1, .active = 1, .executed = 1001, .stable = 1001});
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    driver_advance(driver, NS_PER_S);
+    assert_int_equal(pbft_stable(pbft_of(2)), 0);
+    assert_int_equal(pbft_executed(pbft_of(2)), 101);
+    assert_null(driver->failed);
+}
+
+static bool lose_commits_to_3(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 3 && (message->type == PBFT_COMMIT || message->type == PBFT_COMMITTED);
+}
+
+/* The others have executed number 100, and begin view 2 behind it. Member 3 has only prepared it. */
+static void a_lying_primary_cannot_replace_what_lies_before_its_view(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 99);
+    driver->lose = lose_commits_to_3;
+    write_at(2, 1);
+    driver->cut[0][2] = driver->cut[3][2] = true; /* member 3 hears of no second equal checkpoint */
+    cut(1);
+    cut(2);
+    cut(4);
+    assert_int_equal(pbft_stable(pbft_of(2)), 100);
+    struct pbft *member = pbft_of(3);
+    member->view = 2; /* as a NEW-VIEW of the other three leaves it */
+    member->decided = 100;
+    const struct pbft_vote other = pbft_vote_of(2, 100, &(struct pbft_value){0});
+    say(2, 3, PBFT_PRE_PREPARE, &other);
+    assert_int_equal(pbft_slot_known(member, 100)->accepted.view, 1);
+    const struct pbft_vote next = pbft_vote_of(2, 101, &(struct pbft_value){0});
+    say(2, 3, PBFT_PRE_PREPARE, &next);
+    assert_int_equal(pbft_slot_known(member, 101)->accepted.view, 2);
+}
+
+static bool lose_votes_to_3(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 3 && message->type >= PBFT_PRE_PREPARE && message->type <= PBFT_COMMITTED;
+}
+
+/* Member 3 misses every vote for number 10, and enters view 2 without an offer for it. Member 2 is the primary. */
+static void leave_3_without_an_offer(void)
+{
+    begin();
+    write_at(2, 9);
+    driver->lose = lose_votes_to_3;
+    write_at(2, 1);
+    driver_crash(driver, 1);
+    driver_crash(driver, 2);
+    driver_crash(driver, 4);
+    pbft_of(3)->view = 2; /* as a NEW-VIEW that starts at number 10 leaves it */
+    pbft_of(3)->decided = 10;
+}
+
+/* A member that has accepted a value vouches for it in later view changes, where a liar can claim that it prepared. */
+static void a_decided_number_is_not_accepted_on_the_word_of_the_primary(void **state)
+{
+    (void)state;
+    leave_3_without_an_offer();
+    const struct pbft_vote vote = pbft_vote_of(2, 10, &(struct pbft_value){0});
+    say(2, 3, PBFT_PRE_PREPARE, &vote);
+    say(2, 3, PBFT_PREPARE, &vote);
+    assert_int_equal(pbft_slot_known(pbft_of(3), 10)->accept_count, 0);
+    say(4, 3, PBFT_PREPARE, &vote);
+    assert_int_equal(pbft_slot_known(pbft_of(3), 10)->accepted.view, 2);
+}
+
+/* A view that this member missed may have committed another value. */
+static void nor_because_the_same_value_once_prepared_here(void **state)
+{
+    (void)state;
+    leave_3_without_an_offer();
+    pbft_slot(pbft_of(3), 10)->prepared = (struct pbft_say){.view = 1};
+    const struct pbft_vote vote = pbft_vote_of(2, 10, &(struct pbft_value){0});
+    say(2, 3, PBFT_PRE_PREPARE, &vote);
+    assert_int_not_equal(pbft_slot_known(pbft_of(3), 10)->accepted.view, 2);
+}
+
+/* Returns the view in which the group writes again after all backups of view 2 were restarted. */
+static uint64_t view_after_restarts(uint32_t level)
+{
+    begin();
+    driver->level = level;
+    write_at(2, 10);
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_int_equal(pbft_view(pbft_of(2)), 2);
+    driver_restart(driver, 1, START_RESTARTED);
+    driver_advance(driver, NS_PER_S);
+    static const uint32_t backups[] = {1, 3, 4};
+    for (size_t i = 0; i < 3; i++) {
+        restart(backups[i]);
+        driver_advance(driver, NS_PER_S);
+        assert_true(pbft_of(backups[i])->decided >= 10);
+    }
+    write_at(2, 1);
+    driver_advance(driver, 10 * NS_PER_S);
+    assert_int_equal(chain_of(3).count, 12);
+    assert_null(driver->failed);
+    return pbft_view(pbft_of(3));
+}
+
+static void a_restarted_member_knows_which_numbers_were_decided(void **state)
+{
+    (void)state;
+    assert_int_equal(view_after_restarts(LEVEL_BOUNDS), 2);
+    assert_int_equal(view_after_restarts(LEVEL_BOUNDS - 1), 3);
+}
+
+/* The request is executed at number 6 after the view change, and the votes at number 100 still name it. */
+static void a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 5);
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    struct pbft_value value = {0};
+    memcpy(value.digest, pbft_known_open(pbft_of(2))->digest, sizeof value.digest);
+    const struct pbft_vote far = pbft_vote_of(1, 100, &value);
+    say(1, 3, PBFT_PRE_PREPARE, &far);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_int_equal(pbft_executed(pbft_of(3)), 6);
+    uint64_t position = pbft_known_find(pbft_of(3), value.digest)->position;
+    cut(3);
+    driver_advance(driver, NS_PER_S);
+    assert_true(pbft_of(3)->cut.pinned);
+    cut(3);
+    driver_advance(driver, NS_PER_S);
+    assert_true(driver_member(driver, 3)->keep_from > position);
+    assert_int_equal(chain_of(3).count, 6);
+    assert_null(driver->failed);
+}
+
+static bool lose_checkpoints_of_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from == 4 && message->type == PBFT_CHECKPOINT;
+}
+
+/* Member 3 is down and member 4 withholds its checkpoints, so the window fills. Member 3 then adopts an extra
+ * checkpoint of member 1, and never has the regular one that is the newest of member 2. */
+static void the_low_water_mark_moves_to_a_regular_number_without_equal_checkpoints(void **state)
+{
+    (void)state;
+    memset(numbers, 0, sizeof numbers);
+    begin_short(0);
+    write_at(2, 5);
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        cut(node);
+    driver_crash(driver, 3);
+    driver->lose = lose_checkpoints_of_4;
+    write_at(2, 16);
+    cut(1);
+    assert_int_equal(pbft_stable(pbft_of(2)), 5);
+    driver_crash(driver, 4);
+    const struct pbft_mark mark = pbft_of(1)->marks[pbft_of(1)->mark_count - 1];
+    const uint64_t *digest = mark.seal.digest;
+    const struct pbft_checkpoint adopted = {21, mark.index, mark.seal.size, digest[0], digest[1], digest[2], digest[3]};
+    assert_int_equal(mark.number, 21);
+    for (uint32_t node = 1; node <= 2; node++) {
+        say(3, node, PBFT_CHECKPOINT, &adopted);
+        assert_int_equal(pbft_stable(pbft_of(node)), 16);
+    }
+    assert_null(driver->failed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_member_cuts_its_log_without_a_quorum, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_that_is_accepted_and_not_executed_stays, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_low_water_mark_follows_checkpoints_at_different_numbers, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_member_that_is_stuck_gets_checkpoints_at_one_number, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(it_gets_them_while_the_group_works, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(it_gets_them_when_the_primary_dies_too, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_adoption_keeps_the_accepted_requests_of_later_numbers, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(one_liar_moves_no_mark_and_gives_no_state, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lying_primary_cannot_replace_what_lies_before_its_view, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_decided_number_is_not_accepted_on_the_word_of_the_primary, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nor_because_the_same_value_once_prepared_here, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_restarted_member_knows_which_numbers_were_decided, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_low_water_mark_moves_to_a_regular_number_without_equal_checkpoints, set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

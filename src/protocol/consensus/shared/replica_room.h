@@ -1,0 +1,218 @@
+/* Disks that fill up and get room again, for Raft and Paxos alike: who orders then, who is refused, and how the log
+ * gets short. Test-only: raft_room_test.c and paxos_room_test.c say which protocol. */
+#ifndef LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_ROOM_H
+#define LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_ROOM_H
+
+#include "protocol/consensus/shared/replica_testing.h"
+
+static const struct replica_subject *room_subject;
+static struct driver room;
+
+static int room_begin(void **state)
+{
+    (void)state;
+    replica_create_of(&room, room_subject, 3, 1, 0);
+    replica_begin_with(&room, 0);
+    driver_run(&room, 60);
+    return 0;
+}
+
+static int room_end(void **state)
+{
+    (void)state;
+    driver_close(&room);
+    return 0;
+}
+
+/* Clients of this member get their answers: what they ask for is delivered there. */
+static bool room_serves(uint32_t place)
+{
+    uint64_t before = room.members[place].index;
+    replica_update(&room, place, 1);
+    driver_run(&room, 60);
+    return room.members[place].index > before;
+}
+
+static void a_leader_without_room_makes_way(void **state)
+{
+    (void)state;
+    replica_room(&room, 0, true, 0);
+    replica_update(&room, 0, 1); /* given back rather than refused: soon another orders */
+    assert_int_equal(room.members[0].again_count, 1);
+    driver_run(&room, 2000);
+    int leader = replica_leader(&room);
+    assert_in_range(leader, 1, 2);
+    assert_true(room_serves(1) && room_serves(2));
+    /* Its own clients it could not answer. */
+    replica_update(&room, 0, 1);
+    assert_int_equal(room.members[0].refused_count, 1);
+    assert_memory_equal(room.members[0].refusal, "MISCONF disk full on node 1:", 28);
+    replica_room(&room, 0, false, 0);
+    driver_run(&room, 200);
+    assert_true(room_serves(0));
+    assert_int_equal(replica_leader(&room), leader);
+}
+
+/* A short time without room is no reason. */
+static void a_leader_that_gets_room_stays(void **state)
+{
+    (void)state;
+    replica_room(&room, 0, true, 0);
+    driver_run(&room, replicas.tuning.election_timeout_ns / 2 / NS_PER_MS);
+    replica_room(&room, 0, false, 0);
+    driver_run(&room, 1000);
+    assert_int_equal(replica_leader(&room), 0);
+    assert_int_equal(room.members[1].views, 1);
+    assert_true(room_serves(1));
+}
+
+static void without_room_anywhere_nobody_makes_way(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 3; i++)
+        replica_room(&room, i, true, 0);
+    replica_update(&room, 0, 1);
+    assert_int_equal(room.members[0].again_count, 1); /* for a moment it may yet get some */
+    driver_run(&room, 2000);
+    assert_int_equal(replica_leader(&room), 0);
+    assert_int_equal(room.members[1].views, 1);
+    replica_update(&room, 0, 1);
+    assert_int_equal(room.members[0].refused_count, 1);
+    replica_read(&room, 0, 1);
+    driver_run(&room, 60);
+    assert_int_equal(room.members[0].reads_done, 1); /* reads need no room */
+    for (uint32_t i = 0; i < 3; i++)
+        replica_room(&room, i, false, 0);
+    driver_run(&room, 60);
+    assert_true(room_serves(0) && room_serves(2));
+}
+
+/* The leader has room, and its entries would be stored by nobody else: better refused than left open. */
+static void a_majority_without_room_is_named(void **state)
+{
+    (void)state;
+    replica_room(&room, 1, true, 0);
+    driver_run(&room, 60);
+    assert_true(room_serves(0)); /* two of three are enough */
+    replica_room(&room, 2, true, 0);
+    driver_run(&room, 60);
+    replica_update(&room, 0, 1);
+    assert_int_equal(room.members[0].refused_count, 1);
+    assert_memory_equal(room.members[0].refusal, "MISCONF disk full on node 2:", 28);
+    replica_room(&room, 2, false, 0);
+    driver_run(&room, 60);
+    assert_true(room_serves(0));
+}
+
+/* It stores no entries, so that its votes find room, and goes on from where it was. */
+static void a_follower_without_room_takes_no_entries(void **state)
+{
+    (void)state;
+    replica_room(&room, 2, true, 0);
+    uint64_t stored = room.members[2].last_position;
+    for (int i = 0; i < 20; i++)
+        assert_true(room_serves(0));
+    assert_int_equal(room.members[2].last_position, stored);
+    replica_crash(&room, 0);
+    driver_run(&room, 2000);
+    assert_int_equal(replica_leader(&room), 1); /* with the vote of the member without room */
+    replica_start(&room, 0, START_RESTARTED);
+    driver_run(&room, 200);
+    assert_true(room_serves(0));
+    assert_true(room.members[2].index < room.members[1].index);
+    replica_room(&room, 2, false, 0);
+    driver_run(&room, 200);
+    assert_int_equal(room.members[2].index, room.members[1].index);
+}
+
+/* The disks have little room: one update that does not fit keeps nobody from others. */
+static void what_does_not_fit_is_refused_alone(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 2; i++) {
+        for (uint32_t j = 0; j < 3; j++)
+            replica_room_of(&room, j, BUNDLE_HEADER_SIZE + 7 * COMMAND_HEADER_SIZE);
+        replica_update(&room, i, 8);
+        assert_int_equal(room.members[i].refused_count, 8);
+        assert_true(room_serves(i));
+    }
+}
+
+/* All have lost their leader: those with room are elected first. */
+static void who_has_room_is_elected_first(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        driver_close(&room);
+        replica_create_of(&room, room_subject, 5, seed, 0);
+        replica_begin_with(&room, 0);
+        driver_run(&room, 60);
+        for (uint32_t i = 1; i < 4; i++)
+            replica_room(&room, i, true, 0);
+        replica_crash(&room, 0);
+        driver_run(&room, 3000);
+        assert_int_equal(replica_leader(&room), 4);
+    }
+}
+
+/* node/ wants the log cut: the checkpoint keeps nothing before that position, not even for laggards. */
+static void a_log_that_is_too_long_is_cut(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 20; i++)
+        assert_true(room_serves(0));
+    for (uint32_t i = 0; i < 3; i++) {
+        struct driver_member *member = &room.members[i];
+        assert_false(member->has_checkpoint);
+        uint64_t cut = member->last_position - 3;
+        replica_room(&room, i, false, cut);
+        driver_run(&room, 1);
+        assert_true(member->has_checkpoint);
+        assert_in_range(member->keep_from, cut, member->last_position + 1);
+    }
+    assert_true(room_serves(0) && room_serves(1));
+}
+
+/* The disk was full, and the checkpoint failed; with room, node/ says it again. */
+static void a_checkpoint_that_failed_is_tried_when_told(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 20; i++)
+        assert_true(room_serves(0));
+    struct driver_member *member = &room.members[1];
+    member->auto_store = false;
+    replica_room(&room, 1, true, member->last_position);
+    driver_run(&room, 1);
+    assert_true(member->has_pending);
+    member->has_pending = false;
+    replica_step(&room, 1, (struct event){.kind = EVENT_STATE, .state = {.kind = STATE_FAILED}});
+    driver_run(&room, 100);
+    assert_false(member->has_pending);
+    replica_room(&room, 1, true, member->last_position);
+    driver_run(&room, 1);
+    assert_true(member->has_pending);
+    member->auto_store = true;
+    driver_run(&room, 1);
+    assert_true(member->has_checkpoint);
+}
+
+static int room_main(const struct replica_subject *subject)
+{
+    room_subject = subject;
+#define test(name) cmocka_unit_test_setup_teardown(name, room_begin, room_end)
+    const struct CMUnitTest tests[] = {
+        test(a_leader_without_room_makes_way),
+        test(a_leader_that_gets_room_stays),
+        test(without_room_anywhere_nobody_makes_way),
+        test(a_majority_without_room_is_named),
+        test(a_follower_without_room_takes_no_entries),
+        test(what_does_not_fit_is_refused_alone),
+        test(who_has_room_is_elected_first),
+        test(a_log_that_is_too_long_is_cut),
+        test(a_checkpoint_that_failed_is_tried_when_told),
+    };
+#undef test
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
+
+#endif
