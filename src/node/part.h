@@ -84,7 +84,7 @@ struct node_part {
     /* The part's invariants, which the simulator checks after each turn. Returns NULL if they hold, or else a literal
      * that names the one that is broken. */
     const char *(*check)(struct node *node);
-    /* The rules that the laboratory can switch off (contract/rules.h); the list ends with NULL. May be NULL. */
+    /* The rules that the laboratory can switch off (contract/rules.h); the list ends with NULL. */
     const char *const *rules;
     /* The same for each member that is awake and has a whole state. It may keep what it saw, to compare the next. */
     const char *(*member_check)(struct member *member);

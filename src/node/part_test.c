@@ -54,6 +54,13 @@ static void every_part_has_invariants(void **state)
         assert_true(node_parts[i]->check != NULL || node_parts[i]->member_check != NULL);
 }
 
+static void every_part_has_a_rule_to_switch_off(void **state)
+{
+    (void)state;
+    for (int i = 0; i < PART_COUNT; i++)
+        assert_true(node_parts[i]->rules != NULL && node_parts[i]->rules[0] != NULL);
+}
+
 static void a_part_loads_what_it_saves(void **state)
 {
     (void)state;
@@ -68,6 +75,7 @@ int main(void)
         cmocka_unit_test(no_two_parts_execute_the_same_command),
         cmocka_unit_test(a_part_that_takes_turns_has_deadlines),
         cmocka_unit_test(every_part_has_invariants),
+        cmocka_unit_test(every_part_has_a_rule_to_switch_off),
         cmocka_unit_test(a_part_loads_what_it_saves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

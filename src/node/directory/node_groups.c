@@ -25,6 +25,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/directory/directory.h"
+#include "node/directory/directory_rules.h"
 #include "node/gateway/gateway.h"
 #include "node/kernel/node_start.h"
 #include "node/part.h"
@@ -72,8 +73,8 @@ static int write_note(struct node *node, const struct directory *directory, uint
         buffer_reserve(&bytes, size)) {
         store_u64(bytes.data, first_from);
         bytes.size += directory_encode(directory, bytes.data + bytes.size);
-        error = note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id,
-                           buffer_span(&bytes));
+        bool skips = directory->count > 0 && rule_is_off(&node->options->groups[0], RULE_GROUPS_RECORDED);
+        error = skips ? OK : note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id, buffer_span(&bytes));
     }
     buffer_free(&bytes);
     if (error != OK)
@@ -519,6 +520,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part directory_part = {
     .name = "directory",
+    .rules = RULE_LIST(DIRECTORY_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct hosting),
     .on_node = {[NODE_CLOSING] = closing, [TURN_HOSTING] = node_groups_turn},

@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "contract/command.h"
+#include "node/directory/directory_rules.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
 #include "storage/note.h"
@@ -191,6 +192,27 @@ static void groups_come_back_after_a_restart(void **state)
     bench_advance(bench, 2 * NS_PER_S);
     assert_true(node_hosts(machine->node, 2)); /* a directory that is behind takes nothing away */
     assert_string_equal(get(machine, 2, "b:x"), "$1\r\n1\r\n");
+    bench_free(bench);
+}
+
+static void without_the_rule_a_restart_loses_an_acknowledged_write(void **state)
+{
+    (void)state;
+    struct bench *bench = begin(1);
+    struct machine *machine = bench_machine(bench, 1);
+    machine->options.allow_ablations = true;
+    machine->spec.rules_off = RULE_LIST(RULE_GROUPS_RECORDED);
+    start(machine, true);
+    create_group(machine, "a", "a:", 1);
+    bench_advance(bench, NS_PER_S);
+    uint64_t cookie = set_begin(machine, 1, "a:x", "1");
+    bench_advance(bench, NS_PER_S);
+    assert_int_equal(kind_of(machine, cookie), ANSWER_VALUE);
+    machine_crash(machine);
+    start(machine, false);
+    bench_advance(bench, 2 * NS_PER_S);
+    assert_true(node_hosts(machine->node, 1));
+    assert_string_equal(get(machine, 1, "a:x"), "_\r\n");
     bench_free(bench);
 }
 
@@ -443,6 +465,7 @@ int main(void)
         cmocka_unit_test(a_group_is_made_and_dropped),
         cmocka_unit_test(requests_of_a_dropped_group_are_answered),
         cmocka_unit_test(groups_come_back_after_a_restart),
+        cmocka_unit_test(without_the_rule_a_restart_loses_an_acknowledged_write),
         cmocka_unit_test(groups_come_and_go),
         cmocka_unit_test(a_crash_at_any_point_leaves_the_old_or_the_new),
         cmocka_unit_test(a_note_that_cannot_be_written_is_tried_again),

@@ -1,5 +1,6 @@
 /* Where the kernel calls the part for gateways (gateway_internal.h). */
 #include "node/gateway/gateway_internal.h"
+#include "node/gateway/gateway_rules.h"
 
 static void node_made(struct node *node)
 {
@@ -51,6 +52,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part gateway_part = {
     .name = "gateway",
+    .rules = RULE_LIST(GATEWAY_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct learning),
     .member_state_size = sizeof(struct clients),

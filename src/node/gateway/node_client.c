@@ -12,6 +12,7 @@
 #include "base/heap_move.h"
 #include "base/panic.h"
 #include "node/gateway/gateway_internal.h"
+#include "node/gateway/gateway_rules.h"
 
 enum {
     ANSWERS_FIELDS_SIZE = 8 + 1 + 4 + 4, /* of CLIENT_ANSWERS, before the list */
@@ -162,7 +163,8 @@ void member_client_request(struct member *member, const struct peer *client, con
         hand_in(member, REQUEST_UPDATE, bundle, bundle->first_number, bundle->count, bytes);
     else
         member->gave_back = true;
-    if (member->gave_back) member_client_keep(member, bundle, bytes);
+    if (member->gave_back && !rule_is_off(member->spec, RULE_RETURNED_KEPT))
+        member_client_keep(member, bundle, bytes);
     member->gave_back = false;
 }
 

@@ -1,6 +1,7 @@
 /* Clients of a group at its members: what they ask is executed once, answered by each member from its own, and nothing
  * that a malicious one sends is believed. */
 #include "node/gateway/node_client_testing.h"
+#include "node/gateway/gateway_rules.h"
 
 /* ---- requests ---- */
 
@@ -180,6 +181,21 @@ static void what_the_protocol_gives_back_is_handed_in_again(void **state)
     assert_int_equal(total(bench, 1), 7);
     check_answer(bench, 1, false, 1, 1, ":5\r\n");
     check_answer(bench, 1, false, 2, 2, ":7\r\n");
+}
+
+static void without_the_rule_a_returned_request_is_lost(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *member = bench_machine(bench, 1);
+    member->spec.rules_off = RULE_LIST(RULE_RETURNED_KEPT);
+    machine_puppet(member)->updates = PUPPET_AGAIN;
+    machine_request(client_of(bench), false, TALLY_ADD, 5, 1);
+    bench_settle(bench);
+    machine_puppet(member)->updates = PUPPET_TAKE;
+    bench_advance(bench, 10 * NS_PER_MS);
+    assert_int_equal(total(bench, 1), 0);
+    assert_int_equal(total(bench, 2), 5);
+    member->spec.rules_off = NULL;
 }
 
 static void many_answers_part_into_frames(void **state)
@@ -519,6 +535,7 @@ int main(void)
         TEST(a_client_that_is_gone_is_told_nothing),
         TEST(refusals_of_the_protocol_are_not_for_the_lanes),
         TEST(what_the_protocol_gives_back_is_handed_in_again),
+        TEST(without_the_rule_a_returned_request_is_lost),
         TEST(many_answers_part_into_frames),
         TEST(more_answers_than_may_leave_are_lost),
         TEST(looks_are_executed_here_and_now),

@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/identity/identity.h"
+#include "node/level/level_rules.h"
 #include "node/part.h"
 
 enum { PROPOSE_AGAIN_S = 1, NOTE_AGAIN_S = 1 };
@@ -120,7 +121,8 @@ static bool may_propose(const struct member *member)
 /* Before anything newer is written: what this directory may hold from now on. */
 static void note_level(struct node *node, uint32_t level)
 {
-    if (node->identity.level >= level || note_of(node)->level_again_ns > node->now_ns)
+    if (node->identity.level >= level || note_of(node)->level_again_ns > node->now_ns ||
+        rule_is_off(&node->options->groups[0], RULE_LEVEL_RECORDED))
         return;
     struct identity identity = node->identity;
     identity.level = level;
@@ -136,6 +138,8 @@ static void member_level_turn(struct member *member)
         return;
     proposal_of(member)->level_again_ns = node->now_ns + PROPOSE_AGAIN_S * NS_PER_S;
     struct node_levels levels = levels_of(member);
+    if (rule_is_off(member->spec, RULE_LEVEL_AWAITS_ALL))
+        levels.spoken = LEVEL_NEWEST;
     bool held = levels.holder != 0 && member == node->members[0] && !proposal_of(member)->level_asked;
     proposal_of(member)->level_asked = false;
     if (!held && levels.spoken > member->sessions.level && node_request_room(node, member->spec->group, false))
@@ -191,6 +195,7 @@ static const char *member_check(struct member *member)
 
 const struct node_part level_part = {
     .name = "level",
+    .rules = RULE_LIST(LEVEL_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct level_note),
     .member_state_size = sizeof(struct level_proposal),

@@ -1,0 +1,60 @@
+/* What goes wrong without the rules of levels. identity/node_arrive_test.c has the upgrade that keeps them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/time.h"
+#include "node/kernel/node_internal.h"
+#include "node/level/level_rules.h"
+#include "testing/node_testing.h"
+
+/* Starts node 1 of a cluster at the oldest level, in which node 2 speaks `level`, and lets three seconds pass. */
+static struct node *upgrade(struct bench *bench, const char *const *rules_off, uint32_t level)
+{
+    struct machine *first = bench_machine(bench, 1);
+    first->options.allow_ablations = true;
+    first->spec.rules_off = rules_off;
+    assert_int_equal(machine_start(first, true), 0);
+    struct node *node = first->node;
+    node->members[0]->sessions.level = node->identity.birth_level = node->identity.level = LEVEL_OLDEST;
+    node_peer_connected(node, &(struct greeting){.node = 2, .incarnation = 1, .card = {.level = level}});
+    bench->now_ns += 3 * NS_PER_S;
+    machine_settle(first);
+    return node;
+}
+
+static void without_the_rule_an_older_member_is_left_behind(void **state)
+{
+    (void)state;
+    for (int off = 0; off <= 1; off++) {
+        struct bench *bench = bench_create(2, &puppet_protocol, &tally_service);
+        struct node *node = upgrade(bench, off ? RULE_LIST(RULE_LEVEL_AWAITS_ALL) : NULL, LEVEL_OLDEST);
+        assert_int_equal(node_level(node), off ? LEVEL_NEWEST : LEVEL_OLDEST);
+        bench_free(bench);
+    }
+}
+
+static void the_check_finds_a_level_that_is_not_recorded(void **state)
+{
+    (void)state;
+    for (int off = 0; off <= 1; off++) {
+        struct bench *bench = bench_create(2, &puppet_protocol, &tally_service);
+        struct node *node = upgrade(bench, off ? RULE_LIST(RULE_LEVEL_RECORDED) : NULL, LEVEL_NEWEST);
+        assert_int_equal(node_level(node), LEVEL_NEWEST);
+        const char *broken = node_check(node);
+        assert_int_equal(broken != NULL && strncmp(broken, "LEVEL-2", 7) == 0, off);
+        bench_free(bench);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(without_the_rule_an_older_member_is_left_behind),
+        cmocka_unit_test(the_check_finds_a_level_that_is_not_recorded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
