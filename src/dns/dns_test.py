@@ -13,9 +13,11 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
-from gateway_cluster import Process, refused, run, until, works  # noqa: E402
-from members_cluster import ask  # noqa: E402
-from ports import PEERS_ABOVE, free_ports  # noqa: E402
+from support.cluster import Cluster  # noqa: E402
+from support.ports import free_ports  # noqa: E402
+from support.program import PROGRAM  # noqa: E402
+from support.resp import Client, ask  # noqa: E402
+from support.waiting import until  # noqa: E402
 
 HOST = "127.0.0.1"
 NOERROR, FORMERR = 0, 1
@@ -35,26 +37,33 @@ def read_framed(stream):
     return stream.read(struct.unpack(">H", stream.read(2))[0])
 
 
-class Nodes(unittest.TestCase):
-    """Each node has a port for clients, and one for DNS."""
+def lockstep(*words, succeeds=True):
+    done = subprocess.run([PROGRAM, *words], capture_output=True, text=True, check=False, timeout=200)
+    assert (done.returncode == 0) == succeeds, f"{words} ends with {done.returncode}: {done.stdout}{done.stderr}"
+    return done.stderr
 
-    COUNT = 1
+
+def refused(*words):
+    return lockstep(*words, succeeds=False)
+
+
+class Nodes(unittest.TestCase):
+    """Three nodes, each with a port for DNS."""
+
     OPTIONS = ()
 
     @classmethod
     def setUpClass(cls):
         cls.root = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="lockstep-dns-"))
-        first = free_ports(2 * cls.COUNT)
-        cls.ports, cls.dns_ports = range(first, first + cls.COUNT), range(first + cls.COUNT, first + 2 * cls.COUNT)
-        peers = ",".join(f"{i + 1}={HOST}:{port + PEERS_ABOVE}" for i, port in enumerate(cls.ports))
-        cls.nodes = [Process(f"{cls.root}/{i}.log", "server", "--init", "--id", str(i + 1), "--peers", peers, "--data",
-                             f"{cls.root}/{i}", "--listen", f"{HOST}:{port}", "--log-size", "16mb", "--lab", "yes",
-                             "--dns-port", str(cls.dns_ports[i]), "--dns-zone", "Example.org.", *cls.OPTIONS).start()
-                     for i, port in enumerate(cls.ports)]
-        for node in cls.nodes:
-            cls.addClassCleanup(node.kill)
-        for port in cls.ports:
-            until("the node serves", lambda: works(port))
+        cluster = Cluster(cls.root, "raft", "--log-size", "16mb", "--lab", "yes", "--dns-zone", "Example.org.",
+                          *cls.OPTIONS)
+        cls.nodes, cls.ports, cls.dns_ports = cluster.nodes, cluster.ports, []
+        while len(cls.dns_ports) < len(cls.nodes):
+            if (port := free_ports(1)) not in [*cluster.ports, *cluster.peer_ports, *cls.dns_ports]:
+                cls.dns_ports.append(port)
+        for node, port in zip(cls.nodes, cls.dns_ports):
+            node.more = ["--dns-port", str(port)]
+        cls.enterClassContext(cluster)
 
     def dig(self, *words, node=0):
         command = ["dig", "-r", f"@{HOST}", "-p", str(self.dns_ports[node]), "+tries=1", "+timeout=30", *words]
@@ -70,7 +79,7 @@ class Nodes(unittest.TestCase):
         return ask(self.ports[0], *words)
 
 
-class OneNode(Nodes):
+class Queries(Nodes):
     def setUp(self):
         self.redis("SET", "dns:motd", "hello")
 
@@ -159,7 +168,7 @@ class OneNode(Nodes):
     def test_the_limit_of_connections(self):
         clients = [self.connect() for _ in range(65)]
         self.assertEqual(clients[-1].recv(1), b"")
-        until("the log names the limit", lambda: self.nodes[0].said("--dns-port, which takes at most 64 connections"))
+        until("the log names the limit", lambda: "at most 64 connections" in Path(self.nodes[0].log).read_text())
         self.assertEqual(self.text("motd"), '"hello"')
         for client in clients[:-1]:
             client.shutdown(socket.SHUT_WR)
@@ -167,9 +176,10 @@ class OneNode(Nodes):
         self.assertEqual(self.text("motd", "+tcp"), '"hello"')
 
     def test_a_password_closes_it(self):
-        self.redis("CONFIG", "SET", "requirepass", "secret")
-        self.addCleanup(subprocess.run, ["redis-cli", "-p", str(self.ports[0]), "CONFIG", "SET", "requirepass", ""],
-                        env={**os.environ, "REDISCLI_AUTH": "secret"}, capture_output=True, check=True)
+        operator = Client(self.ports[0])
+        self.addCleanup(operator.close)
+        self.assertEqual(operator("CONFIG SET requirepass secret"), "OK")
+        self.addCleanup(operator, ["CONFIG", "SET", "requirepass", ""])
         for name in ("motd.example.org", "none.example.org"):
             self.assertRegex(self.dig(name, "TXT"), "(?s)status: REFUSED.*--dns-user")
 
@@ -187,14 +197,12 @@ class OneNode(Nodes):
         self.assertFalse(os.path.exists(f"{self.root}/new/identity"))
 
 
-class ThreeNodes(Nodes):
-    COUNT = 3
+class NamedUser(Nodes):
     OPTIONS = ("--dns-prefix", "txt:", "--dns-user", "dns", "--request-timeout", "2s")
 
     def test_rights_groups_and_lost_nodes(self):
         self.assertEqual(self.redis(*"GROUP.CREATE own PROTOCOL raft MEMBERS 1 PREFIX txt:own".split()), "OK")
-        until("the group serves", lambda: works(self.ports[0], "txt:own"))
-        self.redis("SET", "txt:own", "here")
+        until("the group serves", lambda: self.redis("SET", "txt:own", "here") == "OK")
         self.redis("MSET", "txt:open", "yes", "txt:secret", "no")
         self.assertIn("status: REFUSED", self.dig("open.example.org", "TXT"))
         self.redis("ACL", "SETUSER", "dns", "on", "+get", "~txt:o*")
@@ -213,9 +221,9 @@ class ThreeNodes(Nodes):
 
 class Simulator(unittest.TestCase):
     def test_reads_over_dns_are_linearizable_under_faults(self):
-        run("sim", "raft", "--fronts", "dns", "--seeds", "1..8")
+        lockstep("sim", "raft", "--fronts", "dns", "--seeds", "1..8", "--jobs", "1")
         with tempfile.NamedTemporaryFile("r") as trace:
-            run("sim", "raft", "--fronts", "dns", "--seed", "1", "--time", "20s", "--trace", trace.name)
+            lockstep("sim", "raft", "--fronts", "dns", "--seed", "1", "--time", "20s", "--trace", trace.name)
             text = trace.read()
         for way in ("udp", "tcp"):
             self.assertIn(f"asks dns/{way} GET", text)
