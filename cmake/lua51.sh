@@ -15,6 +15,15 @@ for name in base table string math cjson bit; do
     set -- "--undefined=luaopen_$name" "$@"
 done
 "${LD:-ld.bfd}" -r -o "$object.whole" "$@"
+# Only calls from one object file to another can be redirected. Without them scripts would get past their limits.
+redirected=$("${NM:-nm}" --undefined-only "$object.whole" | awk '{ print $2 }')
+for name in $hooks; do
+    if [ "${name#lua}" != "$name" ] && ! echo "$redirected" | grep -qx "__wrap_$name"; then
+        echo "lua51.sh: calls of $name cannot be redirected in this Lua 5.1, which was probably compiled as one file or" \
+            "with link-time optimisation. Set LOCKSTEP_LUA51 to the source of Lua 5.1.5." >&2
+        exit 1
+    fi
+done
 {
     "${NM:-nm}" --extern-only --defined-only "$object.whole" | awk '{ print $3, "lua51_" $3 }'
     for name in $hooks; do

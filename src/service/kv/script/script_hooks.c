@@ -139,6 +139,26 @@ int script_hook___snprintf_chk(char *out, size_t size, int level, size_t room, c
     return pay_for_printing(length, room);
 }
 
+/* The same at the same price, for libraries that were compiled without _FORTIFY_SOURCE. Lua sizes its buffers for the
+ * longest number that it can print. */
+int script_hook_sprintf(char *out, const char *format, ...)
+{
+    va_list values;
+    va_start(values, format);
+    int length = vsprintf(out, format, values);
+    va_end(values);
+    return pay_for_printing(length, SIZE_MAX);
+}
+
+int script_hook_snprintf(char *out, size_t size, const char *format, ...)
+{
+    va_list values;
+    va_start(values, format);
+    int length = vsnprintf(out, size, format, values);
+    va_end(values);
+    return pay_for_printing(length, SIZE_MAX);
+}
+
 int script_hook_luaO_str2d(const char *text, double *out)
 {
     script_spend(8 + strlen(text) / 4);

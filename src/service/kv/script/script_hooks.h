@@ -38,6 +38,8 @@ int script_hook_memcmp(const void *one, const void *other, size_t size);
 int script_hook_strcoll(const char *one, const char *other);
 int script_hook___sprintf_chk(char *out, int level, size_t room, const char *format, ...);
 int script_hook___snprintf_chk(char *out, size_t size, int level, size_t room, const char *format, ...);
+int script_hook_sprintf(char *out, const char *format, ...);
+int script_hook_snprintf(char *out, size_t size, const char *format, ...);
 int script_hook_luaO_str2d(const char *text, double *out);
 void *script_hook_luaS_newlstr(lua_State *lua, const char *bytes, size_t size);
 void script_hook_luaL_addlstring(luaL_Buffer *buffer, const char *bytes, size_t size);
