@@ -35,8 +35,8 @@ struct member {
     int64_t paused_until_ns;
     uint64_t incarnation;
     uint32_t stored_count, record_count, record_capacity;
-    size_t *record_ends;       /* in `log`, by position - 1 */
-    struct buffer log;         /* records with their prefixes */
+    size_t *record_ends; /* in `log`, by position - 1 */
+    struct buffer log;   /* records with their prefixes */
     uint64_t request_count;
     struct group_spec spec;
 };

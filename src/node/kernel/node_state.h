@@ -231,7 +231,7 @@ struct member {
     void *service_self;
     uint64_t seed;
     struct runner runner; /* a learner has no core */
-    uint8_t *decoded; /* MESSAGE_STRUCT_SIZE_MAX, aligned */
+    uint8_t *decoded;     /* MESSAGE_STRUCT_SIZE_MAX, aligned */
     uint32_t record_head_size[RECORD_TYPES_MAX];
 
     struct rest rest;
