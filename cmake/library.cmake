@@ -80,7 +80,7 @@ endfunction()
 set_source_files_properties(${PROJECT_SOURCE_DIR}/src/host/real/library.c
   PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_VERSION="${PROJECT_VERSION}")
 
-# This registry lacks the protocols for study. It is linked first, so nothing refers to them and they stay out.
+# This registry lacks the protocols that a program's node never runs. It is linked first, so they stay out.
 add_library(lockstep_embedded_registry OBJECT ${PROJECT_SOURCE_DIR}/src/protocol/registry.c)
 target_compile_definitions(lockstep_embedded_registry PRIVATE LOCKSTEP_EMBEDDED)
 target_link_libraries(lockstep_embedded_registry PRIVATE lockstep_contract)

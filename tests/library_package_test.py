@@ -85,8 +85,8 @@ def no_test_code(prefix):
         found = [file for file in files if file in doubles or file.endswith(("_test.c", "_testing.c", "_fuzz.c"))]
         assert not found, f"{library} holds test code: {found}"
         assert ("raft.c" in files) == ("check" not in library), library
-        study = {"pbft.c", "synod.c", "two_phase_commit.c", "anti_entropy.c"} & set(files)
-        assert not study, f"{library} holds protocols for study: {study}"
+        unreachable = {"pbft.c", "oral_messages.c", "signed_messages.c"} & set(files)
+        assert not unreachable, f"{library} holds protocols that a program's node never runs: {unreachable}"
 
 
 def judges(program, is_shared):

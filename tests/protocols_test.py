@@ -33,7 +33,7 @@ def read_all(pattern):
 
 def listed():
     text = read_all("src/protocol/protocol_list.h")["src/protocol/protocol_list.h"]
-    return re.findall(r"^ +(?:FOR_STUDY\()?X\((\w+)\)", text, re.MULTILINE)
+    return re.findall(r"^ +(?:NOT_IN_LIBRARY\()?X\((\w+)\)", text, re.MULTILINE)
 
 
 def definition(files, kind, name):

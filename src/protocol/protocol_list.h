@@ -6,58 +6,60 @@
 
 struct protocol; /* contract/protocol.h */
 
-/* Marks the protocols of MATURITY_LAB. The library leaves them out, since a program cannot turn on `--lab`. */
+/* Marks the protocols that mask lying members. A program's node never runs one: its group `default` runs Raft or Paxos,
+ * and such a cluster refuses them. The other protocols for study stay in the library, because a server with `--lab yes`
+ * can make a program's node a member of their groups. */
 #ifdef LOCKSTEP_EMBEDDED
-#define FOR_STUDY(entry)
+#define NOT_IN_LIBRARY(entry)
 #else
-#define FOR_STUDY(entry) entry
+#define NOT_IN_LIBRARY(entry) entry
 #endif
 
 #define PROTOCOL_LIST(X)                                                                                               \
     X(raft)                                                                                                            \
     X(paxos)                                                                                                           \
-    FOR_STUDY(X(pbft))                                                                                                 \
-    FOR_STUDY(X(one_phase_commit))                                                                                     \
-    FOR_STUDY(X(two_phase_commit))                                                                                     \
-    FOR_STUDY(X(presumed_abort))                                                                                       \
-    FOR_STUDY(X(presumed_commit))                                                                                      \
-    FOR_STUDY(X(three_phase_commit))                                                                                   \
-    FOR_STUDY(X(paxos_commit))                                                                                         \
-    FOR_STUDY(X(anti_entropy))                                                                                         \
-    FOR_STUDY(X(chandy_lamport))                                                                                       \
-    FOR_STUDY(X(two_generals))                                                                                         \
-    FOR_STUDY(X(flooding))                                                                                             \
-    FOR_STUDY(X(flooding_early))                                                                                       \
-    FOR_STUDY(X(byzantine_vectors))                                                                                    \
-    FOR_STUDY(X(oral_messages))                                                                                        \
-    FOR_STUDY(X(synod))                                                                                                \
-    FOR_STUDY(X(signed_messages))                                                                                      \
-    FOR_STUDY(X(heartbeat))                                                                                            \
-    FOR_STUDY(X(adaptive_heartbeat))                                                                                   \
+    NOT_IN_LIBRARY(X(pbft))                                                                                            \
+    X(one_phase_commit)                                                                                                \
+    X(two_phase_commit)                                                                                                \
+    X(presumed_abort)                                                                                                  \
+    X(presumed_commit)                                                                                                 \
+    X(three_phase_commit)                                                                                              \
+    X(paxos_commit)                                                                                                    \
+    X(anti_entropy)                                                                                                    \
+    X(chandy_lamport)                                                                                                  \
+    X(two_generals)                                                                                                    \
+    X(flooding)                                                                                                        \
+    X(flooding_early)                                                                                                  \
+    NOT_IN_LIBRARY(X(byzantine_vectors))                                                                               \
+    NOT_IN_LIBRARY(X(oral_messages))                                                                                   \
+    X(synod)                                                                                                           \
+    NOT_IN_LIBRARY(X(signed_messages))                                                                                 \
+    X(heartbeat)                                                                                                       \
+    X(adaptive_heartbeat)                                                                                              \
     X(reliable_multicast)                                                                                              \
     X(fifo_multicast)                                                                                                  \
     X(causal_multicast)                                                                                                \
     X(atomic_multicast)                                                                                                \
     X(fifo_atomic_multicast)                                                                                           \
     X(causal_atomic_multicast)                                                                                         \
-    FOR_STUDY(X(token_ring_multicast))                                                                                 \
-    FOR_STUDY(X(lamport_multicast))                                                                                    \
+    X(token_ring_multicast)                                                                                            \
+    X(lamport_multicast)                                                                                               \
     X(virtual_synchrony)                                                                                               \
     X(partitionable_synchrony)                                                                                         \
-    FOR_STUDY(X(ping))                                                                                                 \
-    FOR_STUDY(X(phi_accrual))                                                                                          \
-    FOR_STUDY(X(gossip))                                                                                               \
-    FOR_STUDY(X(swim))                                                                                                 \
-    FOR_STUDY(X(fuse))                                                                                                 \
-    FOR_STUDY(X(bully))                                                                                                \
-    FOR_STUDY(X(ring_election))                                                                                        \
-    FOR_STUDY(X(membership_server))                                                                                    \
-    FOR_STUDY(X(ack_multicast))                                                                                        \
-    FOR_STUDY(X(nak_multicast))                                                                                        \
-    FOR_STUDY(X(srm))                                                                                                  \
-    FOR_STUDY(X(hierarchical_multicast))                                                                               \
-    FOR_STUDY(X(remote_call))                                                                                          \
-    FOR_STUDY(X(weighted_quorums))                                                                                     \
+    X(ping)                                                                                                            \
+    X(phi_accrual)                                                                                                     \
+    X(gossip)                                                                                                          \
+    X(swim)                                                                                                            \
+    X(fuse)                                                                                                            \
+    X(bully)                                                                                                           \
+    X(ring_election)                                                                                                   \
+    X(membership_server)                                                                                               \
+    X(ack_multicast)                                                                                                   \
+    X(nak_multicast)                                                                                                   \
+    X(srm)                                                                                                             \
+    X(hierarchical_multicast)                                                                                          \
+    X(remote_call)                                                                                                     \
+    X(weighted_quorums)                                                                                                \
     /* a new one goes above this line */
 
 #endif

@@ -29,7 +29,7 @@ static void names_are_found_and_differ(void **state)
     assert_null(protocol_find("no such protocol"));
 }
 
-static void the_library_has_exactly_the_protocols_for_production(void **state)
+static void the_library_has_exactly_the_protocols_that_its_node_can_run(void **state)
 {
     (void)state;
 #define DECLARE(name) extern const struct protocol name##_protocol;
@@ -38,8 +38,8 @@ static void the_library_has_exactly_the_protocols_for_production(void **state)
     const struct protocol *const embedded[] = {PROTOCOL_LIST(ADDRESS) NULL}, *const *next = embedded;
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
         bool kept = *next == *at;
-        if (kept != ((*at)->maturity == MATURITY_PRODUCTION))
-            fail_msg("%s: FOR_STUDY in protocol_list.h must mark the protocols of MATURITY_LAB", (*at)->name);
+        if (kept != ((*at)->masks <= MASKS_TIMING))
+            fail_msg("%s: NOT_IN_LIBRARY in protocol_list.h is for protocols that mask lying members", (*at)->name);
         next += kept;
     }
     assert_null(*next);
@@ -307,7 +307,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_found_and_differ),
-        cmocka_unit_test(the_library_has_exactly_the_protocols_for_production),
+        cmocka_unit_test(the_library_has_exactly_the_protocols_that_its_node_can_run),
         cmocka_unit_test(tables_are_whole),
         cmocka_unit_test(names_of_messages_and_timers_differ_across_slots),
         cmocka_unit_test(messages_and_records_go_there_and_back),
