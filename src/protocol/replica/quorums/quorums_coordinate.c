@@ -63,7 +63,7 @@ static void take_bundle(struct quorums *self, struct quorums_lane *lane, const s
     const char *why_not = NULL;
     struct bundle bundle = {0};
     if (self->lost)
-        why_not = "UNAVAILABLE this member has lost its disk, and with it its votes; ask another member";
+        why_not = "CLUSTERDOWN this member has lost its disk and its votes; nothing was executed: ask another member";
     else if (!bundle_open(request->bytes, &bundle) || bundle.level > COMMAND_LEVEL)
         why_not = "ERR malformed bundle";
     if (2 * lane->queue_at >= lane->queue.size) {

@@ -271,7 +271,7 @@ static void a_member_that_lost_its_disk_never_votes_again(void **state)
     driver_pump(&driver);
     isolate(1);
     for (int round = 0; round < 3; round++) { /* at once, after a restart, and after one from a checkpoint */
-        assert_begins(get(2, "x"), "UNAVAILABLE");
+        assert_begins(get(2, "x"), "CLUSTERDOWN this member has lost its disk");
         (void)get(3, "x");
         driver_run(&driver, GIVE_UP_MS);
         assert_begins(answers[3], "CLUSTERDOWN");
