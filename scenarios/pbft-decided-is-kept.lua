@@ -1,7 +1,7 @@
 -- A new view decides every number that an earlier one may have committed (Castro and Liskov 2002, 3.2.4). S3 lacks the
 -- request of number 2, so it cannot accept what view 2 has decided there, and a restart makes it forget that offer. The
--- lying primary S2 then offers it a null request. If S3 accepted that, it would be the one correct witness that the liar
--- needs in the next view change, and the null request would replace a write that was acknowledged.
+-- lying primary S2 then offers it a null request. If S3 accepted that, it would be the one correct witness that the
+-- liar needs in the next view change, and the null request would replace a write that was acknowledged.
 -- Disagrees with --break decided-offered-again: PBFT-2
 scenario "a lying primary cannot offer another request at a number that its view has decided"
 
