@@ -6,8 +6,10 @@ The limit is only pretended, in a mount namespace of this test. So a node that p
 import argparse
 import concurrent.futures
 import contextlib
+import json
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -129,9 +131,32 @@ def answers_are_built_at_one_node(first, others):
     call(client, "FLUSHALL")
 
 
-def a_large_value_costs_three_times_its_size(nodes, port):
+def leader_according_to(cluster, node):
+    return cluster.nodes.get(json.loads(call(Client(node.port), "LOCKSTEP", "STATUS"))["groups"][0]["leader"])
+
+
+@contextlib.contextmanager
+def paused_while_a_value_arrives(cluster, leader, follower):
+    """The leader stops when it has a part of the value, and goes on when the others have chosen a new one."""
+    before = memory(leader, "VmRSS")
+
+    def pause():
+        until("the value arrives", lambda: memory(leader, "VmHWM") > before + 10 * MIB)
+        leader.signal(signal.SIGSTOP)
+        try:
+            until("another node leads", lambda: leader_according_to(cluster, follower) not in (None, leader))
+        finally:
+            leader.signal(signal.SIGCONT)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        paused = pool.submit(pause)
+        yield
+        paused.result()
+
+
+def a_large_value_costs_three_times_its_size(nodes, port, fault=contextlib.nullcontext()):
     value = bytes(60 * MIB)
-    with growth_within("a value of 60 MiB", 3 * len(value) + SLACK, nodes):
+    with growth_within("a value of 60 MiB", 3 * len(value) + SLACK, nodes), fault:
         assert pipeline(Client(port), [("SET", "large", value), ("GET", "large")]) == ["OK", value]
     for node in nodes:
         until("only the value stays", lambda: memory(node, "VmRSS") < len(value) + 2 * SLACK)
@@ -141,7 +166,7 @@ def a_large_value_costs_three_times_its_size(nodes, port):
 
 
 def many_clients_share_the_reserve(nodes):
-    value = bytes(20 * MIB)
+    value = bytes(16 * MIB)  # thirty of them are more than a node may grow
 
     def write_and_read(_):
         client = Client(nodes[0].port)
@@ -216,6 +241,11 @@ def main():
     with running(protocol, "--memory-limit", "1gb") as (cluster, nodes):
         for port in nodes[0].port, cluster.gateway.port:
             a_large_value_costs_three_times_its_size([*nodes, cluster.gateway], port)
+        if protocol != "pbft":
+            leader = until("a node leads", lambda: leader_according_to(cluster, nodes[0]))
+            follower = next(node for node in nodes if node is not leader)
+            a_large_value_costs_three_times_its_size(nodes, follower.port,
+                                                     paused_while_a_value_arrives(cluster, leader, follower))
     with running(protocol) as (cluster, nodes):
         first, *others = nodes
         for port in first.port, cluster.gateway.port:

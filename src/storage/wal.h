@@ -117,6 +117,10 @@ int64_t wal_next_ns(const struct wal *wal);
 /* The body of a stored or appended record: from the image, or read from the disk into memory that stays valid until
  * the next call. 0, ERROR_NOT_FOUND (released or never there), ERROR_CORRUPT, ERROR_IO. */
 int wal_read(struct wal *wal, uint32_t group, uint64_t position, uint8_t *slot, uint16_t *type, struct span *body);
+/* Copies a body that wal_read has just returned, which is not valid afterwards. A large one that was read from the disk
+ * gives its memory back while it is copied. */
+void wal_move_body(struct wal *wal, uint8_t *to, struct span body);
+
 /* A record that is larger than a segment has a segment of its own, and its image is as large as the record.
  * wal_delivered says that the record at that position, and those before it, will probably not be read again. wal_shed
  * then frees such images once they are written, and the memory of a large read from the disk; no body from wal_read may

@@ -1,5 +1,6 @@
 /* Reading records back: from the image of a young segment, else from the disk. */
 #include "base/error.h"
+#include "base/heap_move.h"
 #include "storage/wal_internal.h"
 
 enum { READ_AHEAD = 1 << 20 }; /* on a disk that others write to, a read of a quarter of it takes nearly as long */
@@ -100,6 +101,16 @@ int wal_read(struct wal *wal, uint32_t group, uint64_t position, uint8_t *slot, 
         return read_cold(wal, segment, entry, group, position, body);
     *body = span_of(segment->image + (uint64_t)entry->place * 8 + HEADER_SIZE, entry->size);
     return OK;
+}
+
+void wal_move_body(struct wal *wal, uint8_t *to, struct span body)
+{
+    if (body.size > HEAP_MOVE_PIECE_BYTES && (uintptr_t)body.data - (uintptr_t)wal->scratch < wal->scratch_size) {
+        heap_move(wal->heap, to, body);
+        wal->scratch_segment = UINT32_MAX;
+    } else if (body.size > 0) {
+        memcpy(to, body.data, body.size);
+    }
 }
 
 uint64_t wal_record_size(const struct wal *wal, uint32_t group, uint64_t position)

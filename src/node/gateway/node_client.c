@@ -60,6 +60,8 @@ static struct told *told_of(struct member *member, const struct peer *client, bo
     return told;
 }
 
+static void send_told(struct member *member, const struct told *told);
+
 void member_tell_client(struct member *member, const struct peer *client, bool looks,
                         const struct client_answer *answer)
 {
@@ -67,6 +69,12 @@ void member_tell_client(struct member *member, const struct peer *client, bool l
     /* This word would overtake the answer itself, if that is large and has not left yet. The client asks again. */
     if (answer->lost && (client->large_first != NULL || (told != NULL && told->answers.size > NODE_FRAME_SIZE_MAX)))
         return;
+    /* To grow, the buffer would copy a very large answer. So that one leaves now. */
+    if (told != NULL && told->answers.size > HEAP_MOVE_PIECE_BYTES) {
+        if (member_client(member, told->client, told->session) != NULL)
+            send_told(member, told);
+        node_buffer_give(member->node, &told->answers);
+    }
     struct client_answer fits = *answer;
     /* The client would take it for damage. */
     if (fits.bytes.size > member->spec->tuning.command_bytes_max) fits.lost = true;

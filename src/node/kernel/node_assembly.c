@@ -10,7 +10,7 @@
 
 #include "base/time.h"
 
-enum { EDGE_BYTES = 4096, BULK_BYTES = 4 << 20 };
+enum { EDGE_BYTES = 4096 };
 
 struct block {
     uint32_t users;
@@ -140,6 +140,14 @@ struct span assembly_message(struct assembly *assembly)
     memcpy(block->bytes, assembly->head, assembly->edge);
     memcpy(block->bytes + block->size - assembly->edge, assembly->tail, assembly->edge);
     return span_of(block->bytes, block->size);
+}
+
+uint64_t assembly_peek(const struct assembly *assembly, struct header *header)
+{
+    if (assembly == NULL || assembly->have < HEADER_SIZE || assembly->block->size <= NODE_FRAME_SIZE_MAX)
+        return 0;
+    header_decode(assembly->head, header);
+    return assembly->stream;
 }
 
 /* ---- asking for what is on its way ----

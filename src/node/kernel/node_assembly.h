@@ -4,6 +4,9 @@
 
 #include "node/kernel/node_internal.h"
 
+/* From this size on a message or record is very large: a node would rather wait than hold one more copy of it. */
+enum { BULK_BYTES = 4 << 20 };
+
 /* Begins a message of that size. Returns NULL if there is no memory for it. */
 struct assembly *assembly_begin(struct node *node, uint64_t stream, size_t size);
 
@@ -14,6 +17,10 @@ bool assembly_is_complete(const struct assembly *assembly);
 
 /* Returns the complete message, which is valid until this is called for another assembly. */
 struct span assembly_message(struct assembly *assembly);
+
+/* If the incomplete message is larger than a frame and its header has arrived, decodes that header and returns the
+ * number of its stream. Otherwise returns 0. The header has not been checked yet. */
+uint64_t assembly_peek(const struct assembly *assembly, struct header *header);
 
 /* NULL is ignored. */
 void assembly_free(struct node *node, struct assembly *assembly);

@@ -160,6 +160,78 @@ static void a_bundle_is_not_repeated_while_it_leaves(void **state)
     }
 }
 
+static void announce_view(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    (void)puppet;
+    if (event->kind == EVENT_REQUEST && event->request.kind == REQUEST_READ)
+        effect_view(out, 2, 3);
+}
+
+static void send_to_node_2(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    (void)puppet;
+    if (event->kind == EVENT_REQUEST)
+        puppet_send(out, 2, 0, 1 << 20);
+}
+
+static void run_script(struct machine *machine, void (*script)(struct puppet *, const struct event *, struct effects *))
+{
+    machine_puppet(machine)->script = script;
+    machine_request(machine, true, TALLY_GET, 0, 2000 + machine->answer_count);
+    machine_settle(machine);
+    machine_puppet(machine)->script = NULL;
+}
+
+/* Node 2 follows node 1, and has a part of a large message from it. One of the two then hears of a new leader. */
+static void change_leader_in_a_message(struct bench *bench, uint32_t id)
+{
+    struct machine *sender = bench_machine(bench, 1), *receiver = bench_machine(bench, 2);
+    member_view_changed(receiver->node->members[0], 1, 1);
+    run_script(sender, send_to_node_2);
+    assert_true(bench_carry(bench, 1, 2));
+    assert_non_null(node_peer_of(receiver->node, 1)->assembling);
+    struct machine *informed = bench_machine(bench, id);
+    size_t before = heap_used(informed->node->heap);
+    run_script(informed, announce_view);
+    assert_true(heap_used(informed->node->heap) < before - (1 << 19));
+    bench_settle(bench);
+    assert_null(node_peer_of(receiver->node, 1)->assembling);
+    assert_int_equal(puppet_count(machine_puppet(receiver), EVENT_MESSAGE, 0), 0);
+    assert_int_equal(node_counters(receiver->node)->rejected[REJECT_FRAGMENT], 0);
+    assert_int_equal(node_counters(receiver->node)->rejected[REJECT_LENGTH], 0);
+    run_script(sender, send_to_node_2);
+    bench_settle(bench);
+    assert_int_equal(puppet_count(machine_puppet(receiver), EVENT_MESSAGE, 0), 1);
+}
+
+static void a_sender_frees_the_message_of_an_earlier_term(void **state)
+{
+    change_leader_in_a_message(*state, 1);
+}
+
+static void a_receiver_frees_the_message_of_a_former_leader(void **state)
+{
+    change_leader_in_a_message(*state, 2);
+}
+
+static void a_bundle_is_not_repeated_while_it_is_in_the_log(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *machine = bench_machine(bench, 1);
+    machine_puppet(machine)->updates = PUPPET_KEEP;
+    machine->spec.tuning.election_timeout_ns = 10 * NS_PER_MS;
+    assert_true(buffer_append(node_request_begin(machine->node, BENCH_GROUP, false), sent[0], SIZE));
+    node_request_commit(machine->node, BENCH_GROUP, false, 1000);
+    machine_settle(machine);
+    machine->node->members[0]->bulk_position = UINT64_MAX;
+    run_script(machine, announce_view);
+    /* It is expected for 640 ms at most. */
+    for (int step = 0; step < 8; step++, bench->now_ns += 100 * NS_PER_MS) {
+        machine_settle(machine);
+        assert_int_equal(node_counters(machine->node)->resubmitted, step < 7 ? 0 : 1);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -169,6 +241,9 @@ int main(void)
         TEST(questions_do_not_wait_for_another_group),
         TEST(questions_wait_for_what_arrives_but_not_for_ever),
         TEST(a_bundle_is_not_repeated_while_it_leaves),
+        TEST(a_bundle_is_not_repeated_while_it_is_in_the_log),
+        TEST(a_sender_frees_the_message_of_an_earlier_term),
+        TEST(a_receiver_frees_the_message_of_a_former_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,7 +42,7 @@ static bool copy_records(struct member *member, const struct effect_send *send, 
         }
         invariant(room >= RECORD_PREFIX_SIZE + body.size, "a record has the size that the log told");
         record_prefix_write(out, (uint32_t)body.size, type, slot ^ member_record_slot(member));
-        if (body.size > 0) memcpy(out + RECORD_PREFIX_SIZE, body.data, body.size);
+        wal_move_body(member->node->wal, out + RECORD_PREFIX_SIZE, body);
         out += RECORD_PREFIX_SIZE + body.size;
         room -= RECORD_PREFIX_SIZE + body.size;
     }
@@ -81,6 +81,8 @@ static struct span seal(struct member *member, enum header_kind to_whom, const s
             return (struct span){0};
         *blob = node_blob_make(node, size);
         if (*blob == NULL) return (struct span){0};
+        (*blob)->records_first = send->records_first;
+        (*blob)->records_last = send->records_last;
         out = (*blob)->bytes;
     } else {
         buffer_clear(&node->message);
@@ -156,11 +158,37 @@ static void send_alike(struct member *member, const struct effect_send *send)
     node_blob_release(node, blob);
 }
 
+/* Returns true if a large message with these records, which is queued already, does for this one too. That holds when
+ * it is queued for the same receiver. A leader also sends the same to each follower, for whom an earlier message is
+ * like one that was delayed. */
+static bool send_queued_copy(struct member *member, const struct effect_send *send)
+{
+    struct node *node = member->node;
+    const struct peer *receiver = send->records_first != 0 && send->to_count == 1 ? node_peer_of(node, send->to[0])
+                                                                                  : NULL;
+    if (receiver == NULL)
+        return false;
+    if (member_queued_copy(member, receiver, send) != NULL)
+        return true;
+    bool shares = member->orderer == node->options->id && !spec_proven(member->spec) && send->to_incarnation == 0 &&
+                  stored_already(member, send->after) && node->tamper.sends_to == NULL;
+    for (uint32_t i = 0; shares && i < node->peer_count; i++) {
+        struct blob *blob = member_queued_copy(member, &node->peers[i], send);
+        if (blob != NULL) {
+            node_send(node, member, receiver->id, span_of(blob->bytes, blob->size), blob);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Once for all receivers, unless they may be told different things. */
 static void interpret_send(struct member *member, const struct effect_send *send)
 {
     if ((send->repeated && !member_may_repeat(member, send)) ||
         (send->fetches && node_awaits_bulk(member->node, member->spec->group)))
+        return;
+    if (send_queued_copy(member, send))
         return;
     if (member->node->tamper.sends_to == NULL) {
         send_alike(member, send);
@@ -307,6 +335,20 @@ static void interpret_store(struct member *member, const struct effect_store *st
         return;
     }
     invariant(position == store->position, "a STORE gets the position that the member counted");
+    if (store->tail.size >= BULK_BYTES)
+        member->bulk_position = position;
+}
+
+/* Where members may lie, a large message is a request, which is as good in the next view. */
+static void note_leader(struct member *member)
+{
+    uint32_t former = member->led_view_leader;
+    if (former == member->orderer && member->led_view_number == member->view_number)
+        return;
+    member->led_view_leader = member->orderer;
+    member->led_view_number = member->view_number;
+    if (former != 0 && member->protocol->traits.needs_leader && !spec_proven(member->spec))
+        member_drop_outdated(member, former != member->orderer ? former : 0);
 }
 
 void member_view_changed(struct member *member, uint64_t number, uint32_t orderer)
@@ -319,7 +361,9 @@ void member_view_changed(struct member *member, uint64_t number, uint32_t ordere
         parts_on_member(member, MEMBER_VIEW_CHANGED);
     if (!changed || orderer == 0)
         return;
-    lane_orderer_changed(&member->lanes[0]);
+    note_leader(member);
+    if (!member_postpones_updates(member))
+        lane_orderer_changed(&member->lanes[0]);
     lane_orderer_changed(&member->lanes[1]);
     for (uint32_t i = 0; i < member->count_requests; i++) member->counts[i].sent = false;
     member->counts_due = member->count_requests > 0;
@@ -341,10 +385,21 @@ struct effect_deliver member_deliver_of(const struct member *member, struct effe
     return deliver;
 }
 
+/* The record is delivered, or never will be, because a new leader or a checkpoint has replaced it. */
+static void forget_bulk_record(struct member *member)
+{
+    wal_delivered(member->node->wal, member->spec->group, member->bulk_position);
+    member->bulk_position = 0;
+}
+
 static void interpret_deliver(struct member *member, struct effect_deliver deliver)
 {
     if (member->instance.closed)
         return;
+    /* PBFT stores requests before they are ordered, so it may deliver a later record first. */
+    if (member->bulk_position != 0 && (deliver.record == member->bulk_position ||
+                                       (deliver.record > member->bulk_position && !spec_proven(member->spec))))
+        forget_bulk_record(member);
     deliver = member_deliver_of(member, deliver);
     member_deliver(member, &deliver);
 }
@@ -371,6 +426,7 @@ static void interpret_checkpoint(struct member *member, struct effect_checkpoint
 static void interpret_adopt(struct member *member, struct effect_adopt adopt)
 {
     adopt.index += member->spec->before;
+    forget_bulk_record(member);
     if (!member_refuses_state(member))
         member_adopt_begin(member, &adopt);
 }

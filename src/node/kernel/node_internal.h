@@ -125,6 +125,9 @@ struct outgoing *lane_find(struct lane *lane, uint64_t number);
 void lane_forget_bytes(struct member *member, const struct bundle *bundle);
 bool lane_waiting(const struct lane *lane, uint64_t number);
 void lane_orderer_changed(struct lane *lane);
+/* Called when there is a new leader. If a very large update is unanswered, that leader may have it already. Then this
+ * returns true, and the updates are handed in again only after it has had the time to commit them. */
+bool member_postpones_updates(struct member *member);
 /* Its core is gone with all that it was handed. */
 void member_requests_take_back(struct member *member);
 bool member_hand_in_due(const struct member *member);

@@ -103,6 +103,7 @@ static void forget_connection(struct node *node, struct peer *peer)
     peer->out_sent = 0;
     drop_large(node, peer);
     drop_assembling(node, peer);
+    peer->abandoned_stream = 0;
 }
 
 void node_peer_forget(struct node *node, struct peer *peer)
@@ -238,6 +239,69 @@ bool node_sends_large(const struct node *node)
         if (node->peers[i].large_first != NULL)
             return true;
     return false;
+}
+
+static bool is_of_protocol(const struct member *member, const struct header *header)
+{
+    return header->kind == HEADER_MESSAGE && header->group == member->spec->group &&
+           header->sequence == member->spec->instance;
+}
+
+struct blob *member_queued_copy(const struct member *member, const struct peer *peer, const struct effect_send *send)
+{
+    for (const struct large *large = peer->large_first; large != NULL; large = large->next) {
+        struct header header;
+        header_decode(large->blob->bytes, &header);
+        if (is_of_protocol(member, &header) && header.slot == send->slot && header.type == send->type &&
+            header.position == send->to_incarnation && large->blob->records_first == send->records_first &&
+            large->blob->records_last == send->records_last)
+            return large->blob;
+    }
+    return NULL;
+}
+
+/* An empty first fragment makes the receiver free the part of a message that it has. */
+static void cancel_stream(struct node *node, struct peer *peer)
+{
+    struct header header = node_header(node, HEADER_FRAGMENT, 0, 0, 0);
+    uint8_t *out = buffer_grow(&peer->out, HEADER_SIZE);
+    if (out != NULL)
+        header_seal(0, &header, (struct span){0}, (struct span){0}, out);
+}
+
+static void drop_large_of(struct member *member, struct peer *peer)
+{
+    peer->large_last = NULL;
+    for (struct large **link = &peer->large_first; *link != NULL;) {
+        struct large *large = *link;
+        struct header header;
+        header_decode(large->blob->bytes, &header);
+        if (!is_of_protocol(member, &header)) {
+            peer->large_last = large;
+            link = &large->next;
+            continue;
+        }
+        if (large->sent > 0)
+            cancel_stream(member->node, peer);
+        *link = large->next;
+        peer->large_bytes -= large->blob->size - large->sent;
+        node_blob_release(member->node, large->blob);
+        heap_free(member->node->heap, large);
+    }
+}
+
+void member_drop_outdated(struct member *member, uint32_t former_leader)
+{
+    struct node *node = member->node;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        drop_large_of(member, &node->peers[i]);
+    struct peer *former = node_peer_of(node, former_leader);
+    struct header header;
+    uint64_t stream = former != NULL ? assembly_peek(former->assembling, &header) : 0;
+    if (stream != 0 && is_of_protocol(member, &header)) {
+        former->abandoned_stream = stream;
+        drop_assembling(node, former);
+    }
 }
 
 static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob)
@@ -400,8 +464,12 @@ static void assembled(struct node *node, struct peer *peer)
 
 static void fragment(struct node *node, struct peer *peer, const struct header *header, const uint8_t *body)
 {
+    if (peer->abandoned_stream != 0 && header->sequence == peer->abandoned_stream)
+        return;
     if (header->position == 0) {
         drop_assembling(node, peer);
+        if (header->synced == 0 && header->length == 0)
+            return; /* cancel_stream */
         if (header->synced <= HEADER_SIZE || header->synced > message_bytes_max(node)) {
             node_reject(node, REJECT_LENGTH);
             return;

@@ -11,4 +11,12 @@ bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, s
 /* True while a message that leaves in fragments has not left completely for some node. */
 bool node_sends_large(const struct node *node);
 
+/* Returns a large message with the type and the records of `send` that is still queued for that peer, or NULL. */
+struct blob *member_queued_copy(const struct member *member, const struct peer *peer, const struct effect_send *send);
+
+/* Called when the group has a new leader or term. Frees the member's large messages that have not left completely, and
+ * the one that is arriving from `former_leader` (0: none). They belong to an earlier term, and a stalled peer would
+ * keep them in memory beside the copies of the new term. */
+void member_drop_outdated(struct member *member, uint32_t former_leader);
+
 #endif

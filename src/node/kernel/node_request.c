@@ -13,6 +13,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/kernel/node_assembly.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
 
@@ -170,13 +171,17 @@ void node_request_abandon(struct node *node, uint32_t group, bool read)
     lane->building.size = lane->command_at;
 }
 
+static int64_t bundle_timeout_ns(const struct node *node, size_t size)
+{
+    return node_request_timeout_ns(node) + (int64_t)(size >> 20) * (NS_PER_S / MIB_A_SECOND);
+}
+
 /* Patience begins with the turn, whose time is known; a node that slept may have taken the requests long after its last
  * one. A read that has become an update brings its deadline. */
 static void set_deadlines(struct member *member, struct lane *lane, const struct outgoing *outgoing)
 {
     const struct node *node = member->node;
-    int64_t patience_ns = node_request_timeout_ns(node) +
-                          (int64_t)(outgoing->bytes.size >> 20) * (NS_PER_S / MIB_A_SECOND);
+    int64_t patience_ns = bundle_timeout_ns(node, outgoing->bytes.size);
     for (uint64_t number = outgoing->first; number < outgoing->first + outgoing->count; number++) {
         struct pending *pending = &lane->ring[number & lane->mask];
         if (pending->deadline_ns != INT64_MAX)
@@ -230,6 +235,28 @@ static void begin_transit(const struct member *member, struct lane *lane, size_t
     lane->transit_ns = (int64_t)(size >> 20) * TRANSIT_NS_A_MIB * (spec_proven(member->spec) ? 2 : 1);
     lane->in_transit_until_ns = member->node->now_ns + lane->transit_ns;
     lane->leaving_until_ns = member->node->now_ns + LEAVING_TRANSITS_MAX * lane->transit_ns;
+    if (size < BULK_BYTES)
+        return;
+    /* If it was lost after all, there must be time left for two more tries. */
+    lane->expected_until_ns = earlier_ns(lane->leaving_until_ns,
+                                         member->node->now_ns + bundle_timeout_ns(member->node, size) / 3);
+    /* A gateway cannot see how far the members have got with it. */
+    if (member->spec->served_by != NULL && lane->in_transit_until_ns < lane->expected_until_ns)
+        lane->in_transit_until_ns = lane->expected_until_ns;
+}
+
+/* A large bundle is not repeated while there are signs that it is on its way: it is leaving, it is coming back from
+ * the leader, or it is in the log. A second copy would only wait in memory behind the first, at every node. */
+static void extend_transit(const struct member *member, struct lane *lane)
+{
+    const struct node *node = member->node;
+    bool leaves = node->now_ns < lane->leaving_until_ns && node_sends_large(node);
+    bool seen = node->now_ns < lane->expected_until_ns &&
+                (leaves || member->bulk_position != 0 || node_awaits_bulk(node, member->spec->group));
+    if (leaves && lane->in_transit_until_ns < node->now_ns + lane->transit_ns)
+        lane->in_transit_until_ns = node->now_ns + lane->transit_ns;
+    if (seen && lane->in_transit_until_ns < node->now_ns + member_patience_ns(member))
+        lane->in_transit_until_ns = node->now_ns + member_patience_ns(member);
 }
 
 static void hand_in_one(struct member *member, struct lane *lane, struct outgoing *outgoing)
@@ -308,6 +335,21 @@ void lane_orderer_changed(struct lane *lane)
         bundle_at(lane, place)->with_member = false;
 }
 
+bool member_postpones_updates(struct member *member)
+{
+    struct lane *lane = &member->lanes[0];
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
+        struct outgoing *outgoing = bundle_at(lane, place);
+        if (outgoing->handed == 0 || outgoing->bytes.size < BULK_BYTES || member->spec->served_by != NULL)
+            continue;
+        outgoing->with_member = true; /* also if a try became due while there was no leader */
+        begin_transit(member, lane, outgoing->bytes.size);
+        lane->in_transit_until_ns = lane->retry_at_ns = member->node->now_ns + member_patience_ns(member);
+        return true;
+    }
+    return false;
+}
+
 void member_requests_take_back(struct member *member)
 {
     for (struct lane *lane = member->lanes; lane < member->lanes + 2; lane++) {
@@ -368,6 +410,8 @@ static void advance(struct member *member, struct lane *lane)
         node_buffer_give(member->node, &outgoing->bytes);
         lane->bundles_head++;
     }
+    if (lane->bundles_head == lane->bundles_tail && lane->expected_until_ns != 0)
+        lane->in_transit_until_ns = lane->leaving_until_ns = lane->expected_until_ns = 0; /* nothing is in transit */
     /* Only the group's own answers put the next try off. Behind a lost request none executes, and while clients go on
      * asking, one deadline follows the other for ever. */
     lane->retry_delay_ns = member_patience_ns(member);
@@ -602,9 +646,7 @@ static void retry_lane(struct member *member, struct lane *lane)
         lane->hand_in = true;
         lane->bundles_looked = lane->bundles_head;
     }
-    /* A second copy of a large bundle would only wait in memory behind the first. */
-    if (member->node->now_ns < lane->leaving_until_ns && node_sends_large(member->node))
-        lane->in_transit_until_ns = member->node->now_ns + lane->transit_ns;
+    extend_transit(member, lane);
     if (lane->retry_at_ns < lane->in_transit_until_ns)
         lane->retry_at_ns = lane->in_transit_until_ns;
     if (lane->retry_at_ns > member->node->now_ns) return;

@@ -68,6 +68,7 @@ struct outgoing {
 struct lane {
     int64_t in_transit_until_ns; /* a large bundle is not repeated before this: every copy takes memory at every node */
     int64_t transit_ns, leaving_until_ns; /* the time that it needs once it has left; until when it may be leaving */
+    int64_t expected_until_ns; /* until when a very large message or record here is assumed to be that bundle */
     bool read;
     struct buffer building;
     uint64_t building_first;
@@ -265,7 +266,10 @@ struct member {
     struct random random;
 
     uint64_t view_number;
-    int64_t view_left_ns; /* when it last went on to a later view of PBFT (node_crowd.c) */
+    uint64_t led_view_number; /* the latest view that had a leader, */
+    uint32_t led_view_leader; /* and that leader */
+    uint64_t bulk_position;   /* of a very large record that is in the log and not yet delivered, or 0 */
+    int64_t view_left_ns;     /* when it last went on to a later view of PBFT (node_crowd.c) */
     uint32_t orderer;
     uint64_t noticed_index; /* node_notices_behind */
 
@@ -311,6 +315,7 @@ struct member {
 /* A message too large for one frame: one copy for all its receivers. */
 struct blob {
     uint32_t users;
+    uint64_t records_first, records_last; /* the positions of the records of the log that it carries, or 0 */
     size_t size;
     uint8_t bytes[];
 };
@@ -351,6 +356,7 @@ struct peer {
     int64_t lost_ns;       /* when its connection was lost, or this node began without one */
     uint64_t next_stream;
     struct assembly *assembling; /* a fragmented message coming in */
+    uint64_t abandoned_stream;   /* a fragmented message whose remaining fragments are ignored, or 0 */
     uint64_t dropped;
     int64_t repeats_paid_ns; /* when the repeated messages that it was sent will have had their time (node_crowd.c) */
     uint64_t unproven;       /* messages whose proof is not its */

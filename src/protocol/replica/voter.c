@@ -10,6 +10,7 @@ enum {
     UPDATES_REMEMBERED = 1 << 15, /* twice a node's window: late answers are compared with what was believed */
     LOOKS_REMEMBERED = 1 << 14,   /* a node's window: an answer to a look that came to an end says nothing */
     LOOK_TIMER = 1,
+    BULK_REQUEST_BYTES = 4 << 20,
 };
 
 static const char disagree[] =
@@ -44,6 +45,22 @@ static const uint32_t *first_asked(const struct voter *self)
     return &spec->members[place < 0 ? 0 : place];
 }
 
+/* Every member would forward a repeated request, and the leader would store each copy. So a very large one goes to one
+ * member at a time, in turn. Those that are repeated together go to the same member, which keeps their order. */
+static const uint32_t *bulk_receiver(struct voter *self, bool again)
+{
+    const struct group_spec *spec = self->spec;
+    if (!again)
+        self->bulk_place = (uint32_t)(first_asked(self) - spec->members);
+    for (uint32_t i = 0; again && self->bulk_ns != self->now_ns && i < spec->member_count; i++) {
+        self->bulk_place = (self->bulk_place + 1) % spec->member_count;
+        if ((self->connected >> self->bulk_place & 1) != 0)
+            break;
+    }
+    self->bulk_ns = self->now_ns;
+    return &spec->members[self->bulk_place];
+}
+
 static void touch(struct voter *self, uint64_t number)
 {
     if (number < self->touched_first)
@@ -62,7 +79,9 @@ static void on_update(struct voter *self, const struct event_request *request, s
         votes_open(&self->updates, request->first_number + i);
         touch(self, request->first_number + i);
     }
-    if (self->arbitrary || again)
+    if (!self->arbitrary && request->bytes.size >= BULK_REQUEST_BYTES)
+        effect_send(out, &client_messages, 0, CLIENT_REQUEST, &body, bulk_receiver(self, again), 1);
+    else if (self->arbitrary || again)
         effect_send(out, &client_messages, 0, CLIENT_REQUEST, &body, self->spec->members, self->spec->member_count);
     else
         effect_send(out, &client_messages, 0, CLIENT_REQUEST, &body, first_asked(self), 1);

@@ -16,6 +16,8 @@ struct voter {
     uint64_t incarnation;
     uint64_t connected; /* members, by place */
     uint32_t orderer;   /* as some member said; 0: nobody is known */
+    uint32_t bulk_place; /* of the member that was last sent a very large request, */
+    int64_t bulk_ns;     /* and when */
     struct votes updates, looks;
     uint64_t looks_head, looks_tail; /* those that wait */
     bool timer_armed;

@@ -125,6 +125,29 @@ static void expect_sent(const struct booth *booth, uint16_t type, uint32_t first
     assert_true(span_equal(effect->send.tail, span_string("bundle")));
 }
 
+static void a_very_large_request_is_repeated_to_one_member_at_a_time(void **state)
+{
+    (void)state;
+    static uint8_t bundle[4 << 20];
+    struct booth booth;
+    booth_open(&booth, &crashing, 4, 3, 0);
+    start(&booth);
+    for (uint32_t node = 1; node <= 4; node++)
+        step(&booth, &(struct event){.kind = EVENT_PEER, .peer = {node, node == 3 ? PEER_LOST : PEER_CONNECTED}});
+    static const uint32_t receivers[] = {1, 2, 4, 1};
+    for (uint32_t i = 0; i < 4; i++, booth.now_ns++) {
+        for (uint64_t number = 1; number <= 2; number++) {
+            struct event event = {.kind = EVENT_REQUEST};
+            event.request = (struct event_request){
+                .kind = REQUEST_UPDATE, .first_number = number, .count = 1, .bytes = {bundle, sizeof bundle}};
+            step(&booth, &event);
+            assert_int_equal(only(&booth, EFFECT_SEND)->send.to_count, 1);
+            assert_int_equal(only(&booth, EFFECT_SEND)->send.to[0], receivers[i]);
+        }
+    }
+    booth_close(&booth);
+}
+
 static void k_plus_one_equal_answers_are_believed(void **state)
 {
     (void)state;
@@ -557,6 +580,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_are_taken_while_enough_members_can_be_reached),
         cmocka_unit_test(k_plus_one_equal_answers_are_believed),
+        cmocka_unit_test(a_very_large_request_is_repeated_to_one_member_at_a_time),
         cmocka_unit_test(one_that_changes_its_mind_is_suspected),
         cmocka_unit_test(answers_of_another_session_are_not_counted),
         cmocka_unit_test(what_was_executed_has_an_index),
