@@ -74,7 +74,9 @@ static int write_note(struct node *node, const struct directory *directory, uint
         store_u64(bytes.data, first_from);
         bytes.size += directory_encode(directory, bytes.data + bytes.size);
         bool skips = directory->count > 0 && rule_is_off(&node->options->groups[0], RULE_GROUPS_RECORDED);
-        error = skips ? OK : note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id, buffer_span(&bytes));
+        error = skips ? OK
+                      : note_write(node->disk, node->heap, note_name, node->options->cluster, node->options->id,
+                                   buffer_span(&bytes));
     }
     buffer_free(&bytes);
     if (error != OK)
