@@ -232,6 +232,24 @@ static void a_bundle_is_not_repeated_while_it_is_in_the_log(void **state)
     }
 }
 
+static void later_requests_do_not_wait_for_an_answered_bundle(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *machine = bench_machine(bench, 1);
+    struct member *member = machine->node->members[0];
+    machine_puppet(machine)->updates = PUPPET_KEEP;
+    machine->spec.tuning.election_timeout_ns = 10 * NS_PER_MS;
+    assert_true(buffer_append(node_request_begin(machine->node, BENCH_GROUP, false), sent[0], SIZE));
+    node_request_commit(machine->node, BENCH_GROUP, false, 1000);
+    machine_settle(machine);
+    machine_request(machine, false, TALLY_ADD, 1, 1001);
+    machine_settle(machine);
+    lane_answer(member, &member->lanes[0], 1, &(struct answer){.kind = ANSWER_VALUE, .bytes = span_string("+OK\r\n")});
+    bench->now_ns += 20 * NS_PER_MS;
+    machine_settle(machine);
+    assert_int_equal(node_counters(machine->node)->resubmitted, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -242,6 +260,7 @@ int main(void)
         TEST(questions_wait_for_what_arrives_but_not_for_ever),
         TEST(a_bundle_is_not_repeated_while_it_leaves),
         TEST(a_bundle_is_not_repeated_while_it_is_in_the_log),
+        TEST(later_requests_do_not_wait_for_an_answered_bundle),
         TEST(a_sender_frees_the_message_of_an_earlier_term),
         TEST(a_receiver_frees_the_message_of_a_former_leader),
     };

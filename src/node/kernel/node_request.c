@@ -230,8 +230,10 @@ static void write_bundle_header(struct member *member, struct lane *lane, struct
 }
 
 /* Where members may lie, digests and proofs of a large bundle take about as long again as moving it. */
-static void begin_transit(const struct member *member, struct lane *lane, size_t size)
+static void begin_transit(const struct member *member, struct lane *lane, const struct outgoing *outgoing)
 {
+    size_t size = outgoing->bytes.size;
+    lane->transit_number = outgoing->first;
     lane->transit_ns = (int64_t)(size >> 20) * TRANSIT_NS_A_MIB * (spec_proven(member->spec) ? 2 : 1);
     lane->in_transit_until_ns = member->node->now_ns + lane->transit_ns;
     lane->leaving_until_ns = member->node->now_ns + LEAVING_TRANSITS_MAX * lane->transit_ns;
@@ -265,7 +267,7 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
     if (outgoing->handed > 0) member->node->counters.resubmitted++;
     outgoing->handed++;
     if (outgoing->bytes.size >> 20 > 0)
-        begin_transit(member, lane, outgoing->bytes.size);
+        begin_transit(member, lane, outgoing);
     outgoing->with_member = true;
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){
@@ -343,7 +345,7 @@ bool member_postpones_updates(struct member *member)
         if (outgoing->handed == 0 || outgoing->bytes.size < BULK_BYTES || member->spec->served_by != NULL)
             continue;
         outgoing->with_member = true; /* also if a try became due while there was no leader */
-        begin_transit(member, lane, outgoing->bytes.size);
+        begin_transit(member, lane, outgoing);
         lane->in_transit_until_ns = lane->retry_at_ns = member->node->now_ns + member_patience_ns(member);
         return true;
     }
@@ -410,8 +412,11 @@ static void advance(struct member *member, struct lane *lane)
         node_buffer_give(member->node, &outgoing->bytes);
         lane->bundles_head++;
     }
-    if (lane->bundles_head == lane->bundles_tail && lane->expected_until_ns != 0)
-        lane->in_transit_until_ns = lane->leaving_until_ns = lane->expected_until_ns = 0; /* nothing is in transit */
+    /* Small requests that overtook a large one were skipped, and need not wait once it is answered. */
+    if (lane->transit_number != 0 && lane->transit_number < lane->first_incomplete) {
+        lane->in_transit_until_ns = lane->leaving_until_ns = lane->expected_until_ns = 0;
+        lane->transit_number = 0;
+    }
     /* Only the group's own answers put the next try off. Behind a lost request none executes, and while clients go on
      * asking, one deadline follows the other for ever. */
     lane->retry_delay_ns = member_patience_ns(member);

@@ -69,6 +69,7 @@ struct lane {
     int64_t in_transit_until_ns; /* a large bundle is not repeated before this: every copy takes memory at every node */
     int64_t transit_ns, leaving_until_ns; /* the time that it needs once it has left; until when it may be leaving */
     int64_t expected_until_ns; /* until when a very large message or record here is assumed to be that bundle */
+    uint64_t transit_number;   /* the first number of that bundle, or 0 */
     bool read;
     struct buffer building;
     uint64_t building_first;
