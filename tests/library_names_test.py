@@ -16,8 +16,8 @@ SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os
 FLOORS = ["base", "contract", "protocol", "service", "storage", "node", "host/real"]
 
 # A program is never told of these: only servers and gateways have what they are about.
-OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--log-size",
-              "--logfile", "--memory-limit", "--retry-entry", "--signatures",
+OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--lab",
+              "--log-size", "--logfile", "--memory-limit", "--retry-entry", "--signatures",
               "--threads", "--vote"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')

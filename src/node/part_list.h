@@ -19,4 +19,6 @@
     /* end of the list */
 /* clang-format on */
 
+struct node_part;
+
 #endif

@@ -176,11 +176,9 @@ uint64_t node_group_seed(uint64_t seed, uint32_t group)
 
 struct member *node_host_group(struct node *node, const struct directory_group *group)
 {
-    if (node->member_count == NODE_MEMBERS_MAX)
-        return NULL;
+    if (node->member_count == NODE_MEMBERS_MAX) return NULL;
     struct home *home = heap_alloc_zero(node->heap, sizeof *home);
-    if (home == NULL)
-        return NULL;
+    if (home == NULL) return NULL;
     home->group = *group;
     fill_spec(node, home);
     uint64_t seed = node_group_seed(node->options->seed, group->number);
@@ -236,8 +234,7 @@ static bool add_group(struct node *node, const struct directory_group *group)
         if (hosting_of(node)->leaving[i]->spec->group == group->number)
             return false;
     struct member *member = node_host_group(node, group);
-    if (member == NULL)
-        return false;
+    if (member == NULL) return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
     if (node_is_undecided(node, group->number))
         kind = node_restore_late(node, member);
@@ -248,8 +245,7 @@ static bool add_group(struct node *node, const struct directory_group *group)
     member->stored_told = wal_stored_position(node->wal, group->number);
     member->room_told = wal_room(node->wal);
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].connected)
-            member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
+        if (node->peers[i].connected) member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
     return true;
 }
 
@@ -305,8 +301,7 @@ static void drop_member(struct node *node, uint32_t place)
 {
     struct member *member = node->members[place];
     invariant(member->home != NULL, "only members of the directory are dropped");
-    for (uint32_t i = place; i + 1 < node->member_count; i++)
-        node->members[i] = node->members[i + 1];
+    for (uint32_t i = place; i + 1 < node->member_count; i++) node->members[i] = node->members[i + 1];
     node->member_count--;
     hosting_of(node)->hosting_changes++;
     node_awake_remove(member);
@@ -348,8 +343,7 @@ static void node_leaving_complete(struct node *node, uint64_t token, int status)
 /* A node that lost its disk learns here up to where it may have promised something. */
 static uint64_t bound_of_promises(const struct node *node)
 {
-    if (node->first_from != FIRST_FROM_UNKNOWN)
-        return node->first_from;
+    if (node->first_from != FIRST_FROM_UNKNOWN) return node->first_from;
     const struct member *first = node->members[0];
     struct member_status status;
     member_status(first, &status);
@@ -379,8 +373,7 @@ static bool do_as_noted(struct node *node)
         const struct directory_group *group = &node->directory.groups[i];
         if (!concerns(node, group) || node_member_of(node, group->number) != NULL)
             continue;
-        if (!add_group(node, group))
-            all = false;
+        if (!add_group(node, group)) all = false;
     }
     for (uint32_t i = 0; all && i < node->undecided_count; i++)
         if (node_member_of(node, node->undecided[i]) == NULL)
@@ -441,8 +434,7 @@ static const struct directory *directory_kept(struct node *node, const struct di
 
 static void node_groups_turn(struct node *node)
 {
-    if (node_learns_directory(node))
-        follow_heard(node);
+    if (node_learns_directory(node)) follow_heard(node);
     if (!node_has_directory(node)) {
         if (node_known_note_ns(node) <= node->now_ns && node_groups_note(node, node->first_from) != OK)
             node_known_note_later(node, node->now_ns + RETRY_S * NS_PER_S);
@@ -480,14 +472,8 @@ static int64_t node_groups_next_ns(const struct node *node)
 
 /* ---- looking in ---- */
 
-const struct directory *node_directory(const struct node *node)
-{
-    return &node->directory;
-}
-bool node_hosts(const struct node *node, uint32_t group)
-{
-    return node_member_of(node, group) != NULL;
-}
+const struct directory *node_directory(const struct node *node) { return &node->directory; }
+bool node_hosts(const struct node *node, uint32_t group) { return node_member_of(node, group) != NULL; }
 
 uint64_t node_group_changes(const struct node *node)
 {
@@ -496,8 +482,7 @@ uint64_t node_group_changes(const struct node *node)
 
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
 {
-    if (place >= node->member_count)
-        return false;
+    if (place >= node->member_count) return false;
     *group = node->members[place]->spec->group;
     return true;
 }

@@ -31,8 +31,7 @@ static size_t seal(const struct node *node, uint32_t to, uint16_t type, uint32_t
     header.sequence = node->identity.cluster != 0 ? node->identity.cluster : node->options->cluster;
     header.position = level_between(node, to);
     header_seal(0, &header, body, (struct span){0}, out);
-    if (body.size > 0)
-        memcpy(out + HEADER_SIZE, body.data, body.size);
+    if (body.size > 0) memcpy(out + HEADER_SIZE, body.data, body.size);
     return HEADER_SIZE + body.size;
 }
 
@@ -71,8 +70,7 @@ static int refuse(char *why, size_t why_size, int error, const char *text)
 {
     size_t length = strlen(text);
     if (why_size > 0) {
-        if (length >= why_size)
-            length = why_size - 1;
+        if (length >= why_size) length = why_size - 1;
         memcpy(why, text, length);
         why[length] = 0;
     }
@@ -134,15 +132,13 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
 {
     if (bytes.size >= 2 + 8 && load_u16(bytes.data + 8) != HEADER_MAGIC)
         return refuse(why, why_size, ERROR_INVALID, "what it sent is no lockstep greeting");
-    if (bytes.size < HEADER_SIZE)
-        return 0;
+    if (bytes.size < HEADER_SIZE) return 0;
     struct header header;
     header_decode(bytes.data, &header);
     if (header.kind != HEADER_NODE || (header.type != GREETING_TYPE && header.type != REFUSAL_TYPE) ||
         header.length > NODE_GREETING_SIZE_MAX - HEADER_SIZE)
         return refuse(why, why_size, ERROR_INVALID, "its first message is no greeting");
-    if (bytes.size < HEADER_SIZE + header.length)
-        return 0;
+    if (bytes.size < HEADER_SIZE + header.length) return 0;
     struct span body = {bytes.data + HEADER_SIZE, header.length};
     if (header_crc(0, bytes.data, body, (struct span){0}) != header.crc)
         return refuse(why, why_size, ERROR_CORRUPT, "its greeting is damaged");
@@ -170,10 +166,8 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
         return refuse_level(node, &header, why, why_size);
     const struct peer *peer = node_peer_of(node, header.sender);
     if (peer == NULL && !node_takes_stranger(node, &out->card))
-        return refuse(
-            why, why_size, ERROR_WRONG_NODE,
-            "its node id is neither in this node's list of peers nor that of an enrolled client; a gateway is "
-            "enrolled by GROUP.ENROL at a node of the cluster");
+        return refuse(why, why_size, ERROR_WRONG_NODE, "its node id is neither in this node's list of peers nor that of an enrolled client; a gateway is "
+                      "enrolled by GROUP.ENROL at a node of the cluster");
     if (!node_founders_agree(node, &out->card, why, why_size))
         return ERROR_WRONG_CLUSTER;
     /* Who has no data yet does not know where its starts are to be counted on from. */
@@ -187,7 +181,6 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
 int64_t node_greeting_read(struct node *node, struct span bytes, struct greeting *out, char *why, size_t why_size)
 {
     int64_t size = read_greeting(node, bytes, out, why, why_size);
-    if (size < 0)
-        node_reject(node, REJECT_GREETING);
+    if (size < 0) node_reject(node, REJECT_GREETING);
     return size;
 }

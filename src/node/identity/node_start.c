@@ -133,12 +133,10 @@ static uint64_t next_incarnation(const struct opening *opening)
 static enum start_kind judge(const struct opening *opening)
 {
     const struct node_options *options = opening->node->options;
-    if (options->groups[0].served_by != NULL)
-        return START_FIRST; /* a client: it stores nothing and promises nothing */
+    if (options->groups[0].served_by != NULL) return START_FIRST; /* a client: it stores nothing and promises nothing */
     if (opening->identity.forgot)
         return START_AMNESIAC;
-    if (opening->restoring[0].has_state)
-        return START_RESTARTED;
+    if (opening->restoring[0].has_state) return START_RESTARTED;
     if (opening->alone)
         return START_FIRST; /* nothing was there, or it was accepted that nothing is left */
     if (opening->fresh)
@@ -155,11 +153,9 @@ static enum start_kind judge_noted(const struct opening *opening, const struct r
 {
     if (opening->identity.forgot)
         return START_AMNESIAC;
-    if (restoring->has_state || restoring->damaged)
-        return START_RESTARTED;
+    if (restoring->has_state || restoring->damaged) return START_RESTARTED;
     bool log_lost = opening->condition == WAL_NEW && !opening->fresh;
-    if (log_lost || node_group_was_lost(opening->node, restoring->member->spec->group))
-        return START_AMNESIAC;
+    if (log_lost || node_group_was_lost(opening->node, restoring->member->spec->group)) return START_AMNESIAC;
     return START_FIRST;
 }
 
@@ -169,8 +165,7 @@ static int read_note(struct opening *opening)
     if (node->options->groups[0].served_by != NULL)
         return 0;
     int error = node_groups_read(node);
-    if (error == ERROR_NOT_FOUND)
-        return 0;
+    if (error == ERROR_NOT_FOUND) return 0;
     if (error == ERROR_CORRUPT) {
         node_find(node, "the file groups is damaged; it is made again from the state of group %s",
                   node->members[0]->spec->name);
@@ -189,11 +184,9 @@ static int read_note(struct opening *opening)
         const struct directory_group *group = &node->directory.groups[i];
         if (!node_has_seat(node, group) || node_host_group(node, group) != NULL)
             continue;
-        snprintf(
-            opening->why, opening->why_size,
-            "group %s cannot be restored: this build has no protocol %s with service %s, or memory is short; start "
-            "the build that created it, or drop the group first",
-            group->name, group->protocol, group->service);
+        snprintf(opening->why, opening->why_size,
+                 "group %s cannot be restored: this build has no protocol %s with service %s, or memory is short; start "
+                 "the build that created it, or drop the group first", group->name, group->protocol, group->service);
         return ERROR_INVALID;
     }
     return 0;
@@ -209,8 +202,7 @@ static bool is_hosted(const struct node *node, uint32_t group)
 static int decide_strangers(struct opening *opening)
 {
     struct node *node = opening->node;
-    if (!node_has_directory(node))
-        return 0;
+    if (!node_has_directory(node)) return 0;
     uint32_t groups[2 * NODE_MEMBERS_MAX], count; /* as many may have been dropped as there are */
     int error = checkpoint_groups(node->disk, groups, 2 * NODE_MEMBERS_MAX, &count);
     if (error < 0)
@@ -241,11 +233,9 @@ static int write_note(struct opening *opening)
         return 0;
     bool amnesiac = node->arriving || node->members[0]->start.kind == START_AMNESIAC ||
                     node->first_from == FIRST_FROM_UNKNOWN;
-    if (opening->noted && (!amnesiac || node->first_from == FIRST_FROM_UNKNOWN))
-        return 0;
+    if (opening->noted && (!amnesiac || node->first_from == FIRST_FROM_UNKNOWN)) return 0;
     int error = node_groups_note(node, amnesiac ? FIRST_FROM_UNKNOWN : 0);
-    if (error < 0)
-        return refuse(opening, error, "the file groups cannot be written: is the disk full or read-only?");
+    if (error < 0) return refuse(opening, error, "the file groups cannot be written: is the disk full or read-only?");
     return 0;
 }
 
@@ -407,8 +397,7 @@ static int open_directory(struct opening *opening)
     int error = check_identity(opening);
     if (error == 0 && opening->unborn)
         error = aside_begin_anew(node->disk);
-    if (error < 0)
-        return error;
+    if (error < 0) return error;
     error = inventory_read(node->disk, node->heap, &node->inventory);
     if (error < 0)
         return refuse(opening, error,
@@ -426,8 +415,7 @@ static int open_directory(struct opening *opening)
         error = node_founders_check(opening);
     if (error == 0)
         error = decide_strangers(opening);
-    if (error < 0)
-        return error;
+    if (error < 0) return error;
     if (opening->fresh && opening->restoring[0].has_state)
         node_find(node, "the file identity is missing; it is made again");
     node_seat_peers(node);
@@ -436,14 +424,12 @@ static int open_directory(struct opening *opening)
     error = write_note(opening);
     if (error == 0)
         error = write_inventory(opening);
-    if (error < 0)
-        return error;
+    if (error < 0) return error;
     count_damaged(opening);
     if (!node->arriving)
         renew_identity(opening); /* else the others will tell what it is */
     error = node->arriving ? note_arrival(opening) : node_identity_write(node, &opening->identity);
-    if (error < 0)
-        return refuse(opening, error, "the identity file cannot be written: is the disk full or read-only?");
+    if (error < 0) return refuse(opening, error, "the identity file cannot be written: is the disk full or read-only?");
     return 0;
 }
 

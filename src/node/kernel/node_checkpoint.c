@@ -284,8 +284,7 @@ bool member_tables_read(struct member *member, struct span bytes)
 
 static void close_service(struct member *member)
 {
-    if (member->checkpointing.service_open)
-        member->service->checkpoint_end(member->service_self);
+    if (member->checkpointing.service_open) member->service->checkpoint_end(member->service_self);
     member->checkpointing.service_open = false;
 }
 
@@ -393,15 +392,13 @@ static bool is_behind(const struct member *member)
 static bool add_piece(struct member *member, int *error)
 {
     struct checkpointing *state = &member->checkpointing;
-    if (state->piece_sent == state->piece.size)
-        return true;
+    if (state->piece_sent == state->piece.size) return true;
     size_t left = state->piece.size - state->piece_sent;
     size_t size = left < PIECE_BYTES ? left : PIECE_BYTES;
     *error = checkpoint_add(state->writer, (struct span){state->piece.data + state->piece_sent, size});
     state->piece_sent += size;
     state->added_bytes += size;
-    if (state->piece_sent < state->piece.size)
-        return false;
+    if (state->piece_sent < state->piece.size) return false;
     buffer_clear(&state->piece);
     if (state->piece.capacity > 4 * PIECE_BYTES)
         buffer_free(&state->piece); /* it held one large value */
@@ -431,8 +428,7 @@ void member_checkpoint_drive(struct member *member)
             result = checkpoint_finish(state->writer, &state->head);
         }
     }
-    if (result != 0)
-        finished(member, result);
+    if (result != 0) finished(member, result);
 }
 
 void member_checkpoint_complete(struct member *member, uint64_t token, int status)
@@ -440,11 +436,9 @@ void member_checkpoint_complete(struct member *member, uint64_t token, int statu
     struct checkpointing *state = &member->checkpointing;
     if (state->writer != NULL) {
         int result = checkpoint_complete(state->writer, token, status);
-        if (result != 0)
-            finished(member, result);
+        if (result != 0) finished(member, result);
     } else if (member->adopting.writer != NULL) {
         int result = checkpoint_complete(member->adopting.writer, token, status);
-        if (result != 0)
-            member->adopting.sealed = result;
+        if (result != 0) member->adopting.sealed = result;
     }
 }

@@ -116,8 +116,8 @@ void lane_close_bundle(struct member *member, struct lane *lane);
 void lane_hand_in(struct member *member, struct lane *lane);
 void lane_answer(struct member *member, struct lane *lane, uint64_t number, const struct answer *answer);
 void lane_given_back(struct member *member, struct lane *lane, uint64_t first, uint32_t count);
-/* Some of these need a place in the order: all unanswered reads become updates, which keep cookies and deadlines. If
- * one alone did, a read behind it on the same connection could see an older state than it. */
+/* Some of these need a place in the order: all unanswered reads become updates, which keep cookies and deadlines. If one
+ * alone did, a read behind it on the same connection could see an older state than it. */
 void lane_order_reads(struct member *member, uint64_t first, uint32_t count);
 struct outgoing *lane_find(struct lane *lane, uint64_t number);
 /* All commands of this node's bundle are about to be executed from the log, and answered. If the lane's copy of them is

@@ -42,22 +42,10 @@ static void measure_records(struct member *member)
         uint32_t size = 0;
         for (uint32_t i = 0; i < table->types[type].field_count; i++) {
             switch (table->types[type].fields[i].kind) {
-            case FIELD_U8:
-                size += 1;
-                break;
-            case FIELD_U32:
-            case FIELD_NODE:
-            case FIELD_BYTES:
-                size += 4;
-                break;
-            case FIELD_U64:
-            case FIELD_I64:
-            case FIELD_TIME:
-            case FIELD_INCARNATION:
-                size += 8;
-                break;
-            case FIELD_RECORDS:
-                break;
+            case FIELD_U8: size += 1; break;
+            case FIELD_U32: case FIELD_NODE: case FIELD_BYTES: size += 4; break;
+            case FIELD_U64: case FIELD_I64: case FIELD_TIME: case FIELD_INCARNATION: size += 8; break;
+            case FIELD_RECORDS: break;
             }
         }
         member->record_head_size[type] = size;
@@ -209,14 +197,10 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
 void member_close_files(struct member *member)
 {
     member->node->checkpoints_open -= member->checkpointing.writer != NULL;
-    if (member->checkpointing.writer != NULL)
-        checkpoint_writer_free(member->checkpointing.writer);
-    if (member->adopting.writer != NULL)
-        checkpoint_writer_free(member->adopting.writer);
-    if (member->adopting.reader != NULL)
-        checkpoint_reader_free(member->adopting.reader);
-    if (member->serving != NULL)
-        checkpoint_reader_free(member->serving);
+    if (member->checkpointing.writer != NULL) checkpoint_writer_free(member->checkpointing.writer);
+    if (member->adopting.writer != NULL) checkpoint_writer_free(member->adopting.writer);
+    if (member->adopting.reader != NULL) checkpoint_reader_free(member->adopting.reader);
+    if (member->serving != NULL) checkpoint_reader_free(member->serving);
     member->checkpointing.writer = member->adopting.writer = NULL;
     member->adopting.reader = member->serving = NULL;
 }
@@ -232,10 +216,8 @@ static void free_buffers(struct member *member)
     buffer_free(&member->to_self);
     buffer_free(&member->state_part);
     buffer_free(&member->checkpointing.piece);
-    if (member->adopting.front.heap != NULL)
-        buffer_free(&member->adopting.front);
-    if (member->adopting.staged.heap != NULL)
-        buffer_free(&member->adopting.staged);
+    if (member->adopting.front.heap != NULL) buffer_free(&member->adopting.front);
+    if (member->adopting.staged.heap != NULL) buffer_free(&member->adopting.staged);
 }
 
 void member_free(struct member *member)

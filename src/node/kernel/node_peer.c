@@ -32,8 +32,7 @@ const char *reject_text(enum reject reason)
 void node_reject(struct node *node, enum reject reason)
 {
     node->counters.rejected[reason]++;
-    if (node->observer.rejected != NULL)
-        node->observer.rejected(node->observer.context, (int)reason);
+    if (node->observer.rejected != NULL) node->observer.rejected(node->observer.context, (int)reason);
 }
 
 struct peer *node_peer_of(const struct node *node, uint32_t id)
@@ -42,8 +41,7 @@ struct peer *node_peer_of(const struct node *node, uint32_t id)
     if (likely < node->peer_count && node->peers[likely].id == id)
         return &node->peers[likely];
     for (uint32_t i = 0; i < node->peer_count && id != 0; i++)
-        if (node->peers[i].id == id)
-            return &node->peers[i];
+        if (node->peers[i].id == id) return &node->peers[i];
     return NULL;
 }
 
@@ -72,15 +70,13 @@ struct header node_header(const struct node *node, enum header_kind kind, uint32
 struct blob *node_blob_make(struct node *node, size_t size)
 {
     struct blob *blob = heap_alloc(node->heap, sizeof(struct blob) + size);
-    if (blob != NULL)
-        *blob = (struct blob){.users = 1, .size = size};
+    if (blob != NULL) *blob = (struct blob){.users = 1, .size = size};
     return blob;
 }
 
 void node_blob_release(struct node *node, struct blob *blob)
 {
-    if (blob != NULL && --blob->users == 0)
-        heap_free(node->heap, blob);
+    if (blob != NULL && --blob->users == 0) heap_free(node->heap, blob);
 }
 
 static void drop_large(struct node *node, struct peer *peer)
@@ -137,8 +133,7 @@ void member_tell_peer(struct member *member, uint32_t peer, enum peer_state stat
 
 void node_tell_members(struct node *node, uint32_t peer, enum peer_state state)
 {
-    for (uint32_t i = 0; i < node->member_count; i++)
-        member_tell_peer(node->members[i], peer, state);
+    for (uint32_t i = 0; i < node->member_count; i++) member_tell_peer(node->members[i], peer, state);
     node->patrol_ns = node->now_ns;
     PARTS_CALL(peer_hint, node, peer, state);
 }
@@ -166,8 +161,7 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
         peer->kind = PEER_KIND_STRANGER;
         peer->stranger_ns = node->now_ns;
     }
-    if (peer == NULL)
-        return;
+    if (peer == NULL) return;
     struct span client_address = greeting->client_address;
     forget_connection(node, peer);
     peer->connected = true;
@@ -177,8 +171,7 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
     peer->last_heard_ns = node->now_ns;
     size_t size = client_address.size < sizeof(peer->client_address) ? client_address.size
                                                                      : sizeof(peer->client_address) - 1;
-    if (size > 0)
-        memcpy(peer->client_address, client_address.data, size);
+    if (size > 0) memcpy(peer->client_address, client_address.data, size);
     peer->client_address[size] = 0;
     parts_on_peer(node, peer, PEER_ON_CONNECTION);
     if (peer->kind != PEER_KIND_STRANGER)
@@ -188,8 +181,7 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
 void node_peer_lost(struct node *node, uint32_t id)
 {
     struct peer *peer = node_peer_of(node, id);
-    if (peer == NULL || !peer->connected)
-        return;
+    if (peer == NULL || !peer->connected) return;
     struct node_contact *contact = &peer->contact;
     contact->lost_ns[contact->losses++ % (sizeof contact->lost_ns / sizeof contact->lost_ns[0])] = node->now_ns;
     node_peer_forget(node, peer);
@@ -201,8 +193,7 @@ void node_peer_lost(struct node *node, uint32_t id)
 static bool queue_large(struct node *node, struct peer *peer, struct span message, struct blob *blob)
 {
     struct large *large = heap_alloc(node->heap, sizeof(struct large));
-    if (large == NULL)
-        return false;
+    if (large == NULL) return false;
     if (blob == NULL) { /* it waited for the disk, and lies elsewhere */
         blob = node_blob_make(node, message.size);
         if (blob == NULL) {
@@ -214,10 +205,8 @@ static bool queue_large(struct node *node, struct peer *peer, struct span messag
         blob->users++;
     }
     *large = (struct large){.blob = blob, .stream = ++peer->next_stream};
-    if (peer->large_last != NULL)
-        peer->large_last->next = large;
-    else
-        peer->large_first = large;
+    if (peer->large_last != NULL) peer->large_last->next = large;
+    else peer->large_first = large;
     peer->large_last = large;
     peer->large_bytes += message.size;
     return true;
@@ -318,8 +307,7 @@ void member_drop_outdated(struct member *member, uint32_t former_leader)
 
 static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob)
 {
-    if (!peer->connected)
-        return;
+    if (!peer->connected) return;
     bool taken = has_room(node, peer, message.size) &&
                  (message.size > NODE_FRAME_SIZE_MAX ? queue_large(node, peer, message, blob)
                                                      : buffer_append(&peer->out, message.data, message.size));
@@ -339,8 +327,7 @@ void node_send(struct node *node, struct member *member, uint32_t to, struct spa
         return;
     }
     struct peer *peer = node_peer_of(node, to);
-    if (peer != NULL)
-        send_to_peer(node, peer, message, blob);
+    if (peer != NULL) send_to_peer(node, peer, message, blob);
 }
 
 void node_send_own(struct node *node, uint32_t group, uint32_t to, uint16_t type, const struct message_type *layout,
@@ -380,17 +367,14 @@ static void add_fragment(struct node *node, struct peer *peer)
     header.position = large->sent;
     header.synced = blob->size;
     uint8_t *out = buffer_grow(&peer->out, HEADER_SIZE + size);
-    if (out == NULL)
-        return;
+    if (out == NULL) return;
     header_seal(0, &header, body, (struct span){0}, out);
     memcpy(out + HEADER_SIZE, body.data, size);
     large->sent += size;
     peer->large_bytes -= size;
-    if (large->sent < blob->size)
-        return;
+    if (large->sent < blob->size) return;
     peer->large_first = large->next;
-    if (peer->large_first == NULL)
-        peer->large_last = NULL;
+    if (peer->large_first == NULL) peer->large_last = NULL;
     node_blob_release(node, large->blob);
     heap_free(node->heap, large);
 }
@@ -401,8 +385,7 @@ __attribute__((noinline)) static void add_fragments(struct node *node, struct pe
     while (peer->large_first != NULL && peer->out.size - peer->out_sent < REFILL_BYTES) {
         size_t before = peer->out.size;
         add_fragment(node, peer);
-        if (peer->out.size == before)
-            break;
+        if (peer->out.size == before) break;
     }
 }
 
@@ -413,16 +396,14 @@ struct span node_output(struct node *node, uint32_t id)
         return (struct span){0};
     if (peer->large_first != NULL)
         add_fragments(node, peer);
-    if (peer->out.size == 0)
-        return (struct span){0};
+    if (peer->out.size == 0) return (struct span){0};
     return (struct span){peer->out.data + peer->out_sent, peer->out.size - peer->out_sent};
 }
 
 void node_output_sent(struct node *node, uint32_t id, size_t size)
 {
     struct peer *peer = node_peer_of(node, id);
-    if (peer == NULL)
-        return;
+    if (peer == NULL) return;
     peer->out_sent += size;
     if (peer->out_sent == peer->out.size) {
         buffer_clear(&peer->out);
@@ -519,19 +500,14 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
             return ERROR_INVALID;
         }
         size_t whole = HEADER_SIZE + (size_t)header.length;
-        if (size - at < whole)
-            break;
+        if (size - at < whole) break;
         at += whole;
         node->counters.messages_in++;
         struct span body = {message + HEADER_SIZE, header.length};
-        if (header_crc(0, message, body, (struct span){0}) != header.crc)
-            node_reject(node, REJECT_CRC);
-        else if (header.version < HEADER_VERSION_OLDEST || header.version > HEADER_VERSION)
-            node_reject(node, REJECT_VERSION);
-        else if (header.sender != id)
-            node_reject(node, REJECT_SENDER);
-        else if (header.kind == HEADER_FRAGMENT)
-            fragment(node, peer, &header, message + HEADER_SIZE);
+        if (header_crc(0, message, body, (struct span){0}) != header.crc) node_reject(node, REJECT_CRC);
+        else if (header.version < HEADER_VERSION_OLDEST || header.version > HEADER_VERSION) node_reject(node, REJECT_VERSION);
+        else if (header.sender != id) node_reject(node, REJECT_SENDER);
+        else if (header.kind == HEADER_FRAGMENT) fragment(node, peer, &header, message + HEADER_SIZE);
         else if (header.kind == HEADER_MESSAGE || header.kind == HEADER_NODE || header.kind == HEADER_CLIENT)
             queue_input(node, peer, message, NULL);
         else
@@ -553,10 +529,8 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
 {
     uint32_t at = 0;
     for (uint32_t used = 0; at < node->peer_count; at++)
-        if (node->peers[at].id != 0 && used++ == place)
-            break;
-    if (at == node->peer_count)
-        return false;
+        if (node->peers[at].id != 0 && used++ == place) break;
+    if (at == node->peer_count) return false;
     const struct peer *peer = &node->peers[at];
     *out = (struct node_peer_status){.node = peer->id,
                                      .client = !peer_is_node(peer),

@@ -27,7 +27,7 @@ struct opening {
     bool alone;               /* nobody else has what is here: what is lost cannot be fetched */
     bool fresh;               /* there was no identity file, */
     bool unborn;              /* or one that says that its node never had a part in a cluster (node_arrive.c) */
-    bool noted;               /* there was a note of groups */
+    bool noted;        /* there was a note of groups */
     bool note_damaged, note_lost;
     enum wal_condition condition;
     uint32_t first_finding;      /* of those about what members lack */

@@ -56,8 +56,7 @@ static inline void step_core(struct member *member, const struct event *event)
 static inline void step_observe(const struct member *member, const struct event *event)
 {
     const struct node *node = member->node;
-    if (node->observer.event != NULL)
-        node->observer.event(node->observer.context, member->spec->group, event);
+    if (node->observer.event != NULL) node->observer.event(node->observer.context, member->spec->group, event);
 }
 
 static inline void step_end(struct member *member, const struct event *event)
@@ -65,10 +64,8 @@ static inline void step_end(struct member *member, const struct event *event)
     struct node *node = member->node;
     member_interpret(member);
     member->stepping = false;
-    if (event->kind != EVENT_TURN)
-        member->touched = true;
-    if (node->observer.stepped != NULL)
-        node->observer.stepped(node->observer.context, member->spec->group);
+    if (event->kind != EVENT_TURN) member->touched = true;
+    if (node->observer.stepped != NULL) node->observer.stepped(node->observer.context, member->spec->group);
 }
 
 static void step_once(struct member *member, struct event *event)
@@ -100,8 +97,7 @@ void member_step(struct member *member, struct event *event)
     }
     if (tamper->event != NULL && !comes_once(event->kind))
         times = tamper->event(tamper->context, member->spec->group, event);
-    for (; times > 0 && !member->node->failed; times--)
-        step_once(member, event);
+    for (; times > 0 && !member->node->failed; times--) step_once(member, event);
 }
 
 void member_queue_state(struct member *member, const struct event_state *event, struct span part)
@@ -126,8 +122,7 @@ void member_step_stored(struct member *member)
     uint64_t cut = member_log_cut(member);
     if (stored <= member->stored_told && !room_turned && cut == 0)
         return;
-    if (stored < member->stored_told)
-        stored = member->stored_told;
+    if (stored < member->stored_told) stored = member->stored_told;
     member_release_held(member, stored);
     member->stored_told = stored;
     member->room_told = room;
@@ -158,8 +153,7 @@ static void step_results(struct member *member)
 
 static void step_state(struct member *member)
 {
-    if (!member->state_queued)
-        return;
+    if (!member->state_queued) return;
     member->state_queued = false;
     struct event event = {.kind = EVENT_STATE, .state = member->state_event};
     event.state.index -= member->spec->before;
@@ -205,11 +199,9 @@ bool member_take_proof(const struct member *member, const struct message_type *t
 {
     enum message_proof kind = proof_kind(member->spec, type);
     *proof = (struct span){0};
-    if (kind == PROOF_NONE)
-        return true;
+    if (kind == PROOF_NONE) return true;
     size_t size = proof_size(member->spec, kind);
-    if (body->size < size)
-        return false;
+    if (body->size < size) return false;
     body->size -= size;
     *proof = (struct span){body->data + body->size, size};
     return proof_check(&member->node->options->proofs, member->spec, kind, header, *body, proof->data);
@@ -309,8 +301,7 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         return;
     struct span proof;
     if (!member_take_proof(member, type, &header, &body, &proof)) {
-        if (from != NULL)
-            from->unproven++;
+        if (from != NULL) from->unproven++;
         node_reject(node, REJECT_PROOF);
         return;
     }
@@ -370,10 +361,7 @@ static void step_timeouts(struct member *member)
     }
 }
 
-static bool orders(const struct member *member)
-{
-    return member->orderer == member->node->options->id;
-}
+static bool orders(const struct member *member) { return member->orderer == member->node->options->id; }
 
 static void tick_if_due(struct member *member)
 {
@@ -381,8 +369,7 @@ static void tick_if_due(struct member *member)
     if (member->tick_at_ns == SERVICE_NO_TICK || member->tick_at_ns > member_time_ns(member) || member->tick_pending ||
         !orders(member))
         return;
-    if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns)
-        member_submit_tick(member);
+    if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns) member_submit_tick(member);
 }
 
 static void step_turn(struct member *member)
@@ -511,26 +498,21 @@ static void start_member(struct member *member)
 
 static void note_write_latency(struct node *node)
 {
-    if (!node->stored_changed)
-        return;
+    if (!node->stored_changed) return;
     node->stored_changed = false;
     /* What completed may also have been the allocation of a segment. */
-    if (!node->writing)
-        return;
+    if (!node->writing) return;
     node->writing = false;
     int64_t latency = node->now_ns - node->write_began_ns;
     node->counters.last_sync_ns = latency;
     node_late(node, true, latency);
-    if (latency > node->counters.max_sync_ns)
-        node->counters.max_sync_ns = latency;
+    if (latency > node->counters.max_sync_ns) node->counters.max_sync_ns = latency;
 }
 
 void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
 {
-    if (node->failed)
-        return;
-    if (now_ns > node->now_ns)
-        node->now_ns = now_ns;
+    if (node->failed) return;
+    if (now_ns > node->now_ns) node->now_ns = now_ns;
     node->wall_ns = wall_ns;
     node->counters.turns++;
     if (node->bulk.came)
@@ -587,8 +569,7 @@ bool member_has_input(const struct member *member)
 
 bool node_wants_turn(const struct node *node)
 {
-    if (node->failed)
-        return false;
+    if (node->failed) return false;
     if (node->arriving)
         return node->input_count > 0;
     if (node->input_count > 0 || parts_want_turn(node))
@@ -603,8 +584,7 @@ bool node_wants_turn(const struct node *node)
 static int64_t tick_in_monotone(const struct member *member)
 {
     bool waits = member->tick_at_ns != SERVICE_NO_TICK && !member->tick_pending && orders(member);
-    if (!waits || member->adopting.phase != ADOPT_NONE)
-        return INT64_MAX;
+    if (!waits || member->adopting.phase != ADOPT_NONE) return INT64_MAX;
     const struct agreed *agreed = &member->agreed;
     int64_t wait = member->tick_at_ns - (agreed->time_ns + member->node->now_ns - agreed->at_ns);
     int64_t at_ns = wait <= 0 ? member->node->now_ns : member->node->now_ns + wait;
@@ -638,32 +618,26 @@ int node_write(struct node *node)
 {
     if (node->failed || !wal_wants_write(node->wal) || node_write_waits(node))
         return 0;
-    if (!node->writing)
-        node->write_began_ns = node->now_ns;
+    if (!node->writing) node->write_began_ns = node->now_ns;
     node->writing = true;
     int done = wal_write(node->wal);
     if (done < 0) {
         node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again", "disk", done);
         return done;
     }
-    if (done == 1)
-        node->stored_changed = true;
+    if (done == 1) node->stored_changed = true;
     return done;
 }
 
-size_t node_write_size(const struct node *node)
-{
-    return wal_write_size(node->wal);
-}
+size_t node_write_size(const struct node *node) { return wal_write_size(node->wal); }
 
 void node_disk_complete(struct node *node, uint64_t token, int status)
 {
-    if (node->failed)
-        return;
+    if (node->failed) return;
     if (disk_token_owner(token) == DISK_TOKEN_LOG) {
         int done = wal_complete(node->wal, disk_token_value(token), status);
-        if (done < 0)
-            node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again", "disk", done);
+        if (done < 0) node_fail(node, "the log could not be written: %s (%s); a failed sync is never tried again",
+                                "disk", done);
         node->stored_changed = true;
         return;
     }

@@ -29,8 +29,8 @@ void raft_on_recover(struct raft *self, const struct event *event, struct effect
         .last = raft_log_last_index(&self->log),
         .leads = self->role == RAFT_LEADER,
     };
-    effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_RECOVER_ACK, &ack, event->message.from.node)->to_incarnation =
-        event->message.incarnation;
+    effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_RECOVER_ACK, &ack, event->message.from.node)
+        ->to_incarnation = event->message.incarnation;
 }
 
 static struct refill_own own(const struct raft *self)

@@ -30,11 +30,11 @@ struct table_message {
 struct table {
     struct driver *driver;
     uint32_t count, last_round;
-    uint64_t numbers[TABLE_MEMBERS_MAX];               /* requests so far */
+    uint64_t numbers[TABLE_MEMBERS_MAX]; /* requests so far */
     char answers[TABLE_MEMBERS_MAX][TABLE_ANSWER_MAX]; /* to the last one; empty: none yet */
-    uint32_t round;                                    /* whose messages are under way */
-    uint64_t crashed;                                  /* places that do nothing any more */
-    uint64_t messages_sent;                            /* ever */
+    uint32_t round;    /* whose messages are under way */
+    uint64_t crashed;  /* places that do nothing any more */
+    uint64_t messages_sent; /* ever */
     /* The hand: may change the message's bytes; false takes it away. NULL: nobody's. */
     bool (*hand)(struct table *table, struct table_message *message);
     void *context;
@@ -65,8 +65,8 @@ static inline void table_timeout(struct table *table)
 }
 
 /* Seats `count` members and lets them start. */
-static inline void table_init(struct table *table, const struct protocol *protocol, uint32_t count, uint32_t last_round,
-                              uint32_t ablations)
+static inline void table_init(struct table *table, const struct protocol *protocol, uint32_t count,
+                              uint32_t last_round, uint32_t ablations)
 {
     static struct driver only;
     static _Alignas(HEAP_ALIGNMENT) uint8_t region[8 << 20];
