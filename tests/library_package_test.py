@@ -149,7 +149,10 @@ def by_cmake(folder, find, **environment):
 
 def repository_of_this_tree(folder):
     """What is here now, committed or not. Returns the commit."""
-    shutil.copytree(SOURCE, folder, symlinks=True, ignore=shutil.ignore_patterns(".git", "build*", "data*", "stored"))
+    def left_out(place, names):
+        return shutil.ignore_patterns(*([".git", "build*", "data*"] if place == SOURCE else ["stored"]))(place, names)
+
+    shutil.copytree(SOURCE, folder, symlinks=True, ignore=left_out)
     git = ["git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@localhost"]
     run(*git, "init", "-q", "-b", "main")
     run(*git, "add", "-A")

@@ -58,8 +58,8 @@ bool front_binds_leases(struct front *front)
 static bool unbinding_encode(struct front *front, uint32_t group, struct buffer *out)
 {
     uint8_t bytes[4];
-    struct span node = span_of(bytes, sizeof bytes);
     store_u32(bytes, node_id(front->node));
+    struct span node = span_of(bytes, sizeof bytes);
     return binds_leases_in(front, group, node) && access_compose(out, OP_LOCK_UNBIND, &node, 1);
 }
 
