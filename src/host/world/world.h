@@ -298,6 +298,8 @@ uint64_t world_faulty(const struct world *world);
 
 /* Virtual time since the world began. */
 int64_t world_now_ns(const struct world *world);
+/* The round trip between distant nodes; 0 if all are near. */
+int64_t world_round_trip_ns(const struct world *world);
 
 /* Rings at that time, or at once where it is past. */
 void world_alarm(struct world *world, int64_t at_ns, uint64_t number);

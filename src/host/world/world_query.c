@@ -132,3 +132,8 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
     snprintf(why, why_size, "%s", what != NULL ? what : "");
     return what == NULL && settings_fit(options, why, why_size);
 }
+
+int64_t world_round_trip_ns(const struct world *world)
+{
+    return 2 * world->network.distance_ns;
+}

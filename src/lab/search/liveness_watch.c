@@ -29,10 +29,13 @@ static bool waits(struct liveness_watch *watch)
     return watch->asked;
 }
 
-/* Refusals take steps too, as many as clients ask for, and none of them brings nearer what a timer must end. */
+/* Refusals take steps too, as many as clients ask for, and none of them brings nearer what a timer must end. Distant
+ * nodes add round trips to their timeouts (node/kernel/node_distance.c), so the bound does too. */
 static bool timers_have_run(const struct liveness_watch *watch)
 {
-    return world_now_ns(*watch->made) - watch->asked_ns > LIVENESS_TIMEOUTS_MAX * watch->timeout_ns;
+    enum { ROUND_TRIPS_A_TIMEOUT = 3 };
+    int64_t timeout_ns = watch->timeout_ns + ROUND_TRIPS_A_TIMEOUT * world_round_trip_ns(*watch->made);
+    return world_now_ns(*watch->made) - watch->asked_ns > LIVENESS_TIMEOUTS_MAX * timeout_ns;
 }
 
 static void started(void *context, uint32_t place, const struct group_spec *spec, void *member, void *service)
