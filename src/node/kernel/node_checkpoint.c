@@ -267,10 +267,9 @@ void member_make_room(struct member *member)
 
 bool member_tables_write(const struct member *member, struct buffer *out)
 {
-    static const uint8_t no_sessions[4];
     FOR_PARTS_WITH(save, if (!part->save(member, out)) return false);
     if (rule_is_off(member->spec, ABLATION_SESSIONS_NOT_KEPT))
-        return buffer_append(out, no_sessions, sizeof no_sessions);
+        return session_table_write(&(struct session_table){.level = member->sessions.level}, out);
     return session_table_write(&member->sessions, out);
 }
 
