@@ -43,5 +43,6 @@ int64_t node_travel_ns(const struct node *node)
 
 int64_t member_patience_ns(const struct member *member)
 {
-    return member->spec->tuning.election_timeout_ns + ROUND_TRIPS_A_COMMAND * member_round_trip_ns(member);
+    int64_t round_trip_ns = member->node->farthest_ns > 0 ? member_round_trip_ns(member) : 0;
+    return member->spec->tuning.election_timeout_ns + ROUND_TRIPS_A_COMMAND * round_trip_ns;
 }

@@ -265,8 +265,13 @@ bool member_is_cramped(const struct member *member);
 /* Something took longer, or came later, by so much than on a quiet machine. */
 void member_note_work(struct member *member);
 void node_late(struct node *node, bool disk, int64_t late_ns);
+/* When node.now_ns has changed. */
+void node_late_refresh(struct node *node);
 /* What is to be reckoned with now. */
-int64_t node_late_ns(const struct node *node);
+static inline int64_t node_late_ns(const struct node *node)
+{
+    return node->late_ns;
+}
 
 /* node_distance.c. On a near network all round trips count as 0. */
 int64_t node_round_trip_ns(const struct node *node, uint32_t id);

@@ -38,10 +38,11 @@ static int64_t usual_late_ns(const struct node *node)
     return late_ns;
 }
 
-int64_t node_late_ns(const struct node *node)
+/* Steps ask for the result many times, and it changes only with the time or with a new delay. */
+void node_late_refresh(struct node *node)
 {
     int64_t usual_ns = usual_late_ns(node), work_ns = node->long_work.late_ns > 0 ? left_ns(node, &node->long_work) : 0;
-    return usual_ns > work_ns ? usual_ns : work_ns;
+    node->late_ns = usual_ns > work_ns ? usual_ns : work_ns;
 }
 
 /* An expensive command keeps every member silent for about as long as this one, and its client may send more like it.
@@ -58,6 +59,7 @@ void member_note_work(struct member *member)
     member->steps_noted = memory->steps;
     if (took_ns >= LONG_MS * NS_PER_MS && took_ns > left_ns(node, &node->long_work))
         node->long_work = (struct node_delay){.late_ns = took_ns, .at_ns = node->now_ns};
+    node_late_refresh(node);
 }
 
 /* One cause makes many things late at once: what began before the last delay was over belongs to it. */
@@ -79,4 +81,5 @@ void node_late(struct node *node, bool disk, int64_t late_ns)
         delay = least(node);
     if (late_ns > left_ns(node, delay))
         *delay = (struct node_delay){.late_ns = late_ns, .at_ns = node->now_ns};
+    node_late_refresh(node);
 }

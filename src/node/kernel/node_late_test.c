@@ -17,12 +17,14 @@ static int begin(void **state)
     (void)state;
     memset(&node, 0, sizeof node);
     node.now_ns = NS_PER_S;
+    node_late_refresh(&node);
     return 0;
 }
 
 static void pass_ms(int64_t ms)
 {
     node.now_ns += ms * NS_PER_MS;
+    node_late_refresh(&node);
 }
 
 static void after_ms(int64_t ms, bool disk, int64_t late_ms)

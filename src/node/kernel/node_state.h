@@ -424,6 +424,7 @@ struct node {
     uint64_t incarnation;
     int64_t now_ns, wall_ns;
     struct node_delay delays[NODE_DELAYS];    /* the worst of those seen lately (node_late.c) */
+    int64_t late_ns;                          /* what follows from them now */
     int64_t farthest_ns;                      /* the longest round trip to a peer (node_distance.c) */
     struct node_delay long_work;              /* the same of expensive commands */
     uint64_t clocks_changed;                  /* how often a node's wall clock was seen to have moved */

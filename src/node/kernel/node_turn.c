@@ -515,6 +515,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     if (now_ns > node->now_ns) node->now_ns = now_ns;
     node->wall_ns = wall_ns;
     node->counters.turns++;
+    node_late_refresh(node);
     if (node->bulk.came)
         node_note_bulk(node);
     parts_on_node(node, TURN_BEGINS);

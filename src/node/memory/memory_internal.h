@@ -4,7 +4,14 @@
 
 #include "node/part.h"
 
+/* Everything by which a group's grant can come to need attention. */
+struct grant_inputs {
+    uint64_t updates, state_index, instance, heap_used, node_heap_bytes, maxmemory, checkpoints_open;
+};
+
 struct member_grant {
+    bool settled;                 /* there was nothing to do, */
+    struct grant_inputs inputs;   /* with these */
     struct memory_grant proposed; /* the last proposal, */
     uint64_t next_number;         /* the request number behind it, */
     int64_t again_ns;             /* and when it may be repeated; 0: there was none in this start */

@@ -283,7 +283,8 @@ static void decide(struct member *member)
     bool grows = data >= state->grows_at && data > own / 4 * 3 && own + share_of(member) / 64 < share_of(member);
     if (wanted && state->wanted_index != memory->wanted_index)
         note_want(member);
-    if (!outdated && !wanted && !grows && state->lower_to == 0) {
+    state->settled = !outdated && !wanted && !grows && state->lower_to == 0;
+    if (state->settled) {
         state->next_ns = INT64_MAX;
         return;
     }
@@ -330,7 +331,6 @@ static void watch_heap(struct member *member)
     uint64_t used = heap_used(member->service_heap), memory = node->options->memory_bytes;
     grants_of(node)->heap_bytes += used - state->heap_bytes;
     state->heap_bytes = used;
-    heap_trim_above(member->service_heap, smaller(node_idle_bytes_max(node->options), 8 * MIB + used / 8));
     uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
     uint64_t room = beyond(allowed, grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
@@ -339,12 +339,33 @@ static void watch_heap(struct member *member)
         stop_too_small(member);
 }
 
+static struct grant_inputs inputs_of(const struct member *member)
+{
+    const struct node *node = member->node;
+    return (struct grant_inputs){.updates = node->counters.updates,
+                                 .state_index = member->state_index,
+                                 .instance = member->spec->instance,
+                                 .heap_used = heap_used(member->service_heap),
+                                 .node_heap_bytes = grants_of(node)->heap_bytes,
+                                 .maxmemory = grants_of(node)->maxmemory,
+                                 .checkpoints_open = node->checkpoints_open};
+}
+
 void member_grant_turn(struct member *member)
 {
     struct member_grant *state = grant_of(member);
     if (member->memory == NULL || member->node->options->memory_bytes == 0 ||
         rule_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
         return;
+    const struct grant_inputs inputs = inputs_of(member);
+    heap_trim_above(member->service_heap,
+                    smaller(node_idle_bytes_max(member->node->options), 8 * MIB + inputs.heap_used / 8));
+    /* Turns that only read end here. */
+    if (state->settled && state->lower_to == 0 && state->frees_below == 0 &&
+        memcmp(&inputs, &state->inputs, sizeof inputs) == 0)
+        return;
+    state->settled = false;
+    state->inputs = inputs;
     state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
     state->peak_bytes = larger(state->peak_bytes, state->next_peak_bytes);
     watch_heap(member);
