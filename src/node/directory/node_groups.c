@@ -472,19 +472,9 @@ static int64_t node_groups_next_ns(const struct node *node)
 
 /* ---- looking in ---- */
 
-const struct directory *node_directory(const struct node *node) { return &node->directory; }
-bool node_hosts(const struct node *node, uint32_t group) { return node_member_of(node, group) != NULL; }
-
 uint64_t node_group_changes(const struct node *node)
 {
     return node->directory.version + hosting_of(node)->hosting_changes;
-}
-
-bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
-{
-    if (place >= node->member_count) return false;
-    *group = node->members[place]->spec->group;
-    return true;
 }
 
 /* ---- the part ---- */

@@ -265,3 +265,21 @@ bool node_is_ahead(const struct node *node, uint32_t group)
 
 void *node_service(const struct node *node, uint32_t group) { return node_member_of(node, group)->service_self; }
 uint64_t node_next_position(const struct node *node, uint32_t group) { return wal_next_position(node->wal, group); }
+
+const struct directory *node_directory(const struct node *node)
+{
+    return &node->directory;
+}
+
+bool node_hosts(const struct node *node, uint32_t group)
+{
+    return node_member_of(node, group) != NULL;
+}
+
+bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
+{
+    if (place >= node->member_count)
+        return false;
+    *group = node->members[place]->spec->group;
+    return true;
+}
