@@ -12,7 +12,7 @@ JOBS ?= $(shell echo $$(($$(nproc) + 1)))
 CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 
 .DELETE_ON_ERROR:
-.PHONY: all help setup-build setup-test setup-lint setup-bench setup-deb build release up
+.PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release up
 .PHONY: quick test test-long lint bench install deb clean
 
 all: build
@@ -36,6 +36,10 @@ setup-build:
 
 setup-test:
 	@tools/setup build test
+
+setup-long:
+	@tools/setup long
+	@tools/setup-conda
 
 setup-lint:
 	@tools/setup lint
@@ -69,7 +73,7 @@ test: build-dev/build.ninja
 	@$(CTEST) -LE long $(ARGS)
 	@$(if $(ARGS),,tools/quick --all-passed build-dev)
 
-test-long: build-dev/build.ninja
+test-long: build-dev/build.ninja setup-long
 	@cmake --build --preset dev
 	@$(CTEST) -L long $(ARGS)
 
