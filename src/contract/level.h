@@ -16,6 +16,7 @@
  *   6   transactions over several groups and with outside participants; ONCE; locks; idle groups rest
  *   7   the memory and the work of commands are bounded alike on all members; ONCE covers several groups
  *   8   the directory keeps settings for a group's protocol
+ *   9   the key-value service has the commands and options of Redis 8.8 and Valkey 9.1
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -33,7 +34,8 @@ enum {
     LEVEL_BOUNDS = 7,
     LEVEL_DISTANCE = 7, /* gateways measure round trips; markers and the deadlock rule allow for them */
     LEVEL_SETTINGS = 8,
-    LEVEL_NEWEST = 8,
+    LEVEL_REDIS_8 = 9,
+    LEVEL_NEWEST = 9,
 };
 
 #endif
