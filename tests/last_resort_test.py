@@ -170,12 +170,23 @@ def a_file_that_cannot_be_written_stops_nobody(cluster):
     until("its other group serves", lambda: works(node.port, "far:works"))
 
 
+def restart_in_this_boot(cluster):
+    """A node that has run through a pretended power cut would take its next crash for that power cut."""
+    for node in cluster.nodes:
+        node.kill()
+        node.start()
+        cluster.wait_whole("a node is restarted")
+    for node in cluster.nodes:
+        until("its other group serves", lambda: works(node.port, "far:works"))
+
+
 def crashes_are_named(cluster):
     """Two groups deliver in the same turn, so threads may execute them. Returns the entry's name."""
     send(cluster.nodes[0], "SET far:bad poison", "SET beside 1")
     ends = restart_until(cluster, "a node gives up", lambda ends: any(1 in statuses for statuses in ends.values()))
     node = next(node for node in cluster.nodes if 1 in ends[node])
-    assert ends[node][:3] == [-signal.SIGSEGV, -signal.SIGSEGV, 1], ends[node]
+    for statuses in ends.values():
+        assert statuses[:3] == [-signal.SIGSEGV, -signal.SIGSEGV, 1][:len(statuses)], statuses
     entry = NAMED.search(Path(node.log).read_text())[1]
     assert entry.startswith("far:"), entry
 
@@ -232,6 +243,7 @@ def main():
             if protocol == "raft":
                 kills_at_any_moment_blame_nothing(cluster, kernel)
             a_file_that_cannot_be_written_stops_nobody(cluster)
+            restart_in_this_boot(cluster)
             recovery_skips(cluster, crashes_are_named(cluster))
         finally:
             cluster.end()
