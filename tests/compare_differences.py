@@ -1,6 +1,6 @@
 """Everything that compare_sequences.py lets differ.
 
-A rule names its commands and the versions of the other server for which it holds, and says why. It turns an answer into
+A rule names its commands and the servers and versions for which it holds, and says why. It turns an answer into
 a normal form, and is applied to the answers of both servers. Where the states would part, a detour says what both are
 sent in place of a command. lockstep follows Redis 7.2, and Valkey where its suite asks for more.
 """
@@ -17,36 +17,43 @@ SCORED = """ZADD ZINCRBY ZSCORE ZMSCORE ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGE
     ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP ZRANDMEMBER ZSCAN"""
 
 
-def rule(names, of=list, since=(0,), before=(1000,)):
-    """`of`: the type of the answers that it concerns."""
+Server = collections.namedtuple("Server", "name version")  # "redis" or "valkey", and a tuple of numbers
+
+
+def concerns(only=None, since=(0,), before=(1000,)):
+    return lambda server: only in (None, server.name) and since <= server.version < before
+
+
+def rule(names, of=list, **servers):
+    """`of`: the type of the answers that it concerns. `servers`: as for `concerns`."""
     def enter(function):
         for name in names.encode().split():
-            RULES[name].append((function, of, since, before))
+            RULES[name].append((function, of, concerns(**servers)))
         return function
     return enter
 
 
-def normal(version, words, answer):
+def normal(server, words, answer):
     """Every script calls the command that its arguments are."""
-    for function, of, since, before in RULES[words[0]]:
-        if isinstance(answer, of) and since <= version < before:
+    for function, of, holds in RULES[words[0]]:
+        if isinstance(answer, of) and holds(server):
             answer = function(words, answer)
-    return normal(version, words[3:], answer) if words[0] == b"EVAL" else answer
+    return normal(server, words[3:], answer) if words[0] == b"EVAL" else answer
 
 
-def detour(names, since=(0,), before=(1000,)):
+def detour(names, **servers):
     def enter(function):
         for name in names.encode().split():
-            DETOURS[name].append((function, since, before))
+            DETOURS[name].append((function, concerns(**servers)))
         return function
     return enter
 
 
-def sent_for(version, words):
+def sent_for(server, words):
     if words[0] == b"EVAL":
-        return [words[:3] + called for called in sent_for(version, words[3:])]
-    for function, since, before in DETOURS[words[0]]:
-        if since <= version < before and function(words) != [words]:
+        return [words[:3] + called for called in sent_for(server, words[3:])]
+    for function, holds in DETOURS[words[0]]:
+        if holds(server) and function(words) != [words]:
             return function(words)
     return [words]
 
@@ -117,58 +124,58 @@ def huge_timeout(words, answer):
     return answer.replace("timeout is out of range", "timeout is negative")
 
 
-# --- between Redis 7 and Valkey ---
+# --- between Redis and Valkey ---
 
-@rule("EVAL", of=Error, before=(8,))
+@rule("EVAL", of=Error, only="redis")
 def name_of_the_server(words, answer):
     """Valkey's errors do without."""
     return Error(answer.replace("Redis command", "command"))
 
 
-@detour("BITCOUNT BITPOS", before=(8,))
+@detour("BITCOUNT BITPOS", only="redis")
 def bad_ranges_of_bits(words):
     """Redis 7 does not read the range if the key is absent, and its BITCOUNT wants an end."""
     form = rb"BITCOUNT,\w*((,-?\d{1,9}){2}(,BYTE|,BIT)?)?|BITPOS,\w*,\w*(,-?\d{1,9}(,-?\d{1,9}(,BYTE|,BIT)?)?)?"
     return [words] if re.fullmatch(form, b",".join(words)) else []
 
 
-@rule("GEOSEARCH GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", of=Error, since=(8,))
+@rule("GEOSEARCH GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", of=Error, only="valkey")
 def absent_member(words, answer):
     """Valkey names it."""
     return re.sub("member .* does not exist", "could not decode requested zset member", answer)
 
 
-@detour("ZRANGE ZRANGESTORE ZRANGEBYSCORE ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX", since=(8,))
+@detour("ZRANGE ZRANGESTORE ZRANGEBYSCORE ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX", only="valkey")
 def negative_offset(words):
     """Valkey counts it from the end, in a skiplist alone."""
     return [] if b" LIMIT -" in b" ".join(words) else [words]
 
 
-@rule("PSUBSCRIBE", since=(8,))
+@rule("PSUBSCRIBE", only="valkey")
 def deadline_in_the_past(words, answer):
     """Valkey calls the event "expired"."""
     return [[channel.replace(b":expired", b":del"), key] for channel, key in answer]
 
 
-@detour("SCAN", since=(8,))
+@detour("SCAN", only="valkey")
 def unknown_type(words):
     """Valkey refuses it."""
     return [] if words[-2:] == [b"TYPE", b"x"] else [words]
 
 
-@detour("SORT SORT_RO", since=(9,))
+@detour("SORT SORT_RO", only="valkey")
 def empty_number(words):
     """It is 0 for Redis, an error for Valkey."""
     return [words] if b"ALPHA" in words or b"nosort" in words else []
 
 
-@rule("XINFO", since=(8,))
+@rule("XINFO", only="valkey")
 def lag_of_a_group(words, answer):
     """Valkey counts otherwise around deleted entries."""
     return without(answer, [b"entries-read", b"lag"])
 
 
-@detour("GETEX", since=(8,))
+@detour("GETEX", only="valkey")
 def bad_expiry_without_a_string(words):
     """Valkey reads the expiry first."""
     return [[b"SET", *words[1:2], b"a", b"KEEPTTL"], words]

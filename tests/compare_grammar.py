@@ -190,6 +190,16 @@ FAMILIES = {
 }
 
 
+# The families that not every server has: from which version on Redis and Valkey do.
+SINCE = {
+    "field": {"valkey": (9,)},
+}
+
+
+def has_family(server, family):
+    return family not in SINCE or server.version >= SINCE[family].get(server.name, (1000,))
+
+
 def parse(tokens):
     """Up to a closing bracket, as alternatives; each is a list of words and of (opening bracket, alternatives)."""
     alternatives = [[]]

@@ -8,8 +8,8 @@ import collections
 import random
 import re
 
-from compare_differences import normal, sent_for
-from compare_grammar import FAMILIES, KINDS, draw
+from compare_differences import Server, normal, sent_for
+from compare_grammar import FAMILIES, KINDS, draw, has_family
 from support.resp import Client, Error
 
 # What is done with the commands of the families.
@@ -75,11 +75,12 @@ class Pair:
         self.ports = ports
         self.clients = [Client(port) for port in ports]
         about = self.clients[0].call([b"HELLO"])
-        self.version = tuple(map(int, about[about.index(b"version") + 1].split(b".")))
+        self.server = Server(about[about.index(b"server") + 1].decode(),
+                             tuple(map(int, about[about.index(b"version") + 1].split(b"."))))
         self.compared = 0
 
     def sent(self, step):
-        return [each for words in step for each in sent_for(self.version, words)]
+        return [each for words in step for each in sent_for(self.server, words)]
 
     def ask(self, commands):
         """A pair of answers for each command."""
@@ -91,7 +92,7 @@ class Pair:
         self.compared += 1
         if repr(answers[0]) == repr(answers[1]):
             return
-        theirs, ours = (repr(normal(self.version, words, answer)) for answer in answers)
+        theirs, ours = (repr(normal(self.server, words, answer)) for answer in answers)
         if theirs != ours:
             raise Difference(words, theirs, ours)
 
@@ -117,7 +118,7 @@ class Pair:
     def compare_key(self, key, kind):
         reader = [key if word == b"key" else word for word in command(READERS[kind])]
         value = self.compare([reader, [b"PEXPIRETIME", key]])[0]
-        if kind == "hash" and self.version >= (9,):
+        if kind == "hash" and has_family(self.server, "field"):
             self.compare([[b"HPEXPIRETIME", key, b"FIELDS", b"1", name] for name in value[::2]])
 
     def compare_state(self):
@@ -208,7 +209,7 @@ def report(pair, sequence, difference):
 def compare_sequences(ports, seeds, only):
     """Returns how many differ. `only`: names of families and ways, or None for all that the other server has."""
     pair = Pair(ports)
-    names = only or [name for name in [*FAMILIES, *WAYS] if name != "field" or pair.version >= (9,)]
+    names = only or [name for name in [*FAMILIES, *WAYS] if has_family(pair.server, name)]
     failures = 0
     for seed in seeds:
         again = f"--seed {seed} --sequences 1 --only {' '.join(names)}"

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # test: long
+# test: long --newer valkey --sequences 150
 """Compares lockstep with a real redis-server, answer by answer.
 
     redis_compare.py [LOCKSTEP] [--seed N] [--steps N]    starts both servers itself
     redis_compare.py --ports REDIS LOCKSTEP [...]         uses two that run already (they are flushed)
+    redis_compare.py --newer redis|valkey [...]           only the sequences, against Redis 8.8 or Valkey 9.1
 
 The same stream of commands, first a script that covers every command with its errors, then a random one, goes to both
 over RESP2. Answers must be equal byte for byte, but for the permitted deviations, each of which has a name below and is
@@ -26,6 +28,7 @@ import time
 
 from compare_grammar import FAMILIES
 from compare_sequences import WAYS, compare_sequences
+from support.conda import conda_program
 from support.ports import free_ports
 from support.resp import Client, Error
 
@@ -830,7 +833,11 @@ def main():
     parser.add_argument("--only", nargs="*", choices=[*FAMILIES, *WAYS],
                         help="nothing but sequences: of these, or of all that the other server has")
     parser.add_argument("--server", help="the program to compare with in place of redis-server, such as valkey-server")
+    parser.add_argument("--newer", choices=["redis", "valkey"], help="the server that tools/setup-conda installs")
     options = parser.parse_args()
+    if options.newer:
+        options.server = conda_program(options.newer, f"{options.newer}-server")
+        options.only = options.only or []
     if options.ports:
         return compare_all(options.ports, options)
     if not options.lockstep:

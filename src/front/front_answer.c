@@ -34,8 +34,8 @@ static struct span value_of(struct connection *connection, const struct slot *sl
         (void)resp_error_write(&front->value, answer->bytes);
     }
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : buffer_span(&front->value);
-    if (slot->op >= OP_TRANSACTIONS_FIRST)
-        value = front_explain_unknown(value);
+    if (value.size > 0 && value.data[0] == '-')
+        value = front_explain_error(connection, slot->op, value);
     switch ((enum slot_meaning)slot->meaning) {
     case MEANING_PLAIN:
     case MEANING_WRITE:

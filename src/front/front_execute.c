@@ -250,12 +250,14 @@ static enum front_outcome collect(struct front_call *call)
 static enum front_outcome front_dispatch(struct front_call *call)
 {
     struct front *front = call->front;
+    uint32_t group;
+    if (front_redis_8_unknown(call, &group))
+        return front_redis_8_ask(call, group, front_dispatch);
     if (call->connection->coordinator != NULL && tx_takes(call))
         return tx_command(call);
     if (call->spec->op == OP_ONCE && front_is_exec(call))
         return front_exec(call);
     bool collects = front_multi_open(call->connection) && !acts_in_transaction(call->spec->op);
-    uint32_t group;
     if (front_level_unknown(call, &group))
         return front_level_ask(call, group, front_dispatch);
     if (front_goes_everywhere(call) && (!collects || front_keys_are_spread(front)))
@@ -302,7 +304,8 @@ static bool goes_straight(const struct front_call *call)
     return (call->spec->op < OP_TYPES_FIRST && call->spec->first_key != 0 && call->connection->caller.db == 0) ||
            ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0 &&
             call->front->access.known.list[0].level >= LEVEL_TYPES && node_directory(call->front->node)->count == 0 &&
-            !command_wraps(call->spec->op));
+            !command_wraps(call->spec->op) &&
+            (call->spec->op < OP_REDIS_8_FIRST || call->front->access.known.list[0].level >= LEVEL_REDIS_8));
 }
 
 /* Members execute what was handed in together without a pause, and a word can be an element to insert. A full pipeline

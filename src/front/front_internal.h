@@ -384,7 +384,12 @@ front_control front_everywhere;
 bool front_level_unknown(struct front_call *call, uint32_t *group);
 /* Finds out, and then refuses the command or goes on with `then`. */
 enum front_outcome front_level_ask(struct front_call *call, uint32_t group, front_control *then);
+/* The same pair for the commands of LEVEL_REDIS_8, also when they are wrapped. */
+bool front_redis_8_unknown(struct front_call *call, uint32_t *group);
+enum front_outcome front_redis_8_ask(struct front_call *call, uint32_t group, front_control *then);
 front_plain front_lockstep_raise;
+/* The error with which a group has just answered a command, or a better one if the cause is the group's level. */
+struct span front_explain_error(struct connection *connection, uint16_t op, struct span error);
 /* The answer as it is, unless it says that the group does not know a command of LEVEL_TRANSACTIONS. */
 struct span front_explain_unknown(struct span value);
 

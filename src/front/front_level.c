@@ -1,10 +1,11 @@
 /* Nothing of LEVEL_TYPES goes to a group that is not known to have it: members below it would execute in database 0
- * what is meant for another.
+ * what is meant for another. The same holds for the commands of LEVEL_REDIS_8, whose keys older members would not see.
  *
  * Where the node's own state does not show the level (access/known_group.h), the group is asked, by a read that only
  * this level understands. */
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "front/front_wrapper.h"
 
 static bool needs_types(const struct front_call *call)
 {
@@ -104,6 +105,88 @@ struct span front_explain_unknown(struct span value)
         return value;
     return span_string("-TRYAGAIN this needs level 6, which a group takes when all its members are upgraded and "
                        "connected; nothing was executed\r\n");
+}
+
+#define NEEDS_REDIS_8                                                                                                  \
+    "TRYAGAIN this needs level 9, which a group takes when all its members are upgraded and connected; nothing was "   \
+    "executed"
+
+bool front_redis_8_unknown(struct front_call *call, uint32_t *group)
+{
+    struct front_call inner = front_innermost(call);
+    if (inner.spec->op < OP_REDIS_8_FIRST || inner.spec->kind == COMMAND_FRONT)
+        return false;
+    return front_route(call->connection, call->spec, &call->words, group) == NULL &&
+           !known_group_has_level(&call->front->access, *group, LEVEL_REDIS_8);
+}
+
+static enum front_outcome redis_8_heard(struct front_call *call)
+{
+    const struct errand_part *part = &call->connection->errand->parts[0];
+    if (!part->reached)
+        return front_refuse_with(call, buffer_span(&part->answer));
+    if (part->answer.data[0] != '+')
+        return front_refuse(call, NEEDS_REDIS_8);
+    known_group_note_level(&call->front->access, part->group, LEVEL_REDIS_8);
+    return go_on(call);
+}
+
+enum front_outcome front_redis_8_ask(struct front_call *call, uint32_t group, front_control *then)
+{
+    if (!errand_begin(call->connection, &group, 1))
+        return FRONT_STALL;
+    call->connection->errand->afterwards = then;
+    return errand_look(call, OP_KNOWS_REDIS_8, redis_8_heard);
+}
+
+/* The options that older commands have from LEVEL_REDIS_8 on. Below that level the service refuses them as older builds
+ * do (kv_has_redis_8). They are looked for only after such an error, so commands that succeed pay nothing. */
+static const struct new_option {
+    uint16_t op;
+    const char *error; /* how the error of an older build begins */
+    const char *words[6];
+} new_options[] = {
+    {OP_SET, "-ERR syntax error", {"ifne", "ifdeq", "ifdne"}},
+};
+
+static bool names_option(const struct new_option *option, struct span arguments)
+{
+    for (struct span argument; argument_next(&arguments, &argument);)
+        for (size_t i = 0; i < sizeof option->words / sizeof option->words[0] && option->words[i] != NULL; i++)
+            if (command_word_is(argument, option->words[i]))
+                return true;
+    return false;
+}
+
+static bool failed_for_new_option(const struct command *command, struct span error)
+{
+    for (size_t i = 0; i < sizeof new_options / sizeof new_options[0]; i++) {
+        const struct new_option *option = &new_options[i];
+        size_t size = strlen(option->error);
+        if (option->op == command->op && error.size >= size && memcmp(error.data, option->error, size) == 0 &&
+            names_option(option, command->arguments))
+            return true;
+    }
+    return false;
+}
+
+struct span front_explain_error(struct connection *connection, uint16_t op, struct span error)
+{
+    struct front *front = connection->front;
+    struct command command;
+    if (op >= OP_TRANSACTIONS_FIRST && front_explain_unknown(error).data != error.data)
+        return front_explain_unknown(error);
+    if (!node_answered_command(front->node, &command))
+        return error;
+    while (command_unwrap(&command, &command))
+        ;
+    if (!failed_for_new_option(&command, error) || node_birth_level(front->node) >= LEVEL_REDIS_8 ||
+        known_group_has_level(&front->access, connection->caller.group, LEVEL_REDIS_8))
+        return error;
+    /* A gateway does not see the level, so it cannot tell which of the two causes it is. */
+    return span_string(route_is_gateway(&front->access)
+                           ? "-ERR syntax error, or the group is below level 9, which this option needs\r\n"
+                           : "-" NEEDS_REDIS_8 "\r\n");
 }
 
 void front_lockstep_raise(struct front_call *call, struct buffer *reply)

@@ -29,7 +29,8 @@ enum {
     OP_TRANSACTIONS_FIRST = 672, /* and LEVEL_TRANSACTIONS */
     OP_WRAPPERS_FIRST = 696,
     OP_WRAPPERS_END = 700,
-    OP_END = 752,
+    OP_REDIS_8_FIRST = 752, /* and LEVEL_REDIS_8; ops 768 to 799 are for streams */
+    OP_END = 960,
 };
 
 enum command_kind {

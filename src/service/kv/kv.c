@@ -48,9 +48,16 @@ static const kv_function functions[] = {
 
 static bool is_agreed(const struct kv_call *call, uint16_t op)
 {
+    if (op >= OP_REDIS_8_FIRST)
+        return kv_has_redis_8(call->kv);
     if (op >= OP_TRANSACTIONS_FIRST)
         return op == OP_TX_ONCE || op == OP_ONCE_ACK_FOR || op == OP_ONCE_KNOWS ? call->bounded : call->transacts;
     return op >= OP_TOPICS_FIRST ? call->topical : op >= OP_OPERATED_FIRST ? call->operated : call->typed;
+}
+
+void kv_knows_redis_8(struct kv_call *call)
+{
+    kv_call_ok(call);
 }
 
 /* The function of an op, and its line of the table. */
@@ -216,6 +223,7 @@ static void finish_update(struct kv *kv, uint64_t command_size)
 
 static void prepare_answers(struct kv *kv, uint32_t level, const struct service_out *out)
 {
+    kv->level = level;
     kv->answer.rooms_count = (level == 0 || level >= LEVEL_BOUNDS) && !rule_is_off(kv->spec, SAFEGUARD_ANSWER_ROOM);
     kv->answer.bytes_left = out->built_max != 0 ? out->built_max : SIZE_MAX / 2;
 }

@@ -3,6 +3,7 @@
 #define LOCKSTEP_SERVICE_KV_CALL_H
 
 #include "base/number.h"
+#include "contract/level.h"
 #include "contract/reply.h"
 #include "service/commands.h"
 #include "service/kv/kv_notice.h"
@@ -36,6 +37,14 @@ struct kv_call {
     uint64_t bytes_max; /* that this command may fill the store up to */
     size_t reply_begin; /* the position where its answer begins */
 };
+
+/* True when the group has agreed on LEVEL_REDIS_8. Below it, a command must treat a new option exactly as older builds
+ * do, down to the text of the error, because a script can store that text. The front then replaces the error by one
+ * that names the level (new_options in front/front_level.c). */
+static inline bool kv_has_redis_8(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_REDIS_8;
+}
 
 #define KV_ERROR_SYNTAX "ERR syntax error"
 #define KV_ERROR_INTEGER "ERR value is not an integer or out of range"

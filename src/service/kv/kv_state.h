@@ -161,6 +161,7 @@ struct kv {
     uint64_t swapped[KV_ALL_DATABASES]; /* index of the last SWAPDB, which changed all its keys */
     uint32_t timed;                     /* a bit for each database that may have deadlines */
     bool typed;                         /* the group had agreed on LEVEL_TYPES at the last update */
+    uint32_t level;                     /* of the group at the present delivery; 0 stands for the newest */
     uint64_t index;                     /* of the last update */
     int64_t now_ns;                     /* its agreed time */
     int64_t now_ms;                     /* the same in whole milliseconds */

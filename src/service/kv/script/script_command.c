@@ -70,12 +70,18 @@ static own_command *own_of(const struct command_spec *spec)
 
 /* --- what may be called. Texts are errors. --- */
 
+/* A script must get the same error on a member of an older build, which does not know the newer names. */
+static const struct command_spec *if_agreed(const struct command_spec *spec)
+{
+    return spec != NULL && spec->op >= OP_REDIS_8_FIRST && !kv_has_redis_8(script_now()->call->kv) ? NULL : spec;
+}
+
 const struct command_spec *script_command_named(lua_State *lua)
 {
-    const struct command_spec *spec = command_find(script_span(lua, 1));
+    const struct command_spec *spec = if_agreed(command_find(script_span(lua, 1)));
     if (spec == NULL || spec->kind != COMMAND_FRONT || own_of(spec) != NULL)
         return spec;
-    const struct command_spec *sub = command_find_sub(spec, script_span(lua, 2));
+    const struct command_spec *sub = if_agreed(command_find_sub(spec, script_span(lua, 2)));
     return sub != NULL ? sub : spec;
 }
 
