@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <strings.h>
 
 #include "base/time.h"
 
@@ -186,7 +187,7 @@ bool option_set(void *into, const struct option *option, const char *value, char
         return true;
     case OPTION_WORD:
         for (; (takes = option_word(option->value, number, &length)) != NULL; number++)
-            if (strlen(value) == (size_t)length && memcmp(takes, value, strlen(value)) == 0)
+            if (strlen(value) == (size_t)length && strncasecmp(takes, value, strlen(value)) == 0)
                 return field_set(into, option, number);
         break;
     case OPTION_NUMBER:

@@ -217,7 +217,8 @@ struct connection {
     struct listener *listener; /* listen/listening.h */
     struct input_order *order; /* NULL until it is needed */
     struct errand *errand;
-    uint64_t tie;            /* its number for services (front_tie.c); 0: none knows it */
+    struct audit_entry *audited; /* its changes whose outcome is not known yet (log/audit.h) */
+    uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     int64_t held_ns;         /* since when it waits */
     struct buffer withdrawn; /* the same as a request, while it is taken back (handover/) */

@@ -20,8 +20,10 @@
 #include "node/node.h"
 #include "service/users/user.h"
 
+struct audit_record;
 struct front;
 struct connection;
+struct log_settings;
 struct users;
 
 /* A parameter of CONFIG GET and SET that somebody else owns (the host's options). */
@@ -78,6 +80,11 @@ struct front_host {
     uint32_t (*clients)(void *context, uint32_t wanted);
     /* For the log: a parameter was set that changes nothing here. */
     void (*ignored)(void *context, const char *parameter);
+    struct log_settings *log_settings; /* log/log_settings.h */
+    /* For the log: a client has changed something, or has failed to log in (log/audit.h). */
+    void (*audit)(void *context, const struct audit_record *record);
+    /* A backup of the cluster has just been saved. False: `why` says why the host cannot keep that. */
+    bool (*backup_saved)(void *context, char *why, size_t why_size);
     const struct front_users_host *users;
     /* Writes what CONFIG SET has changed into the configuration file. False: `why` says why not. */
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);

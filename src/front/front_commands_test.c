@@ -505,7 +505,7 @@ static void test_config(void **state)
 {
     (void)state;
     char level[10] = "notice";
-    struct front_parameter parameters[] = {{"loglevel", level, host_get, host_set},
+    struct front_parameter parameters[] = {{"verbosity", level, host_get, host_set},
                                            {"dir", "/data", host_get, NULL},
                                            {"maxclients", "77", host_get, NULL}, /* the front's own is what counts */
                                            {"maxmemory", "1gb", host_get, NULL}};
@@ -519,18 +519,18 @@ static void test_config(void **state)
     ASK("CONFIG GET appendonly", "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
     ASK("CONFIG GET MaxClients", "*2\r\n$10\r\nMaxClients\r\n$5\r\n10000\r\n");
     ASK("CONFIG GET proto-max-*", "*2\r\n$18\r\nproto-max-bulk-len\r\n$8\r\n67108864\r\n");
-    ASK("CONFIG GET loglevel d?r", "*4\r\n$8\r\nloglevel\r\n$6\r\nnotice\r\n$3\r\ndir\r\n$5\r\n/data\r\n");
+    ASK("CONFIG GET verbosity d?r", "*4\r\n$9\r\nverbosity\r\n$6\r\nnotice\r\n$3\r\ndir\r\n$5\r\n/data\r\n");
     ASK("CONFIG GET nothing", "*0\r\n");
     ASK("CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n");
-    ASK("CONFIG SET maxclients 20 save \"900 1\" loglevel debug", "+OK\r\n");
-    ASK("CONFIG GET maxclients loglevel save",
-        "*6\r\n$10\r\nmaxclients\r\n$2\r\n20\r\n$4\r\nsave\r\n$5\r\n900 1\r\n$8\r\nloglevel\r\n$5\r\ndebug\r\n");
+    ASK("CONFIG SET maxclients 20 save \"900 1\" verbosity debug", "+OK\r\n");
+    ASK("CONFIG GET maxclients verbosity save",
+        "*6\r\n$10\r\nmaxclients\r\n$2\r\n20\r\n$4\r\nsave\r\n$5\r\n900 1\r\n$9\r\nverbosity\r\n$5\r\ndebug\r\n");
     ASK("CONFIG SET maxclients 30 bogus 1",
         "-ERR Unknown option or number of arguments for CONFIG SET - 'bogus'\r\n");
     ASK("CONFIG SET maxclients 30 dir /",
         "-ERR CONFIG SET failed (possibly related to argument 'dir') - can't set immutable config\r\n");
-    ASK("CONFIG SET loglevel \"\"",
-        "-ERR CONFIG SET failed (possibly related to argument 'loglevel') - no such level\r\n");
+    ASK("CONFIG SET verbosity \"\"",
+        "-ERR CONFIG SET failed (possibly related to argument 'verbosity') - no such level\r\n");
     ASK("CONFIG SET maxclients x", "-ERR CONFIG SET failed (possibly related to argument 'maxclients') - argument "
                                    "couldn't be parsed into an integer\r\n");
     ASK("CONFIG SET appendonly no",

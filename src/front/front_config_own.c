@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
+#include "front/log/log_config.h"
 
 enum parameter {
     PARAMETER_MAXCLIENTS,
@@ -27,6 +28,8 @@ enum parameter {
     PARAMETER_RATE_MAX,
     PARAMETER_ADDRESS_MAX,
     PARAMETER_ACL_LOG_LEN,
+    PARAMETER_LOG_LEVEL,
+    PARAMETER_LOG_FORMAT,
 };
 
 static const struct own_parameter {
@@ -53,6 +56,8 @@ static const struct own_parameter {
     {"client-rate-max", PARAMETER_RATE_MAX},
     {"maxclients-per-address", PARAMETER_ADDRESS_MAX},
     {"acllog-max-len", PARAMETER_ACL_LOG_LEN},
+    {"loglevel", PARAMETER_LOG_LEVEL},
+    {"log-format", PARAMETER_LOG_FORMAT},
 };
 enum { OWN_COUNT = sizeof own_parameters / sizeof own_parameters[0] };
 _Static_assert(OWN_COUNT <= 32, "front.settings_changed has a bit for each");
@@ -83,6 +88,12 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         return;
     case PARAMETER_CHANNELS:
         front_print(out, "%s", front->rights.all_channels ? "allchannels" : "resetchannels");
+        return;
+    case PARAMETER_LOG_LEVEL:
+        log_level_print(front, out);
+        return;
+    case PARAMETER_LOG_FORMAT:
+        log_format_print(front, out);
         return;
     case PARAMETER_RATE_MAX:
         number = front->rights.client_rate_max;
@@ -233,6 +244,10 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         if (ok && commit)
             front->rights.all_channels = front_same(value, "allchannels");
         return ok;
+    case PARAMETER_LOG_LEVEL:
+        return log_level_set(front, value, commit, why);
+    case PARAMETER_LOG_FORMAT:
+        return log_format_set(front, value, commit, why);
     case PARAMETER_RATE_MAX:
         ok = in_range(value, parsed, number, 0, INT32_MAX, why);
         if (ok && commit)

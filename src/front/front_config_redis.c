@@ -34,7 +34,6 @@ static const struct front_setting idle[] = {
     {"lazyfree-lazy-user-del", "yes"},
     {"lazyfree-lazy-user-flush", "yes"},
     {"list-compress-depth", "0"},
-    {"loglevel", "notice"},
     {"lua-time-limit", "5000"},
     {"maxmemory-eviction-tenacity", "10"},
     {"min-replicas-max-lag", "10"},

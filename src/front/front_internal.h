@@ -33,6 +33,7 @@
  *     front_latency.c      LATENCY
  *     front_debug.c        DEBUG
  *     front_acl.c          ACL, with rights/
+ *     log/                 what the host's log is told of clients, and its settings
  *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
  *     front_route.c        which group owns a command's keys
  *     front_everywhere.c   commands for all groups
@@ -57,6 +58,7 @@
 #include "front/handover/handover_state.h"
 #include "front/front_figures.h"
 #include "front/listen/listening.h"
+#include "front/log/audit.h"
 #include "front/resp_parser.h"
 #include "front/resp_writer.h"
 #include "front/rights/rights.h"
@@ -91,6 +93,7 @@ enum front_fate { FATE_DONE, FATE_FAILED, FATE_REJECTED /* before anything was e
 
 struct command_figures {
     uint64_t calls, failed, rejected;
+    uint64_t nested; /* of `calls`: in a transaction or a script, where a command has no time of its own */
     int64_t time_ns;
     uint64_t *histogram; /* LATENCY_BUCKETS counts: of times up to 2^place microseconds; NULL before the first */
 };
@@ -198,6 +201,8 @@ struct front {
     struct reserve reserve;
     struct listening listening;
     struct rights rights;
+    struct audit audit;
+    bool script_unclaimed; /* a script has done something that is to be put down to the client of the next reply */
     struct handover handover;
     int64_t leaving_look_ns; /* when to see again whether a node that leaves still has clients */
     struct coordinators coordinators;
@@ -304,6 +309,8 @@ bool front_takes_long(const struct front *front, uint16_t op);
 /* The clock, or the time of the turn where the host has none. */
 int64_t front_clock_ns(const struct front *front, int64_t turn_ns);
 void front_count_command(struct front *front, uint16_t op, enum front_fate fate, int64_t took_ns);
+/* The same for a command inside a transaction or a script. */
+void front_count_nested(struct front *front, uint16_t op, enum front_fate fate);
 /* Of an executed command, by its answer. */
 enum front_fate front_fate_of(struct span value);
 /* An error is answered, "-WORD text". */
@@ -516,6 +523,8 @@ struct front_saving front_saving(const struct front *front);
 front_plain front_latency_latest, front_latency_history, front_latency_graph, front_latency_doctor, front_latency_reset,
     front_latency_histogram;
 void front_latency_count(struct front *front, uint16_t op, int64_t took_ns);
+/* Appends a comma and the member `latency` of a JSON object: histograms of the time that clients waited. */
+void front_latency_print(const struct front *front, struct buffer *out);
 void front_latency_turn(struct front *front);
 void front_histograms_free(struct front *front);
 

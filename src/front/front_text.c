@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/escape.h"
 #include "base/number.h"
 #include "contract/reply.h"
 
@@ -26,22 +27,6 @@ void front_print(struct buffer *out, const char *format, ...)
     vsnprintf((char *)out->data + out->size, (size_t)size + 1, format, arguments);
     va_end(arguments);
     out->size += (size_t)size;
-}
-
-/* Size of the UTF-8 sequence at the start of the text, 0 when it is none. Overlong forms and surrogates are none. */
-static size_t utf8_size(struct span text)
-{
-    uint8_t c = text.data[0];
-    size_t size = c < 0x80 ? 1 : c >= 0xc2 && c < 0xe0 ? 2 : c >= 0xe0 && c < 0xf0 ? 3 : c >= 0xf0 && c < 0xf5 ? 4 : 0;
-    if (size == 0 || size > text.size)
-        return 0;
-    for (size_t i = 1; i < size; i++)
-        if ((text.data[i] & 0xc0) != 0x80)
-            return 0;
-    if ((c == 0xe0 && text.data[1] < 0xa0) || (c == 0xed && text.data[1] > 0x9f) ||
-        (c == 0xf0 && text.data[1] < 0x90) || (c == 0xf4 && text.data[1] > 0x8f))
-        return 0;
-    return size;
 }
 
 void front_print_json(struct buffer *out, struct span text)

@@ -36,6 +36,7 @@ void host_options_default(struct host_options *out)
         .protocol = "raft",
         .detector = "silence",
         .protected_mode = true,
+        .log_settings = {.level = LOG_LEVEL_NOTICE},
         .request_timeout_ns = node.request_timeout_ns,
         .heartbeat_ns = tuning.heartbeat_ns,
         .election_timeout_ns = tuning.election_timeout_ns,
@@ -298,6 +299,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
         front.host.rewrite = front_rewrite;
     front.outside = &host->participants.door;
     front.host.users = &host_users_door;
+    front.host.log_settings = &host->report.settings;
     front.acl_file = options->acl_file != NULL && options->acl_file[0] != '\0' ? options->acl_file : NULL;
     front.users_patience_ns = options->request_timeout_ns;
     front.seed = host_draw_seed();
@@ -421,7 +423,10 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     }
     host->options = *options;
     host->record.file = host->descriptor.file = host->descriptor.timer = -1;
-    host->report = (struct report){.write = options->log, .context = options->log_context, .word = options->word};
+    host->report = (struct report){.write = options->log,
+                                   .context = options->log_context,
+                                   .word = options->word,
+                                   .settings = options->log_settings};
     snprintf(why, why_size, "there is no memory for a node");
     int status = report_to_file(&host->report, options->log_file, why, why_size) ? copy_texts(host) : ERROR_IO;
     if (status == OK)
@@ -432,6 +437,7 @@ int real_host_create(struct real_host **out, const struct host_options *options,
         return status;
     }
     options = &host->options;
+    host->report.node = options->id;
     struct roster roster;
     uint32_t nodes = host->members.count;
     if (node_roster(host->node, 0, &roster))

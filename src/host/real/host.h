@@ -56,6 +56,7 @@ struct host_options {
     const char *adversary;    /* script of a node that lies (adversary.h); builds for tests only; NULL: none */
     const char *config_file;  /* shown, and named in errors; NULL: none */
     const char *log_file;     /* gets the lines of the log too; NULL or "": none; borrowed */
+    struct log_settings log_settings;
     const char *record;       /* directory for recordings (record_file.h); NULL: none */
     const char *build;        /* what a recording calls this program; NULL: nothing; borrowed */
     const char *release;      /* what the log calls it; the same */

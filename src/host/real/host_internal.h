@@ -14,6 +14,8 @@
 #include "host/real/descriptor.h"
 #include "host/real/disk.h"
 #include "host/real/host.h"
+#include "host/real/log/clients_log.h"
+#include "host/real/log/groups_log.h"
 #include "host/real/members.h"
 #include "host/real/proof_sodium.h"
 #include "host/real/record_file.h"
@@ -44,6 +46,15 @@ struct rosters_followed {
         bool seated, planned;
         uint64_t version;
     } told[DIRECTORY_GROUPS_MAX + 1];
+};
+
+/* What the host knows of the files of its certificates, and what it has logged about their dates (host_tls.c). */
+struct certificate_watch {
+    int64_t look_ns, retry_ns;
+    uint64_t seen, tried;    /* values of tls_files_stamp: at the last look, and at the last reload that failed */
+    char reload_error[1024]; /* "": the last reload succeeded */
+    enum certificate_age { CERTIFICATE_VALID, CERTIFICATE_OLD, CERTIFICATE_EXPIRED, CERTIFICATE_EARLY } told;
+    int64_t told_ns;
 };
 
 struct host_participants {
@@ -112,9 +123,13 @@ struct real_host {
     struct transport *transport;
     struct host_crew crew;
     struct tls_settings *tls;
+    struct certificate_watch certificates;
     uv_signal_t hangup;
     struct host_participants participants;
     struct report report;
+    struct clients_log clients_log;
+    struct groups_log groups_log;
+    int64_t backup_wall_ns; /* when the last backup was saved; 0: none is known */
     /* By place of the peer; wrong answers and silence are a gateway's. */
     struct complaint wrong_answers[PEERS_MAX], unproven[PEERS_MAX], silent[PEERS_MAX], clocks[PEERS_MAX];
     struct complaint own_clock, http;
@@ -206,6 +221,8 @@ enum { HOST_GROUP_SPARE_BYTES = 16 << 20 };
 int host_tls_read(struct real_host *host, char *why, size_t why_size);
 /* Tells node, front and transport. */
 void host_tls_spread(struct real_host *host);
+/* A few times a second: takes up files that have changed, and logs that a certificate expires. */
+void host_tls_watch(struct real_host *host, int64_t now_ns);
 int host_tls_handle_signal(struct real_host *host);
 void host_tls_close(struct real_host *host);
 extern const struct front_tls_door host_tls_door;
@@ -217,6 +234,13 @@ int host_participants_open(struct real_host *host, char *why, size_t why_size);
 void host_participants_close(struct real_host *host);
 /* For node_options.connectors. */
 void host_call_participant(void *context, const struct connector_call *call, struct span bytes);
+
+/* ---- host_backup.c ---- */
+
+/* Reads the time of the last backup from the data directory. */
+void host_backup_recall(struct real_host *host);
+/* For front_host.backup_saved. */
+bool host_backup_saved(void *context, char *why, size_t why_size);
 
 /* ---- host_figures.c ---- */
 

@@ -1,0 +1,48 @@
+/* Logs what happens to the groups of a node: elections, new leaders, lost and regained quorums, and new members.
+ *
+ * It compares what the node says of each group with what it logged last, so it needs nothing from the protocols. When a
+ * node dies, hundreds of groups may have the same news. The first few get a line each, as `default` always does. The
+ * others are counted in a summary, and have their own lines only at the level verbose. */
+#ifndef LOCKSTEP_HOST_REAL_LOG_GROUPS_LOG_H
+#define LOCKSTEP_HOST_REAL_LOG_GROUPS_LOG_H
+
+#include "host/real/report.h"
+#include "node/node.h"
+
+enum group_news {
+    NEWS_ELECTION,
+    NEWS_LEADER,
+    NEWS_NO_LEADER,
+    NEWS_QUORUM_LOST,
+    NEWS_QUORUM_REGAINED,
+    NEWS_MEMBERS,
+    NEWS_KINDS
+};
+
+/* What was logged last about one group. */
+struct group_told {
+    uint32_t group, leader; /* leader 0: none since the start */
+    uint64_t term;
+    int64_t leaderless_ns, short_ns; /* since when it has had no leader, and too few members; 0: it has them */
+    bool election, no_leader, quorum_lost;
+};
+
+/* All zeros is the state at the start. */
+struct groups_log {
+    int64_t look_ns;
+    uint32_t count;
+    struct group_told groups[DIRECTORY_GROUPS_MAX + 1]; /* in the order of their numbers */
+    struct news_count {
+        int64_t last_ns, summary_ns;
+        uint32_t lines, untold;
+    } news[NEWS_KINDS];
+};
+
+/* Call it a few times a second. */
+void groups_log_turn(struct groups_log *log, struct report *report, const struct node *node, int64_t now_ns);
+/* Counts one piece of news, and returns the level at which its own line is to be logged. */
+enum report_level groups_log_count(struct groups_log *log, enum group_news news, uint32_t group, int64_t now_ns);
+/* Logs the summaries that are due. INT64_MAX makes all of them due. */
+void groups_log_summarise(struct groups_log *log, struct report *report, int64_t now_ns);
+
+#endif
