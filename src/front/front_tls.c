@@ -93,6 +93,8 @@ void front_tls_print(struct front *front, struct buffer *out)
                 state.plain_peers, state.renewing_peers);
     front_print(out, "tls_pending_handshakes:%u\r\ntls_failed_handshakes:%llu\r\n", state.handshakes,
                 (unsigned long long)state.failed_handshakes);
-    if (state.has_certificate)
-        front_print(out, "tls_certificate_expires_in_seconds:%lld\r\n", (long long)state.expires_in_s);
+    if (!state.has_certificate)
+        return;
+    front_print(out, "tls_certificate_expires_in_seconds:%lld\r\ntls_certificate_status:%s\r\ntls_reload_failed:%d\r\n",
+                (long long)state.expires_in_s, state.validity, state.reload_error[0] != '\0');
 }

@@ -12,7 +12,9 @@ enum { FRONT_TLS_SETTINGS_MAX = 24 };
 
 struct front_tls_state {
     bool has_certificate;
-    int64_t expires_in_s; /* negative once it has */
+    int64_t expires_in_s;     /* negative once it has */
+    const char *validity;     /* of the certificate: "valid", "expired", "not-yet-valid", or "unused" by any port */
+    const char *reload_error; /* why the files could not be taken up again; "": they could */
     uint32_t port;
     const char *cluster;
     uint32_t plain_peers, encrypted_peers, renewing_peers;

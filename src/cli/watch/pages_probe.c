@@ -42,6 +42,14 @@ static const char *found(const json_t *findings, enum finding kind)
     return NULL;
 }
 
+static const char *certificate_fault(const json_t *figures)
+{
+    const char *validity = figure_text(figures, "tls.certificate");
+    if (strcmp(validity, "expired") == 0)
+        return "the node's certificate or its CA has expired";
+    return strcmp(validity, "not-yet-valid") == 0 ? "the node's certificate or its CA is not valid yet" : NULL;
+}
+
 /* A node that reads its data is alive: to restart it would not help. */
 unsigned page_livez(struct page *page)
 {
@@ -62,6 +70,7 @@ unsigned page_readyz(struct page *page)
         {"log", found(findings, FINDING_FULL_DIRECTORY)},
         {"staying", json_is_true(json_object_get(page->look.figures, "leaves")) ? "it leaves its cluster" : NULL},
         {"vote", found(findings, FINDING_NO_VOTE)},
+        {"certificate", certificate_fault(page->look.figures)},
     };
     unsigned status = write_checks(page, checks, sizeof checks / sizeof checks[0]);
     json_decref(findings);

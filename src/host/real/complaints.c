@@ -203,6 +203,7 @@ void host_complain(struct real_host *host)
     if (now_ns < host->complain_at_ns)
         return;
     host->complain_at_ns = now_ns + LOOK_MS * NS_PER_MS;
+    host_tls_watch(host, now_ns);
     waits(host, now_ns);
     tell_level(host);
     http(host, now_ns);

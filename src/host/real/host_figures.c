@@ -36,12 +36,24 @@ static void print_way(const struct real_host *host, struct buffer *out)
     front_print(out, "}");
 }
 
+static void print_tls(struct real_host *host, struct buffer *out)
+{
+    struct front_tls_state tls = host_tls_door.look(host);
+    if (!tls.has_certificate)
+        return;
+    front_print(out, ",\"tls\":{\"certificate\":\"%s\",\"expires_in_s\":%" PRId64 ",\"reload_error\":", tls.validity,
+                tls.expires_in_s);
+    front_print_json(out, span_string(tls.reload_error));
+    front_print(out, "}");
+}
+
 void host_print_figures(void *context, struct buffer *out)
 {
-    const struct real_host *host = context;
+    struct real_host *host = context;
     const struct host_options *options = &host->options;
     print_disk(host, out);
     print_way(host, out);
+    print_tls(host, out);
     front_print(out,
                 ",\"log_lines_dropped\":%" PRIu64 ",\"settings\":{\"heartbeat_us\":%" PRId64
                 ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s}",

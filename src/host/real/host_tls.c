@@ -1,15 +1,22 @@
-/* A node's settings of TLS from its start on (host_internal.h): CONFIG SET and SIGHUP read them anew, and clients'
- * ports, the transport and the other nodes are told. */
+/* A node's settings of TLS from its start on (host_internal.h). CONFIG SET, SIGHUP and a change of their files read
+ * them again, and clients' ports, the transport and the other nodes are told.
+ *
+ * The files are compared once a second by what stat says of them. Unlike a watch by inotify, that follows every kind of
+ * symbolic link and works on every file system. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/socket.h"
+#include "host/real/tls/tls_stamp.h"
 #include "node/node_ports.h"
+
+enum { LOOK_MS = 900, RETRY_S = 5, HOUR_S = 3600, DAY_S = 24 * HOUR_S, OLD_DAYS = 14 };
 
 _Static_assert((int)TLS_SETTINGS <= (int)FRONT_TLS_SETTINGS_MAX, "the front has a place for each");
 
@@ -24,15 +31,59 @@ static uint16_t port_of(const char *address)
 static const char *untimely(const struct tls_settings *settings)
 {
     int64_t now_s = clock_wall_ns() / NS_PER_S;
-    return now_s > settings->expires_s ? "has expired" : now_s < settings->begins_s ? "is not valid yet" : NULL;
+    return now_s >= settings->expires_s ? "has expired" : now_s < settings->begins_s ? "is not valid yet" : NULL;
 }
 
-static void warn_if_untimely(struct real_host *host)
+static bool is_used(const struct tls_settings *settings)
 {
-    if (untimely(host->tls) != NULL)
-        report(&host->report, REPORT_WARNING,
-               "the certificate %s or its CA %s, so others will refuse it: renew it, or set this machine's clock",
-               host->tls->texts[TLS_CERT_FILE], untimely(host->tls));
+    return settings->accepting != NULL && (settings->port != 0 || settings->cluster != TLS_NO);
+}
+
+static enum certificate_age age_of(const struct tls_settings *settings)
+{
+    int64_t now_s = clock_wall_ns() / NS_PER_S;
+    if (now_s >= settings->expires_s)
+        return CERTIFICATE_EXPIRED;
+    if (now_s < settings->begins_s)
+        return CERTIFICATE_EARLY;
+    return settings->expires_s - now_s < OLD_DAYS * DAY_S ? CERTIFICATE_OLD : CERTIFICATE_VALID;
+}
+
+struct date_text {
+    char text[32];
+};
+
+static struct date_text date_text(int64_t seconds)
+{
+    struct date_text date = {"?"};
+    struct tm parts;
+    if (gmtime_r(&(time_t){seconds}, &parts) != NULL)
+        strftime(date.text, sizeof date.text, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    return date;
+}
+
+/* Logs each change, and repeats a warning every day, or every hour once clients are refused. */
+static void tell_age(struct real_host *host, int64_t now_ns)
+{
+    struct certificate_watch *watch = &host->certificates;
+    enum certificate_age age = age_of(host->tls);
+    int64_t repeat_ns = (age == CERTIFICATE_OLD ? DAY_S : HOUR_S) * NS_PER_S;
+    if (age == watch->told && (age == CERTIFICATE_VALID || now_ns - watch->told_ns < repeat_ns))
+        return;
+    const char *file = host->tls->texts[TLS_CERT_FILE];
+    struct date_text date = date_text(age == CERTIFICATE_EARLY ? host->tls->begins_s : host->tls->expires_s);
+    if (age == CERTIFICATE_VALID)
+        report(&host->report, REPORT_NOTICE, "the certificate %s is valid until %s", file, date.text);
+    else if (age == CERTIFICATE_OLD)
+        report(&host->report, REPORT_WARNING, "the certificate %s or its CA expires at %s: renew it before then", file,
+               date.text);
+    else
+        report(
+            &host->report, REPORT_WARNING,
+            "the certificate %s or its CA %s (%s %s), so others will refuse it: renew it, or set this machine's clock",
+            file, untimely(host->tls), age == CERTIFICATE_EARLY ? "it is valid from" : "it was valid until", date.text);
+    watch->told = age;
+    watch->told_ns = now_ns;
 }
 
 int host_tls_read(struct real_host *host, char *why, size_t why_size)
@@ -40,7 +91,7 @@ int host_tls_read(struct real_host *host, char *why, size_t why_size)
     host->tls = tls_settings_read(host->options.tls, port_of(host->options.listen), why, why_size);
     if (host->tls == NULL)
         return ERROR_INVALID;
-    warn_if_untimely(host);
+    tell_age(host, clock_monotone_ns());
     return OK;
 }
 
@@ -76,7 +127,7 @@ static bool is_remote(const char *listen)
 static bool may_follow(const struct real_host *host, const struct tls_settings *next, char *why, size_t why_size)
 {
     bool opens = host->tls->cluster == TLS_YES && next->cluster != TLS_YES;
-    if (next->fingerprint != host->tls->fingerprint && untimely(next) != NULL)
+    if (untimely(next) != NULL && (next->fingerprint != host->tls->fingerprint || untimely(host->tls) == NULL))
         snprintf(why, why_size, "the certificate %s or its CA %s", next->texts[TLS_CERT_FILE], untimely(next));
     else if (opens && host->options.protected_mode && is_remote(host->peer_listen[0]))
         snprintf(why, why_size,
@@ -105,20 +156,54 @@ static bool change(struct real_host *host, const char *const changes[TLS_SETTING
            next->fingerprint != host->tls->fingerprint ? ", another certificate" : "");
     tls_settings_free(host->tls);
     host->tls = next;
-    warn_if_untimely(host);
+    host->certificates.reload_error[0] = '\0';
+    tell_age(host, clock_monotone_ns());
     host_tls_spread(host);
     real_host_wake(host);
     return true;
 }
 
-static void on_hangup(uv_signal_t *signal, int number)
+/* `again`: the same files have failed before, so a failure is logged only if its reason is new. */
+static void reload(struct real_host *host, bool again)
 {
     static const char *const none[TLS_SETTINGS];
+    struct certificate_watch *watch = &host->certificates;
+    uint64_t stamp = tls_files_stamp(host->tls);
+    char why[sizeof watch->reload_error];
+    if (change(host, none, why, sizeof why))
+        return;
+    if (!again || strcmp(why, watch->reload_error) != 0)
+        report(&host->report, REPORT_WARNING,
+               "node %u keeps the certificates that it has: %s. It reads the files again when they change",
+               host->options.id, why);
+    snprintf(watch->reload_error, sizeof watch->reload_error, "%s", why);
+    watch->tried = stamp;
+    watch->retry_ns = clock_monotone_ns() + RETRY_S * NS_PER_S;
+}
+
+/* Files are read only when they have stayed the same for two looks, because half of a chain or of a CA file is valid
+ * PEM too. A reload that failed is repeated, since its cause may pass by itself: a certificate becomes valid, or a file
+ * descriptor becomes free. */
+void host_tls_watch(struct real_host *host, int64_t now_ns)
+{
+    struct certificate_watch *watch = &host->certificates;
+    if (host->tls->accepting == NULL || now_ns < watch->look_ns || host->stopping != STOP_NONE)
+        return;
+    watch->look_ns = now_ns + LOOK_MS * NS_PER_MS;
+    uint64_t stamp = tls_files_stamp(host->tls);
+    bool failing = watch->reload_error[0] != '\0', again = failing && stamp == watch->tried;
+    if (stamp == watch->seen && (again ? now_ns >= watch->retry_ns : failing || stamp != host->tls->stamp))
+        reload(host, again);
+    watch->seen = stamp;
+    tell_age(host, now_ns);
+}
+
+static void on_hangup(uv_signal_t *signal, int number)
+{
     struct real_host *host = signal->data;
-    char why[1024];
     (void)number;
-    if (host->tls->accepting != NULL && !change(host, none, why, sizeof why))
-        report(&host->report, REPORT_WARNING, "node %u keeps the certificates that it has: %s", host->options.id, why);
+    if (host->tls->accepting != NULL)
+        reload(host, false);
 }
 
 int host_tls_handle_signal(struct real_host *host)
@@ -155,11 +240,17 @@ static bool door_set(void *context, const char *const *values, char *why, size_t
 
 static struct front_tls_state door_look(void *context)
 {
+    static const char *const words[] = {[CERTIFICATE_VALID] = "valid",
+                                        [CERTIFICATE_OLD] = "valid",
+                                        [CERTIFICATE_EXPIRED] = "expired",
+                                        [CERTIFICATE_EARLY] = "not-yet-valid"};
     const struct real_host *host = context;
     struct transport_links links = transport_links(host->transport);
     const struct tls_lobby *lobby = host->clients != NULL ? clients_lobby(host->clients) : NULL;
     return (struct front_tls_state){.has_certificate = host->tls->accepting != NULL,
                                     .expires_in_s = host->tls->expires_s - clock_wall_ns() / NS_PER_S,
+                                    .validity = is_used(host->tls) ? words[age_of(host->tls)] : "unused",
+                                    .reload_error = host->certificates.reload_error,
                                     .port = host->tls->port,
                                     .cluster = host->tls->texts[TLS_CLUSTER],
                                     .plain_peers = links.plain,

@@ -105,6 +105,17 @@ bool tls_demand_node_name(X509_VERIFY_PARAM *checks, const char *name)
     return tls_given(name) && X509_VERIFY_PARAM_set1_host(checks, name, 0) == 1;
 }
 
+/* X509_V_FLAG_NO_CHECK_TIME would ignore dates too, but OpenSSL would then take the first CA of a name, and not the one
+ * that is valid now. */
+static int ignore_dates(int good, X509_STORE_CTX *check)
+{
+    int error = X509_STORE_CTX_get_error(check);
+    if (good || (error != X509_V_ERR_CERT_HAS_EXPIRED && error != X509_V_ERR_CERT_NOT_YET_VALID))
+        return good;
+    X509_STORE_CTX_set_error(check, X509_V_OK);
+    return 1;
+}
+
 int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) * between, const char *name, int purpose,
                            STACK_OF(X509) * *chain)
 {
@@ -114,7 +125,7 @@ int tls_context_judge_node(SSL_CTX *context, X509 *certificate, STACK_OF(X509) *
         X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context), certificate, between) == 1 &&
         X509_STORE_CTX_set_purpose(check, purpose) == 1 &&
         tls_demand_node_name(X509_STORE_CTX_get0_param(check), name)) {
-        X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
+        X509_STORE_CTX_set_verify_cb(check, ignore_dates);
         if (X509_verify_cert(check) == 1 || X509_STORE_CTX_get_error(check) != X509_V_OK)
             verdict = X509_STORE_CTX_get_error(check);
         if (chain != NULL)

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "host/real/tls/tls_context.h"
+#include "host/real/tls/tls_stamp.h"
 
 static const struct {
     const char *name, *usual;
@@ -185,15 +186,43 @@ static int64_t seconds_of(const ASN1_TIME *time)
     return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
 }
 
-static void note_validity(struct tls_settings *settings, STACK_OF(X509) * chain)
+struct validity {
+    int64_t begins_s, expires_s;
+};
+
+static struct validity validity_of(const X509 *certificate)
 {
-    for (int i = 0; i < sk_X509_num(chain); i++) {
-        const X509 *certificate = sk_X509_value(chain, i);
-        int64_t begins_s = seconds_of(X509_get0_notBefore(certificate));
-        int64_t expires_s = seconds_of(X509_get0_notAfter(certificate));
-        settings->begins_s = begins_s > settings->begins_s ? begins_s : settings->begins_s;
-        settings->expires_s = expires_s < settings->expires_s ? expires_s : settings->expires_s;
+    return (struct validity){seconds_of(X509_get0_notBefore(certificate)), seconds_of(X509_get0_notAfter(certificate))};
+}
+
+/* A renewal of a CA has the same name and key, so it vouches for the same certificates. It counts if it is valid by the
+ * time that it is needed. */
+static void add_renewals(struct validity *validity, const X509 *authority, STACK_OF(X509) * others)
+{
+    for (int i = 0; i < sk_X509_num(others); i++) {
+        const X509 *other = sk_X509_value(others, i);
+        struct validity renewed = validity_of(other);
+        if (X509_subject_name_cmp(authority, other) == 0 && renewed.expires_s > validity->expires_s &&
+            EVP_PKEY_eq(X509_get0_pubkey(authority), X509_get0_pubkey(other)) == 1 &&
+            (renewed.begins_s <= validity->expires_s || renewed.begins_s <= time(NULL)))
+            validity->expires_s = renewed.expires_s;
     }
+}
+
+static void note_validity(struct tls_settings *settings, SSL_CTX *context, STACK_OF(X509) * chain,
+                          STACK_OF(X509) * between)
+{
+    STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        struct validity validity = validity_of(sk_X509_value(chain, i));
+        if (i > 0) {
+            add_renewals(&validity, sk_X509_value(chain, i), trusted);
+            add_renewals(&validity, sk_X509_value(chain, i), between);
+        }
+        settings->begins_s = validity.begins_s > settings->begins_s ? validity.begins_s : settings->begins_s;
+        settings->expires_s = validity.expires_s < settings->expires_s ? validity.expires_s : settings->expires_s;
+    }
+    sk_X509_pop_free(trusted, X509_free);
 }
 
 /* Judges the own certificate as another node with these settings would, so that none locks itself out. */
@@ -207,7 +236,7 @@ static bool examine(struct reading *reading, SSL_CTX *context, const char *path,
     settings->fingerprint = hash_mix(settings->fingerprint, load_u64(digest)) | 1;
     SSL_CTX_get0_chain_certs(context, &between);
     int verdict = tls_context_judge_node(context, own, between, text_of(reading, TLS_NODE_NAME), purpose, &chain);
-    note_validity(settings, chain);
+    note_validity(settings, context, chain, between);
     sk_X509_pop_free(chain, X509_free);
     if (verdict == X509_V_OK || settings->cluster == TLS_NO)
         return true;
@@ -252,6 +281,7 @@ struct tls_settings *tls_settings_read(const char *const texts[TLS_SETTINGS], ui
                 read_choice(&reading, TLS_CLUSTER, TLS_OPTIONAL, &settings->cluster) &&
                 read_choice(&reading, TLS_PREFER_SERVER_CIPHERS, TLS_YES, &reading.prefers_own) &&
                 read_versions(&reading) && check_needs(&reading);
+    settings->stamp = tls_files_stamp(settings);
     if (good && has(&reading, TLS_CERT_FILE))
         good = load(&reading, false, &settings->accepting) && load(&reading, true, &settings->dialling);
     if (good)

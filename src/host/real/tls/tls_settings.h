@@ -41,6 +41,7 @@ struct tls_settings {
     enum tls_choice auth_clients, cluster;
     SSL_CTX *accepting, *dialling; /* NULL: there is no certificate */
     uint64_t fingerprint;          /* of the certificates of both; 0 without them */
+    uint64_t stamp;                /* of their files, just before they were read (tls_stamp.h) */
     int64_t begins_s, expires_s;   /* since 1970: when they are valid, and the authorities that they depend on */
 };
 
