@@ -9,6 +9,7 @@ import re
 import time
 
 from compare_grammar import FAR_S
+from compare_streams import FAR_MS
 from support.resp import Error
 
 RULES = collections.defaultdict(list)
@@ -170,9 +171,17 @@ def empty_number(words):
 
 
 @rule("XINFO", only="valkey")
-def lag_of_a_group(words, answer):
-    """Valkey counts otherwise around deleted entries."""
-    return without(answer, [b"entries-read", b"lag"])
+@rule("XINFO", only="redis", before=(8, 8))
+def streams_of_redis_8(words, answer):
+    """The others count otherwise around deleted and trimmed entries, and lack some fields."""
+    return without(answer, b"""entries-read lag nacked-count idmp-duration idmp-maxsize pids-tracked iids-tracked
+        iids-added iids-duplicates""".split())
+
+
+@rule("XREAD", of=Error, only="redis", since=(8,))
+def special_ids_of_xread(words, answer):
+    """Redis 8 also names "+"."""
+    return answer.replace("an ID, '+', or '$'", "an ID or '$'")
 
 
 @detour("GETEX", only="valkey")
@@ -270,10 +279,29 @@ def clock(words, answer):
     return each_leaf(answer, coarse)
 
 
+def coarse_idle(ms):
+    """It is -1 for a released entry, a moment, or the decades since 1970."""
+    return round(ms, -11) if ms >= 0 else ms
+
+
 @rule("XPENDING")
 def idle_time(words, answer):
     """It is the third of an entry."""
-    return [entry[:2] + entry[3:] for entry in answer] if len(words) > 3 else answer
+    return [[*entry[:2], coarse_idle(entry[2]), *entry[3:]] for entry in answer] if len(words) > 3 else answer
+
+
+@rule("XREADGROUP")
+def idle_time_of_a_claim(words, answer):
+    """The same."""
+    if len(answer) == 4 and isinstance(answer[2], int):
+        return [*answer[:2], coarse_idle(answer[2]), answer[3]]
+    return type(answer)(idle_time_of_a_claim(words, part) if isinstance(part, list) else part for part in answer)
+
+
+@detour("XADD")
+def id_from_the_clock(words):
+    """A stream whose last ID is in the future only counts on."""
+    return [[b"XADD", words[1], f"{FAR_MS}-1".encode(), b"a", b"b"], words] if b"*" in words else [words]
 
 
 @rule("XINFO")

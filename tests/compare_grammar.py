@@ -8,6 +8,8 @@ nothing, and streams are told their times.
 import functools
 import re
 
+import compare_streams
+
 FAR_S = 8000000000  # absolute deadlines lie from here on
 KINDS = ["string", "list", "hash", "set", "zset", "stream", "bits"]
 LARGEST, SMALLEST = str(2**63 - 1), str(-2**63)
@@ -52,6 +54,7 @@ WORDS = {name: words.split(" ") for name, words in {
     "pattern": "string* string* hash*->a hash*-> none*",
     "constant": "nosort",
     "type": "string list hash set zset stream",
+    **compare_streams.WORDS,
 }.items()}
 
 FAMILIES = {
@@ -187,12 +190,14 @@ FAMILIES = {
         4 (SORT|SORT|SORT_RO) (list|set|zset) [BY pattern|ALPHA] [LIMIT index index] [{GET (pattern|#)}] \
             [ASC|DESC] [STORE list]
         SORT (list|zset) BY constant [LIMIT index index] [GET pattern] [DESC] STORE list""",
+    **compare_streams.FAMILIES,
 }
 
 
 # The families that not every server has: from which version on Redis and Valkey do.
 SINCE = {
     "field": {"valkey": (9,)},
+    **compare_streams.SINCE,
 }
 
 
@@ -218,7 +223,7 @@ def lines_of(family):
     """As alternatives, each as often as it weighs."""
     lines = []
     for line in FAMILIES[family].strip().splitlines():
-        tokens = re.findall(r"\w+|\S", line)
+        tokens = re.findall(r"\w+(?:-[A-Z]+)*|\S", line)
         weight = int(tokens.pop(0)) if tokens[0].isdigit() else 1
         lines += weight * parse(iter(tokens))
     return lines

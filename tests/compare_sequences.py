@@ -64,6 +64,8 @@ def draw_sequence(seed, names):
     ways = [name for name in names if name in WAYS and rng.random() < 0.6]
     limits = {name: rng.choice([1, 2, 4, 8]) * (20 if name.endswith("bytes") else 1)
               for name in LIMITS if rng.random() < 0.4}
+    if "claims" in families:  # Redis ends a trim with MAXLEN and ACKED at the end of one of its nodes
+        limits.pop("stream-node-max-entries", None)
     return Sequence(rng.choice([2, 3]), limits, rng.choice([1, 8, 8, 50, 50, 50]), "events" in ways,
                     [draw_step(rng, families, ways) for _ in range(STEPS)])
 

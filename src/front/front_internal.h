@@ -141,7 +141,12 @@ struct shared_settings {
 };
 
 /* known_group.marks (front_upkeep.c) */
-enum group_mark { MARK_INHERITED = 1 << 0, MARK_WISH_DUE = 1 << 1, MARK_TELLING = 1 << 2 };
+enum group_mark {
+    MARK_INHERITED = 1 << 0,
+    MARK_WISH_DUE = 1 << 1,
+    MARK_TELLING = 1 << 2,
+    MARK_OLDER_WISH = 1 << 3, /* the group has refused the wished settings, so those of LEVEL_REDIS_8 are left out */
+};
 
 /* Transactions that have something to hand in (tx/coordinator.h). */
 struct coordinators {

@@ -147,6 +147,9 @@ static const struct new_option {
     const char *words[6];
 } new_options[] = {
     {OP_SET, "-ERR syntax error", {"ifne", "ifdeq", "ifdne"}},
+    {OP_XADD, "-ERR Invalid stream ID", {"keepref", "delref", "acked", "idmp", "idmpauto"}},
+    {OP_XTRIM, "-ERR syntax error", {"keepref", "delref", "acked"}},
+    {OP_XREADGROUP, "-ERR syntax error", {"claim"}},
 };
 
 static bool names_option(const struct new_option *option, struct span arguments)

@@ -24,6 +24,9 @@ static bool inheritance_encode(struct front *front, struct buffer *out)
     struct span dump = span_string("dump");
     buffer_clear(commands);
     buffer_clear(functions);
+    /* A group below LEVEL_REDIS_8 would refuse all settings because of these, and there they have their defaults. */
+    for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
+        settings.chosen[i] = settings.values[i] != kv_setting_specs[i].usual;
     if (!front_settings_encode(&settings, commands) ||
         !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
         return false;
@@ -84,6 +87,9 @@ static void told(const struct ask *ask, const struct answer *answer)
         front->upkeep_ns = front->now_ns + AGAIN_NS;
     else if (is_to_inherit(known))
         known->marks |= MARK_INHERITED;
+    else if ((known->marks & (MARK_WISH_DUE | MARK_OLDER_WISH)) == MARK_WISH_DUE && answer->bytes.size > 0 &&
+             answer->bytes.data[0] == '-')
+        known->marks |= MARK_OLDER_WISH;
     else
         known->marks &= (uint16_t)~MARK_WISH_DUE;
     front->upkeep_done &= !is_untold(known);
@@ -94,8 +100,12 @@ static bool encode(struct front *front, const struct known_group *known, struct 
     buffer_clear(out);
     if (is_to_inherit(known))
         return inheritance_encode(front, out);
-    return (known->marks & MARK_WISH_DUE) != 0 ? front_settings_encode(&front->wished, out)
-                                               : unbinding_encode(front, known->number, out);
+    if ((known->marks & MARK_WISH_DUE) == 0)
+        return unbinding_encode(front, known->number, out);
+    struct shared_settings wished = front->wished;
+    for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
+        wished.chosen[i] &= (known->marks & MARK_OLDER_WISH) == 0;
+    return front_settings_encode(&wished, out);
 }
 
 /* It begins no ask that would have to wait, since what there is to tell may change meanwhile. */

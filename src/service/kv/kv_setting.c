@@ -16,11 +16,17 @@ void kv_settings_load(struct kv *kv)
     }
 }
 
+static size_t known_count(const struct kv *kv)
+{
+    return kv_has_redis_8(kv) ? KV_SETTING_COUNT : KV_SETTING_REDIS_8_FIRST;
+}
+
 static bool pair_read(struct kv_call *call)
 {
     struct span name = kv_call_next(call), text = kv_call_next(call);
     int64_t value;
-    for (const struct kv_setting_spec *spec = kv_setting_specs; spec < kv_setting_specs + KV_SETTING_COUNT; spec++)
+    const struct kv_setting_spec *end = kv_setting_specs + known_count(call->kv);
+    for (const struct kv_setting_spec *spec = kv_setting_specs; spec < end; spec++)
         if (span_equal(name, span_string(spec->name)))
             return kv_call_between(call, text, spec->min, spec->max, NULL, &value);
     kv_call_error_with(call, "ERR there is no setting '", name, "'");
@@ -49,8 +55,8 @@ void kv_configure(struct kv_call *call)
 
 void kv_settings(struct kv_call *call)
 {
-    (void)reply_map(call->reply, KV_SETTING_COUNT);
-    for (size_t i = 0; i < KV_SETTING_COUNT; i++) {
+    (void)reply_map(call->reply, known_count(call->kv));
+    for (size_t i = 0; i < known_count(call->kv); i++) {
         kv_call_bulk(call, span_string(kv_setting_specs[i].name));
         kv_call_count(call, call->kv->settings[i]);
     }

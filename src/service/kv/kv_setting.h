@@ -55,12 +55,15 @@ enum kv_event_class {
     X(KV_POLICY, "maxmemory-policy", POLICY_NOEVICTION, POLICY_NOEVICTION, POLICY_VOLATILE_TTL) \
     X(KV_SAMPLES, "maxmemory-samples", 5, 1, 64) \
     X(KV_LFU_FACTOR, "lfu-log-factor", 10, 0, INT32_MAX) \
-    X(KV_LFU_DECAY, "lfu-decay-time", 1, 0, INT32_MAX)
+    X(KV_LFU_DECAY, "lfu-decay-time", 1, 0, INT32_MAX) \
+    X(KV_STREAM_IDMP_DURATION, "stream-idmp-duration", 100, 1, 86400) \
+    X(KV_STREAM_IDMP_SIZE, "stream-idmp-maxsize", 100, 1, 10000)
 
 #define KV_CONSTANT(constant, ...) constant,
 enum kv_policy { KV_POLICY_LIST(KV_CONSTANT) };
 enum kv_setting { KV_SETTING_LIST(KV_CONSTANT) KV_SETTING_COUNT };
 #undef KV_CONSTANT
+enum { KV_SETTING_REDIS_8_FIRST = KV_STREAM_IDMP_DURATION }; /* a group knows those from here on with LEVEL_REDIS_8 */
 
 struct kv_setting_spec {
     const char *name;

@@ -96,6 +96,7 @@ static bool put_group(struct restoring *restoring, struct items *row, struct str
         return false;
     if (restoring->tag == RDB_STREAM_1)
         group.read = kv_stream_added_until(row, group.delivered);
+    group.turn = kv_has_redis_8(restoring->call->kv);
     kv_stream_group_put(row, &group);
     restoring->group = group.number;
     return true;

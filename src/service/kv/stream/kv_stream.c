@@ -3,19 +3,33 @@
 #include "contract/command.h"
 #include "service/kv/stream/kv_stream_key.h"
 
+static uint64_t limit_or_usual(uint64_t limit)
+{
+    return limit != 0 ? limit : STREAM_IDMP_USUAL;
+}
+
 struct stream_head kv_stream_head(const struct items *row)
 {
     struct span value = items_count(row) == 0 ? (struct span){0} : items_at(row, STREAM_HEAD).value;
     return (struct stream_head){.last = {value_number(value, 0), value_number(value, 1)},
                                 .deleted_max = {value_number(value, 2), value_number(value, 3)},
-                                .added = value_number(value, 4)};
+                                .added = value_number(value, 4),
+                                .idmp = {.duration_s = limit_or_usual(value_number(value, 5)),
+                                         .size_max = limit_or_usual(value_number(value, 6)),
+                                         .added = value_number(value, 7),
+                                         .duplicates = value_number(value, 8),
+                                         .newest_ms = value_number(value, 9)}};
 }
 
 void kv_stream_head_set(struct items *row, const struct stream_head *head)
 {
+    const struct stream_idmp *idmp = &head->idmp;
     uint64_t numbers[] = {head->last.ms, head->last.sequence, head->deleted_max.ms, head->deleted_max.sequence,
-                          head->added};
-    put_numbers(row, key_of_section(STREAM_HEAD), numbers, 5);
+                          head->added, idmp->duration_s, idmp->size_max, idmp->added, idmp->duplicates, idmp->newest_ms};
+    bool plain = limit_or_usual(idmp->duration_s) == STREAM_IDMP_USUAL &&
+                 limit_or_usual(idmp->size_max) == STREAM_IDMP_USUAL &&
+                 (idmp->added | idmp->duplicates | idmp->newest_ms) == 0;
+    put_numbers(row, key_of_section(STREAM_HEAD), numbers, plain ? 5 : 10);
     if (items_count(row) == 1)
         put_numbers(row, key_of_section(STREAM_NAMES), NULL, 0);
 }

@@ -30,6 +30,20 @@ bool kv_stream_ids_check(struct kv_call *call)
     return true;
 }
 
+bool kv_stream_ids_take(struct kv_call *call, int64_t count_max, const char *if_no_count, const char *if_too_few,
+                        struct stream_ids *out)
+{
+    int64_t count;
+    if (!kv_call_between(call, kv_call_next(call), 1, count_max, if_no_count, &count))
+        return false;
+    struct span words = call->rest, word;
+    for (int64_t i = 0; i < count; i++)
+        if (!argument_next(&call->rest, &word))
+            return !kv_call_failed(call, if_too_few);
+    *out = (struct stream_ids){span_of(words.data, words.size - call->rest.size), (uint64_t)count};
+    return true;
+}
+
 static const char *end_parse(struct span text, bool last, struct stream_id *out)
 {
     if (kv_argument_is(text, "-") || kv_argument_is(text, "+")) {
@@ -70,11 +84,12 @@ void kv_stream_answer_id(struct kv_call *call, struct stream_id id)
     kv_call_bulk(call, kv_stream_id_print(text, id));
 }
 
-uint64_t kv_stream_answer_entry(struct kv_call *call, struct stream_entry entry)
+/* The first two of the `size` values of an array. */
+static uint64_t answer_id_and_fields(struct kv_call *call, struct stream_entry entry, uint64_t size)
 {
     enum { ENTRY_BYTES = 32, PAIR_BYTES = 10 }; /* beside the words */
     uint64_t count = kv_stream_field_count(entry), bytes = entry.names.size + entry.words.size;
-    kv_call_array(call, 2);
+    kv_call_array(call, size);
     kv_stream_answer_id(call, entry.id);
     kv_call_array(call, 2 * count);
     for (struct span name, value; kv_stream_next_field(&entry, &name, &value);) {
@@ -82,6 +97,19 @@ uint64_t kv_stream_answer_entry(struct kv_call *call, struct stream_entry entry)
         kv_call_bulk(call, value);
     }
     return ENTRY_BYTES + count * PAIR_BYTES + bytes;
+}
+
+uint64_t kv_stream_answer_entry(struct kv_call *call, struct stream_entry entry)
+{
+    return answer_id_and_fields(call, entry, 2);
+}
+
+uint64_t kv_stream_answer_claimed(struct kv_call *call, struct stream_entry entry, int64_t idle_ms, uint64_t deliveries)
+{
+    uint64_t bytes = answer_id_and_fields(call, entry, 4);
+    kv_call_count(call, idle_ms);
+    kv_call_count(call, (int64_t)deliveries);
+    return bytes + 2 * NUMBER_INTEGER_SIZE_MAX;
 }
 
 void kv_stream_answer_entries(struct kv_call *call, struct stream_walk entries)
@@ -116,8 +144,10 @@ static void error_with_two(struct kv_call *call, const char *head, struct span f
 bool kv_stream_group_need(struct kv_call *call, const struct kv_value *stream, struct span name,
                           struct stream_group *out)
 {
-    if (kv_stream_group_find(&stream->items, name, out))
+    if (kv_stream_group_find(&stream->items, name, out)) {
+        kv_stream_group_renew(call, &stream->items, out);
         return true;
+    }
     if (call->spec->parent != 0)
         error_with_two(call, "NOGROUP No such consumer group '", name, "' for key name '", stream->spot.key, "'");
     else
@@ -136,15 +166,6 @@ struct stream_consumer kv_stream_consumer_meet(struct kv_value *stream, uint64_t
         kv_notify(stream->kv, &stream->spot, NOTIFY_STREAM, "xgroup-createconsumer");
     }
     return consumer;
-}
-
-bool kv_stream_count_holds(const struct items *row, const struct stream_group *group)
-{
-    struct stream_id deleted = kv_stream_head(row).deleted_max;
-    if (group->read == STREAM_UNKNOWN)
-        return false;
-    return stream_id_less(deleted, group->delivered) || stream_id_less(deleted, kv_stream_first_id(row)) ||
-           kv_stream_length(row) == 0;
 }
 
 uint64_t kv_stream_step(const struct kv_value *stream)

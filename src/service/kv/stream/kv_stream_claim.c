@@ -1,4 +1,4 @@
-/* Commands that end pending entries or hand them on: XACK, XCLAIM, XAUTOCLAIM. */
+/* Commands that end pending entries or hand them on: XACK, XNACK, XCLAIM, XAUTOCLAIM. */
 #include "service/kv/kv_answer.h"
 #include "service/kv/stream/kv_stream_call.h"
 
@@ -20,6 +20,90 @@ void kv_xack(struct kv_call *call)
     kv_value_done_quietly(&stream, NULL);
     kv_call_count(call, count);
 }
+
+/* ---- XNACK ---- */
+
+enum release_mode { RELEASE_SILENT, RELEASE_FAIL, RELEASE_FATAL, RELEASE_MODES };
+
+struct release {
+    enum release_mode mode;
+    struct stream_ids ids;
+    int64_t deliveries; /* negative: the mode decides */
+    bool forced;
+};
+
+static bool release_option_read(struct kv_call *call, struct release *release)
+{
+    struct span word = kv_call_next(call);
+    if (stream_option_is(call, word, "IDS"))
+        return kv_stream_ids_take(call, INT32_MAX, "ERR numids must be a positive integer",
+                                  "ERR number of IDs doesn't match numids", &release->ids);
+    if (stream_option_is(call, word, "RETRYCOUNT"))
+        return kv_call_integer(call, kv_call_next(call), &release->deliveries) &&
+               (release->deliveries >= 0 || !kv_call_failed(call, "ERR Invalid RETRYCOUNT value, must be >= 0"));
+    if (!kv_argument_is(word, "FORCE")) {
+        kv_call_error_with(call, "ERR Unrecognized XNACK option '", word, "'");
+        return false;
+    }
+    release->forced = true;
+    return true;
+}
+
+/* The ids remain as the next arguments. */
+static bool release_read(struct kv_call *call, struct release *out)
+{
+    static const char *const modes[RELEASE_MODES] = {"SILENT", "FAIL", "FATAL"};
+    *out = (struct release){.mode = (enum release_mode)kv_argument_place(kv_call_next(call), modes, RELEASE_MODES),
+                            .deliveries = -1};
+    if (out->mode == RELEASE_MODES)
+        return !kv_call_failed(call, "ERR mode must be SILENT, FAIL, or FATAL");
+    while (kv_call_more(call))
+        if (!release_option_read(call, out))
+            return false;
+    call->rest = out->ids.words;
+    return out->ids.count > 0 ? kv_stream_ids_check(call)
+                              : !kv_call_failed(call, "ERR syntax error, expected IDS keyword");
+}
+
+static uint64_t deliveries_after(const struct release *release, uint64_t deliveries)
+{
+    if (release->deliveries >= 0)
+        return (uint64_t)release->deliveries;
+    return release->mode == RELEASE_FATAL ? INT64_MAX
+                                          : deliveries - (release->mode == RELEASE_SILENT && deliveries > 0);
+}
+
+void kv_xnack(struct kv_call *call)
+{
+    struct span key = kv_call_next(call), name = kv_call_next(call);
+    struct kv_value stream;
+    struct stream_group group;
+    struct release release;
+    int64_t count = 0;
+    if (!kv_value_find(call, key, TYPE_STREAM, &stream) || !kv_stream_group_need(call, &stream, name, &group) ||
+        !release_read(call, &release))
+        return;
+    uint64_t growth = release.ids.count * (release.forced ? stream_pending_bytes(true) : STREAM_LISTED_BYTES);
+    if (kv_call_failed(call, !release.forced || kv_call_may_grow(call, growth) ? NULL : KV_ERROR_MEMORY) ||
+        !kv_call_room(call, growth))
+        return;
+    for (struct stream_id id; kv_stream_id_parse(kv_call_next(call), 0, &id);) {
+        struct stream_pending pending;
+        if (!kv_stream_pending_find(&stream.items, group.number, id, &pending) &&
+            !(release.forced && kv_stream_entries(&stream.items, id, id).count > 0))
+            continue;
+        kv_stream_pending_release(kv_value_edit(&stream), group.number, id,
+                                  deliveries_after(&release, pending.deliveries));
+        count++;
+    }
+    if (count > 0)
+        kv_stream_group_put(kv_value_edit(&stream), &group);
+    /* Only a listed group can have blocked clients that claim. */
+    (group.listed ? kv_value_done : kv_value_done_quietly)(&stream, NULL);
+    kv_call_count(call, count);
+}
+
+/* ---- what XCLAIM and XAUTOCLAIM share ---- */
 
 struct claim {
     struct kv_value stream;
@@ -62,8 +146,11 @@ static bool take(struct kv_call *call, struct claim *claim, struct stream_pendin
     claim->count++;
     pending.consumer = claim->consumer.number;
     pending.delivered_ms = claim->delivered_ms;
-    pending.deliveries = claim->deliveries >= 0 ? (uint64_t)claim->deliveries : pending.deliveries + !claim->ids_only;
-    kv_stream_pending_put(row, claim->group.number, &pending);
+    if (claim->deliveries >= 0)
+        pending.deliveries = (uint64_t)claim->deliveries;
+    else if (!claim->ids_only)
+        pending.deliveries = stream_one_more_delivery(call->kv, pending.deliveries);
+    kv_stream_pending_deliver(row, &claim->group, pending);
     return true;
 }
 
@@ -73,7 +160,11 @@ static void claim_end(struct kv_call *call, struct claim *claim)
     if (claim->count > 0)
         claim->consumer.active_ms = claim->consumer.seen_ms;
     kv_stream_consumer_put(kv_value_edit(&claim->stream), claim->group.number, &claim->consumer);
-    kv_value_done_quietly(&claim->stream, NULL);
+    if (claim->count > 0 && kv_has_redis_8(call->kv))
+        kv_stream_group_put(kv_value_edit(&claim->stream), &claim->group);
+    /* Blocked clients that claim must learn of an entry that becomes idle earlier than they have computed. */
+    bool hastens = claim->group.listed && (claim->forced || claim->delivered_ms < call->kv->now_ms);
+    (hastens ? kv_value_done : kv_value_done_quietly)(&claim->stream, NULL);
     kv_call_array_insert(call, call->reply_begin, claim->count);
 }
 
@@ -133,7 +224,7 @@ void kv_xclaim(struct kv_call *call)
     struct claim claim = {.delivered_ms = call->kv->now_ms, .deliveries = -1};
     if (!group_find(call, key, group, &claim) ||
         !number_read(call, "ERR Invalid min-idle-time argument for XCLAIM", &claim.idle_ms_min) ||
-        !claim_options_read(call, &claim) || !kv_call_room(call, (uint64_t)call->argc * STREAM_PENDING_BYTES))
+        !claim_options_read(call, &claim) || !kv_call_room(call, call->argc * stream_pending_bytes(claim.group.listed)))
         return;
     kv_stream_group_put(kv_value_edit(&claim.stream), &claim.group);
     claim.consumer = kv_stream_consumer_meet(&claim.stream, claim.group.number, consumer);

@@ -7,35 +7,14 @@ static struct item_key group_prefix(enum stream_section section, uint64_t group)
     return key_with_number(key_of_section(section), group);
 }
 
-static struct item_key key_with_name(struct item_key key, struct span name)
-{
-    key.tail = name;
-    return key;
-}
-
-static struct span key_name_at(struct span key, size_t offset)
-{
-    return span_of(key.data + offset, key.size - offset);
-}
-
 static struct stream_walk walk_group(const struct items *row, enum stream_section section, uint64_t group)
 {
     return walk_between(row, group_prefix(section, group), group_prefix(section, group + 1));
 }
 
-/* Empty where the key is absent. */
-static struct span value_of(const struct items *row, struct item_key key)
+static struct item_key listed_prefix(uint64_t group)
 {
-    struct item item;
-    uint64_t rank;
-    return items_search(row, &key, &rank, &item) ? item.value : (struct span){0};
-}
-
-static void erase_key(struct items *row, struct item_key key)
-{
-    uint64_t rank;
-    if (items_search(row, &key, &rank, NULL))
-        items_erase(row, rank, 1);
+    return key_with_number(key_of_subsection(STREAM_LISTED), group);
 }
 
 static struct item_key number_key(uint64_t group, uint64_t number)
@@ -68,7 +47,9 @@ static struct stream_group group_of(struct span name, struct span value)
     return (struct stream_group){.name = name,
                                  .number = value_number(value, 0),
                                  .delivered = {value_number(value, 1), value_number(value, 2)},
-                                 .read = value.size == 0 ? STREAM_UNKNOWN : (int64_t)value_number(value, 3)};
+                                 .read = value.size == 0 ? STREAM_UNKNOWN : (int64_t)value_number(value, 3),
+                                 .turn = value_number(value, 4) / 2,
+                                 .listed = value_number(value, 4) % 2 != 0};
 }
 
 struct stream_walk kv_stream_groups(const struct items *row)
@@ -85,6 +66,15 @@ bool kv_stream_next_group(struct stream_walk *walk, struct stream_group *out)
     return true;
 }
 
+bool kv_stream_group_at(const struct items *row, uint64_t place, struct stream_group *out)
+{
+    struct stream_walk groups = kv_stream_groups(row);
+    if (place >= groups.count)
+        return false;
+    groups = stream_walk_skipped(groups, place);
+    return kv_stream_next_group(&groups, out);
+}
+
 bool kv_stream_group_find(const struct items *row, struct span name, struct stream_group *out)
 {
     *out = group_of(name, value_of(row, group_key(name)));
@@ -95,8 +85,9 @@ void kv_stream_group_put(struct items *row, struct stream_group *group)
 {
     if (group->number == 0)
         group->number = number_take(row, 0, (struct span){0});
-    uint64_t numbers[] = {group->number, group->delivered.ms, group->delivered.sequence, (uint64_t)group->read};
-    put_numbers(row, group_key(group->name), numbers, 4);
+    uint64_t numbers[] = {group->number, group->delivered.ms, group->delivered.sequence, (uint64_t)group->read,
+                          2 * group->turn + group->listed};
+    put_numbers(row, group_key(group->name), numbers, numbers[4] == 0 ? 4 : 5);
 }
 
 void kv_stream_group_erase(struct items *row, const struct stream_group *group)
@@ -105,6 +96,8 @@ void kv_stream_group_erase(struct items *row, const struct stream_group *group)
     erase_key(row, number_key(0, group->number));
     for (enum stream_section section = STREAM_NUMBERS; section <= STREAM_OWNED; section++)
         kv_stream_erase(row, walk_group(row, section, group->number));
+    if (group->turn != 0)
+        kv_stream_erase(row, kv_stream_listed(row, group->number, INT64_MAX));
 }
 
 /* ---- consumers ---- */
@@ -187,9 +180,20 @@ static struct item_key owned_key(uint64_t group, const struct stream_pending *pe
     return key_with_id(owner_prefix(group, pending->consumer), pending->id);
 }
 
+static struct item_key listed_key(uint64_t group, const struct stream_pending *pending)
+{
+    uint64_t time = pending->consumer == 0 ? 0 : (uint64_t)pending->delivered_ms + 1;
+    return key_with_id(key_with_number(key_with_number(listed_prefix(group), time), pending->turn), pending->id);
+}
+
 static struct stream_pending pending_of(struct stream_id id, struct span value)
 {
-    return (struct stream_pending){id, value_number(value, 0), (int64_t)value_number(value, 1), value_number(value, 2)};
+    return (struct stream_pending){.id = id,
+                                   .consumer = value_number(value, 0),
+                                   .delivered_ms = (int64_t)value_number(value, 1),
+                                   .deliveries = value_number(value, 2),
+                                   .turn = value_number(value, 3) / 2,
+                                   .listed = value_number(value, 3) % 2 != 0};
 }
 
 struct stream_walk kv_stream_pending(const struct items *row, uint64_t group, uint64_t consumer, struct stream_id first,
@@ -202,15 +206,17 @@ struct stream_walk kv_stream_pending(const struct items *row, uint64_t group, ui
 bool kv_stream_next_pending(struct stream_walk *walk, struct stream_pending *out)
 {
     struct item item;
-    size_t offset = 1;
     if (!walk_next(walk, &item))
         return false;
+    bool by_time = item.key.data[0] == STREAM_NAMES;
+    size_t offset = by_time ? 2 : 1;
     uint64_t group = key_next_number(item.key, &offset);
     if (item.key.data[0] == STREAM_PENDING) {
         *out = pending_of(key_id_at(item.key, offset), item.value);
         return true;
     }
-    (void)key_next_number(item.key, &offset);
+    for (int skipped = by_time ? 2 : 1; skipped > 0; skipped--)
+        (void)key_next_number(item.key, &offset);
     return kv_stream_pending_find(walk->row, group, key_id_at(item.key, offset), out);
 }
 
@@ -226,14 +232,64 @@ void kv_stream_pending_put(struct items *row, uint64_t group, const struct strea
     struct stream_pending old;
     if (kv_stream_pending_find(row, group, pending->id, &old) && old.consumer != pending->consumer)
         erase_key(row, owned_key(group, &old));
-    if (old.consumer != pending->consumer)
+    if (old.consumer != pending->consumer && pending->consumer != 0)
         put_numbers(row, owned_key(group, pending), NULL, 0);
-    uint64_t numbers[] = {pending->consumer, (uint64_t)pending->delivered_ms, pending->deliveries};
-    put_numbers(row, pending_key(group, pending->id), numbers, 3);
+    if (old.listed)
+        erase_key(row, listed_key(group, &old));
+    if (pending->listed)
+        put_numbers(row, listed_key(group, pending), NULL, 0);
+    uint64_t numbers[] = {pending->consumer, (uint64_t)pending->delivered_ms, pending->deliveries,
+                          2 * pending->turn + pending->listed};
+    put_numbers(row, pending_key(group, pending->id), numbers, numbers[3] == 0 ? 3 : 4);
+}
+
+void kv_stream_pending_deliver(struct items *row, struct stream_group *group, struct stream_pending pending)
+{
+    pending.turn = group->turn;
+    pending.listed = group->listed;
+    group->turn += group->turn != 0;
+    kv_stream_pending_put(row, group->number, &pending);
+}
+
+void kv_stream_pending_release(struct items *row, uint64_t group, struct stream_id id, uint64_t deliveries)
+{
+    struct stream_walk released = stream_walk_reversed(kv_stream_released(row, group));
+    struct stream_pending last = {0};
+    (void)kv_stream_next_pending(&released, &last);
+    struct stream_pending pending = {.id = id, .deliveries = deliveries, .turn = last.turn + 1, .listed = true};
+    kv_stream_pending_put(row, group, &pending);
 }
 
 void kv_stream_pending_erase(struct items *row, uint64_t group, const struct stream_pending *pending)
 {
     erase_key(row, pending_key(group, pending->id));
     erase_key(row, owned_key(group, pending));
+    if (pending->listed)
+        erase_key(row, listed_key(group, pending));
+}
+
+/* ---- pending entries by time ---- */
+
+struct stream_walk kv_stream_released(const struct items *row, uint64_t group)
+{
+    return kv_stream_listed(row, group, -1);
+}
+
+struct stream_walk kv_stream_listed(const struct items *row, uint64_t group, int64_t delivered_ms_max)
+{
+    return walk_between(row, listed_prefix(group),
+                        key_with_number(listed_prefix(group), (uint64_t)delivered_ms_max + 2));
+}
+
+void kv_stream_group_list(struct items *row, struct stream_group *group)
+{
+    struct items before = items_copy(row); /* its cursor stays valid while the row changes */
+    struct stream_walk all = kv_stream_pending(&before, group->number, 0, STREAM_ID_MIN, STREAM_ID_MAX);
+    for (struct stream_pending pending; kv_stream_next_pending(&all, &pending);) {
+        pending.listed = true;
+        kv_stream_pending_put(row, group->number, &pending);
+    }
+    items_clear(&before);
+    group->listed = true;
+    kv_stream_group_put(row, group);
 }

@@ -14,7 +14,8 @@ static void answer_pending(struct kv_call *call, const struct items *row, uint64
     kv_call_array(call, group != 0 ? 4 : 3);
     kv_stream_answer_id(call, pending->id);
     if (group != 0)
-        kv_call_bulk(call, kv_stream_consumer_name(row, group, pending->consumer));
+        kv_call_bulk(call,
+                     pending->consumer != 0 ? kv_stream_consumer_name(row, group, pending->consumer) : span_string(""));
     kv_call_count(call, ms);
     kv_call_count(call, (int64_t)pending->deliveries);
 }
@@ -94,8 +95,9 @@ static void answer_selection(struct kv_call *call, const struct items *row, uint
     if (!selection->of_one || kv_stream_consumer_find(row, group, selection->consumer, &consumer))
         walk = kv_stream_pending(row, group, consumer.number, selection->first, selection->last);
     for (struct stream_pending pending; count < selection->count && kv_stream_next_pending(&walk, &pending);) {
-        int64_t idle_ms = stream_ms_since(call, pending.delivered_ms);
-        if (idle_ms < selection->idle_ms_min)
+        bool released = pending.consumer == 0;
+        int64_t idle_ms = released ? -1 : stream_ms_since(call, pending.delivered_ms);
+        if (!released && idle_ms < selection->idle_ms_min)
             continue;
         answer_pending(call, row, group, &pending, idle_ms);
         count++;
@@ -137,14 +139,14 @@ static void answer_if_known(struct kv_call *call, bool known, int64_t number)
 }
 
 /* Three pairs. */
-static void answer_progress(struct kv_call *call, const struct items *row, const struct stream_group *group)
+static void answer_progress(struct kv_call *call, const struct items *row, struct stream_group *group)
 {
-    uint64_t added = kv_stream_head(row).added;
-    bool counted = added > 0 && kv_stream_count_holds(row, group);
-    int64_t passed = counted ? group->read : kv_stream_added_until(row, group->delivered);
+    int64_t lag;
+    kv_stream_group_renew(call, row, group);
+    bool known = kv_stream_lag(call, row, group, &lag);
     kv_stream_answer_id(pair(call, "last-delivered-id"), group->delivered);
     answer_if_known(pair(call, "entries-read"), group->read != STREAM_UNKNOWN, group->read);
-    answer_if_known(pair(call, "lag"), passed != STREAM_UNKNOWN, (int64_t)(added - (uint64_t)passed));
+    answer_if_known(pair(call, "lag"), known, lag);
 }
 
 static bool stream_need(struct kv_call *call, struct kv_value *out)
@@ -187,12 +189,14 @@ void kv_xinfo_consumers(struct kv_call *call)
     }
 }
 
-/* Two pairs. */
+/* Two pairs; for a whole group three, from LEVEL_REDIS_8 on. */
 static void answer_full_pending(struct kv_call *call, const struct items *row, uint64_t group, uint64_t consumer,
                                 int64_t count)
 {
     struct stream_walk all = all_pending(row, group, consumer), shown = stream_walk_limited(all, count);
     kv_call_count(pair(call, "pel-count"), (int64_t)all.count);
+    if (consumer == 0 && kv_has_redis_8(call->kv))
+        kv_call_count(pair(call, "nacked-count"), (int64_t)kv_stream_released(row, group).count);
     kv_call_array(pair(call, "pending"), shown.count);
     for (struct stream_pending pending; kv_stream_next_pending(&shown, &pending);)
         answer_pending(call, row, consumer == 0 ? group : 0, &pending, pending.delivered_ms);
@@ -216,7 +220,7 @@ static void answer_full_groups(struct kv_call *call, const struct items *row, in
     struct stream_walk groups = kv_stream_groups(row);
     kv_call_array(call, groups.count);
     for (struct stream_group group; kv_stream_next_group(&groups, &group);) {
-        (void)reply_map(call->reply, 7);
+        (void)reply_map(call->reply, kv_has_redis_8(call->kv) ? 8 : 7);
         kv_call_bulk(pair(call, "name"), group.name);
         answer_progress(call, row, &group);
         answer_full_pending(call, row, group.number, 0, count);
@@ -237,6 +241,25 @@ static void answer_head(struct kv_call *call, const struct kv_value *stream)
     kv_stream_answer_id(pair(call, "max-deleted-entry-id"), head.deleted_max);
     kv_call_count(pair(call, "entries-added"), (int64_t)head.added);
     kv_stream_answer_id(pair(call, "recorded-first-entry-id"), kv_stream_first_id(&stream->items));
+}
+
+/* Six pairs. */
+static void answer_producers(struct kv_call *call, const struct items *row)
+{
+    struct stream_idmp idmp = kv_stream_head(row).idmp;
+    struct stream_walk all = kv_stream_producers(row);
+    uint64_t producers = 0, iids = 0;
+    for (struct stream_producer producer; kv_stream_next_producer(&all, &producer);) {
+        uint64_t count = kv_stream_iids(row, &idmp, producer.number, call->time_ms).count;
+        producers += count > 0;
+        iids += count;
+    }
+    kv_call_count(pair(call, "idmp-duration"), (int64_t)idmp.duration_s);
+    kv_call_count(pair(call, "idmp-maxsize"), (int64_t)idmp.size_max);
+    kv_call_count(pair(call, "pids-tracked"), (int64_t)producers);
+    kv_call_count(pair(call, "iids-tracked"), (int64_t)iids);
+    kv_call_count(pair(call, "iids-added"), (int64_t)idmp.added);
+    kv_call_count(pair(call, "iids-duplicates"), (int64_t)idmp.duplicates);
 }
 
 static void answer_first_entry(struct kv_call *call, struct stream_walk entries)
@@ -270,8 +293,10 @@ void kv_xinfo_stream(struct kv_call *call)
     if (!stream_need(call, &stream) || (full && !full_read(call, &count)))
         return;
     struct stream_walk entries = kv_stream_entries(&stream.items, STREAM_ID_MIN, STREAM_ID_MAX);
-    (void)reply_map(call->reply, full ? 9 : 10);
+    (void)reply_map(call->reply, (full ? 9u : 10u) + (kv_has_redis_8(call->kv) ? 6 : 0));
     answer_head(call, &stream);
+    if (kv_has_redis_8(call->kv))
+        answer_producers(call, &stream.items);
     if (full) {
         kv_stream_answer_entries(pair(call, "entries"), stream_walk_limited(entries, count));
         answer_full_groups(pair(call, "groups"), &stream.items, count);

@@ -1,4 +1,4 @@
-/* The keys of a stream's row (kv_stream.h); for kv_stream.c and kv_stream_group.c only. */
+/* The keys of a stream's row (kv_stream.h); for the files that implement that header. */
 #ifndef LOCKSTEP_SERVICE_KV_STREAM_KEY_H
 #define LOCKSTEP_SERVICE_KV_STREAM_KEY_H
 
@@ -18,6 +18,25 @@ enum stream_section {
 static inline struct item_key key_of_section(enum stream_section section)
 {
     return (struct item_key){.head_size = 1, .head = {(uint8_t)section}};
+}
+
+/* Their keys lie between the usual names and the groups, because the entries must be the last items of the row. */
+enum stream_subsection { STREAM_LISTED = 1, STREAM_PRODUCERS, STREAM_IIDS, STREAM_IID_ORDER, STREAM_SUBSECTIONS_END };
+
+static inline struct item_key key_of_subsection(enum stream_subsection subsection)
+{
+    return (struct item_key){.head_size = 2, .head = {STREAM_NAMES, (uint8_t)subsection}};
+}
+
+static inline struct item_key key_with_name(struct item_key key, struct span name)
+{
+    key.tail = name;
+    return key;
+}
+
+static inline struct span key_name_at(struct span key, size_t offset)
+{
+    return span_of(key.data + offset, key.size - offset);
 }
 
 static inline struct item_key key_with_number(struct item_key key, uint64_t number)
@@ -77,10 +96,25 @@ static inline uint64_t value_number(struct span value, size_t place)
     return value.size >= 8 * (place + 1) ? load_u64(value.data + 8 * place) : 0;
 }
 
-/* Adds or changes the item of a key: its value is at most five numbers. */
+/* Empty where the key is absent. */
+static inline struct span value_of(const struct items *row, struct item_key key)
+{
+    struct item item;
+    uint64_t rank;
+    return items_search(row, &key, &rank, &item) ? item.value : (struct span){0};
+}
+
+static inline void erase_key(struct items *row, struct item_key key)
+{
+    uint64_t rank;
+    if (items_search(row, &key, &rank, NULL))
+        items_erase(row, rank, 1);
+}
+
+/* Adds or changes the item of a key: its value is at most ten numbers. */
 static inline void put_numbers(struct items *row, struct item_key key, const uint64_t *numbers, size_t count)
 {
-    uint8_t bytes[5 * 8] = {0};
+    uint8_t bytes[10 * 8] = {0};
     uint64_t rank;
     for (size_t i = 0; i < count; i++)
         store_u64(bytes + 8 * i, numbers[i]);

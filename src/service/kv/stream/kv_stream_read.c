@@ -44,9 +44,9 @@ void kv_xrevrange(struct kv_call *call)
 /* ---- XREAD and XREADGROUP: arguments ---- */
 
 struct reading {
-    bool grouped, blocks, no_ack;
+    bool grouped, blocks, no_ack, claims;
     struct span group, consumer; /* no data: not given */
-    int64_t count, timeout_ms;
+    int64_t count, timeout_ms, idle_ms_min;
     struct span keys, ids; /* for argument_next; the ids end the command */
     uint32_t key_count;
     uint64_t bytes; /* answered so far */
@@ -77,6 +77,15 @@ static bool needs_group(struct kv_call *call, const struct reading *reading, con
     return reading->grouped;
 }
 
+static bool claim_read(struct kv_call *call, struct reading *reading)
+{
+    reading->claims = true;
+    return needs_group(call, reading, "CLAIM") &&
+           kv_call_between(call, kv_call_next(call), INT64_MIN, INT64_MAX,
+                           "ERR min-idle-time is not an integer or out of range", &reading->idle_ms_min) &&
+           (reading->idle_ms_min >= 0 || !kv_call_failed(call, "ERR min-idle-time must be a positive integer"));
+}
+
 static bool option_read(struct kv_call *call, struct reading *reading)
 {
     struct span word = kv_call_next(call);
@@ -95,6 +104,8 @@ static bool option_read(struct kv_call *call, struct reading *reading)
     if (kv_argument_is(word, "GROUP") && argument_next(&call->rest, &reading->group) &&
         argument_next(&call->rest, &reading->consumer))
         return needs_group(call, reading, "GROUP");
+    if (stream_option_is(call, word, "CLAIM") && kv_has_redis_8(call->kv))
+        return claim_read(call, reading);
     return !kv_call_failed(call, KV_ERROR_SYNTAX);
 }
 
@@ -150,7 +161,10 @@ static bool source_next(struct kv_call *call, struct reading *rest, struct sourc
         return false;
     if (rest->grouped && !kv_stream_group_need(call, &out->stream, rest->group, &out->group))
         return false;
-    return !kv_call_failed(call, rest->grouped ? group_position(out, id) : own_position(out, id));
+    if (kv_call_failed(call, rest->grouped ? group_position(out, id) : own_position(out, id)))
+        return false;
+    rest->claims &= !out->again; /* as in Redis, also for the streams after this one */
+    return true;
 }
 
 static struct stream_walk entries_behind(const struct source *source, int64_t count)
@@ -172,49 +186,86 @@ static bool sources_check(struct kv_call *call, struct reading rest)
         kv_call_looked(call, &source.stream.spot);
         growth += 2 * rest.consumer.size;
         if (rest.grouped && !rest.no_ack && !source.again)
-            growth += entries_behind(&source, rest.count).count * STREAM_PENDING_BYTES;
+            growth += entries_behind(&source, rest.count).count *
+                      stream_pending_bytes(rest.claims || source.group.listed);
+        if (rest.claims && !source.group.listed)
+            growth +=
+                kv_stream_pending(&source.stream.items, source.group.number, 0, STREAM_ID_MIN, STREAM_ID_MAX).count *
+                STREAM_PENDING_BYTES;
     }
     if (growth > 0 && !kv_call_may_grow(call, growth))
         return !kv_call_failed(call, KV_ERROR_MEMORY);
     return kv_call_room(call, growth);
 }
 
-/* ---- entries; each of these returns how many it has answered ---- */
+/* It changes nothing that a client can see, so it may come before the command knows whether its answer fits. */
+static void prepare_claims(struct kv_call *call, struct reading rest)
+{
+    for (struct source source; rest.claims && source_next(call, &rest, &source) && rest.claims;)
+        kv_stream_idle_prepare(&source.stream, &source.group);
+}
+
+/* ---- entries; each of these returns how many of the stream have been answered, with the `count` before it ---- */
 
 static bool wants_more(const struct reading *reading, uint64_t count)
 {
     return reading->bytes < STREAM_ANSWER_BYTES_MAX && (reading->count <= 0 || count < (uint64_t)reading->count);
 }
 
-static uint64_t answer_plain(struct kv_call *call, struct reading *reading, const struct source *source)
+static void answer_new(struct kv_call *call, struct reading *reading, struct stream_entry entry)
+{
+    reading->bytes += reading->claims ? kv_stream_answer_claimed(call, entry, 0, 0)
+                                      : kv_stream_answer_entry(call, entry);
+}
+
+static uint64_t answer_plain(struct kv_call *call, struct reading *reading, const struct source *source, uint64_t count)
 {
     struct stream_walk entries = entries_behind(source, 0);
-    uint64_t count = 0;
     for (struct stream_entry entry; wants_more(reading, count) && kv_stream_next_entry(&entries, &entry); count++)
-        reading->bytes += kv_stream_answer_entry(call, entry);
+        answer_new(call, reading, entry);
     return count;
 }
 
-static uint64_t deliver_new(struct kv_call *call, struct reading *reading, struct source *source, uint64_t consumer)
+static void deliver_pending(struct source *source, struct stream_pending pending, uint64_t consumer)
+{
+    const struct kv *kv = source->stream.kv;
+    pending.consumer = consumer;
+    pending.delivered_ms = kv->now_ms;
+    pending.deliveries = stream_one_more_delivery(kv, pending.deliveries);
+    kv_stream_pending_deliver(kv_value_edit(&source->stream), &source->group, pending);
+}
+
+/* Without a consumer it only answers. */
+static uint64_t deliver_idle(struct kv_call *call, struct reading *reading, struct source *source, uint64_t consumer)
+{
+    struct stream_idle idle = kv_stream_idle(&source->stream, source->group.number, reading->idle_ms_min);
+    struct stream_pending pending;
+    struct stream_entry entry;
+    uint64_t count = 0;
+    for (; wants_more(reading, count) && kv_stream_next_idle(&idle, consumer != 0, &pending, &entry); count++) {
+        reading->bytes += kv_stream_answer_claimed(call, entry, stream_ms_since(call, pending.delivered_ms),
+                                                   pending.deliveries);
+        if (consumer != 0)
+            deliver_pending(source, pending, consumer);
+    }
+    return count;
+}
+
+static uint64_t deliver_new(struct kv_call *call, struct reading *reading, struct source *source, uint64_t consumer,
+                            uint64_t count)
 {
     struct items *row = kv_value_edit(&source->stream);
-    struct stream_group *group = &source->group;
-    uint64_t count = 0;
     for (bool counting = false; wants_more(reading, count); count++) {
         struct stream_walk entries = entries_behind(source, 0);
         struct stream_entry entry;
         if (!kv_stream_next_entry(&entries, &entry))
             break;
-        reading->bytes += kv_stream_answer_entry(call, entry);
-        group->delivered = source->behind = entry.id;
-        counting = counting || kv_stream_count_holds(row, group);
-        group->read = counting ? group->read + (group->read < INT64_MAX) : kv_stream_added_until(row, entry.id);
-        struct stream_pending pending = {entry.id, consumer, call->kv->now_ms, 1};
+        answer_new(call, reading, entry);
+        source->behind = entry.id;
+        kv_stream_group_advance(call->kv, row, &source->group, entry.id, &counting);
         if (!reading->no_ack)
-            kv_stream_pending_put(row, group->number, &pending);
+            deliver_pending(source, (struct stream_pending){.id = entry.id}, consumer);
     }
-    if (count > 0)
-        kv_stream_group_put(row, group);
     return count;
 }
 
@@ -232,9 +283,7 @@ static uint64_t deliver_again(struct kv_call *call, struct reading *reading, str
         reading->bytes += STREAM_PENDING_BYTES;
         if (kv_stream_entry_find(row, id, &entry)) {
             reading->bytes += kv_stream_answer_entry(call, entry);
-            pending.delivered_ms = call->kv->now_ms;
-            pending.deliveries++;
-            kv_stream_pending_put(row, group, &pending);
+            deliver_pending(source, pending, consumer);
         } else {
             kv_call_array(call, 2);
             kv_stream_answer_id(call, id);
@@ -247,8 +296,12 @@ static uint64_t deliver_again(struct kv_call *call, struct reading *reading, str
 static uint64_t deliver(struct kv_call *call, struct reading *reading, struct source *source)
 {
     struct stream_consumer consumer = kv_stream_consumer_meet(&source->stream, source->group.number, reading->consumer);
-    uint64_t count = (source->again ? deliver_again : deliver_new)(call, reading, source, consumer.number);
-    if (count > 0 && !source->again && !reading->no_ack)
+    uint64_t claimed = reading->claims ? deliver_idle(call, reading, source, consumer.number) : 0;
+    uint64_t count = source->again ? deliver_again(call, reading, source, consumer.number)
+                                   : deliver_new(call, reading, source, consumer.number, claimed);
+    if (count > 0 && (!source->again || kv_has_redis_8(call->kv)))
+        kv_stream_group_put(kv_value_edit(&source->stream), &source->group);
+    if (claimed > 0 || (count > 0 && !source->again && !reading->no_ack))
         consumer.active_ms = consumer.seen_ms;
     kv_stream_consumer_put(kv_value_edit(&source->stream), source->group.number, &consumer);
     kv_value_done_quietly(&source->stream, NULL);
@@ -267,7 +320,7 @@ static bool answer_source(struct kv_call *call, struct reading *reading, struct 
         kv_call_array(call, 2);
     kv_call_bulk(call, source->stream.spot.key);
     size_t begin = kv_answer_position(call);
-    uint64_t count = reading->grouped ? deliver(call, reading, source) : answer_plain(call, reading, source);
+    uint64_t count = reading->grouped ? deliver(call, reading, source) : answer_plain(call, reading, source, 0);
     if (count == 0 && !source->again) {
         kv_answer_cut(call, before);
         return false;
@@ -316,7 +369,7 @@ static void rehearse_sources(struct kv_call *call, const void *reading)
         if (source.again)
             rehearse_pending(call, &rest, &source);
         else
-            (void)answer_plain(call, &rest, &source);
+            (void)answer_plain(call, &rest, &source, rest.claims ? deliver_idle(call, &rest, &source, 0) : 0);
     }
 }
 
@@ -333,6 +386,17 @@ static bool command_with_ids(struct kv_call *call, struct reading rest, struct b
     return room;
 }
 
+/* When the first pending entry of these streams can be claimed; 0: never, unless a stream changes. */
+static int64_t claim_time_ms(struct kv_call *call, struct reading rest)
+{
+    int64_t first_ms = KV_NEVER;
+    for (struct source source; rest.claims && source_next(call, &rest, &source);) {
+        int64_t at_ms = kv_stream_idle_at_ms(&source.stream.items, source.group.number, rest.idle_ms_min);
+        first_ms = at_ms < first_ms ? at_ms : first_ms;
+    }
+    return first_ms == KV_NEVER ? 0 : first_ms;
+}
+
 static void wait_for_entries(struct kv_call *call, const struct reading *reading)
 {
     struct buffer command = {.heap = call->kv->heap};
@@ -341,6 +405,7 @@ static void wait_for_entries(struct kv_call *call, const struct reading *reading
                            .count = reading->key_count,
                            .type = TYPE_STREAM,
                            .timeout_ms = reading->timeout_ms,
+                           .retry_at_ms = claim_time_ms(call, *reading),
                            .command = buffer_span(&command),
                            .needs_key = reading->grouped};
     if (!room)
@@ -371,8 +436,10 @@ static void read_streams(struct kv_call *call, bool grouped)
     }
     if (!grouped && has_served_much(call->kv) && (reading.count <= 0 || reading.count > LATE_WAITER_ENTRIES))
         reading.count = LATE_WAITER_ENTRIES;
-    if (!sources_check(call, reading) || (grouped && !kv_answer_will_fit(call, rehearse_sources, &reading)) ||
-        answer_sources(call, reading))
+    if (!sources_check(call, reading))
+        return;
+    prepare_claims(call, reading);
+    if ((grouped && !kv_answer_will_fit(call, rehearse_sources, &reading)) || answer_sources(call, reading))
         return;
     if (reading.blocks)
         wait_for_entries(call, &reading);

@@ -11,7 +11,10 @@ struct options {
     int64_t length_max;
     struct stream_id id_min;
     int64_t limit; /* 0: none */
+    enum stream_policy policy;
     bool must_exist;
+    struct span producer, iid; /* empty: not given; IDMPAUTO gives no iid */
+    bool replicated; /* the entry comes from a Redis that has chosen its id, and found it to be no duplicate */
     struct stream_id id;
     bool ms_given, sequence_given;
 };
@@ -35,16 +38,39 @@ static bool rule_read(struct kv_call *call, enum trim_rule rule, struct options 
     return amount_read(call, "ERR The MAXLEN argument must be >= 0.", &options->length_max);
 }
 
-/* "*", "5-*", or an id. */
+/* "5-*", or an id. */
 static bool new_id_read(struct kv_call *call, struct span text, struct options *options)
 {
-    if (kv_argument_is(text, "*"))
-        return true;
     bool open = text.size > 2 && text.data[text.size - 1] == '*' &&
                 memchr(text.data, '-', text.size) == text.data + text.size - 2;
     options->ms_given = true;
     options->sequence_given = !open;
-    return kv_stream_id_read(call, open ? span_of(text.data, text.size - 2) : text, &options->id);
+    if (!kv_stream_id_read(call, open ? span_of(text.data, text.size - 2) : text, &options->id))
+        return false;
+    return options->producer.size == 0 || options->replicated ||
+           !kv_call_failed(call, "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+}
+
+/* True when the word is IDMP or IDMPAUTO, and its arguments follow. */
+static bool names_producer(const struct kv_call *call, struct span word)
+{
+    struct span rest = call->rest, producer;
+    return kv_has_redis_8(call->kv) && argument_next(&rest, &producer) &&
+           (kv_argument_is(word, "IDMPAUTO") || (kv_argument_is(word, "IDMP") && rest.size > 0));
+}
+
+static const char *producer_read(struct kv_call *call, bool automatic, struct options *options)
+{
+    if (options->producer.size > 0)
+        return "ERR syntax error, IDMP/IDMPAUTO specified multiple times";
+    options->producer = kv_call_next(call);
+    if (options->producer.size == 0)
+        return automatic ? "ERR syntax error, IDMPAUTO requires a non-empty producer ID"
+                         : "ERR syntax error, IDMP requires a non-empty producer ID";
+    if (automatic)
+        return NULL;
+    options->iid = kv_call_next(call);
+    return options->iid.size == 0 ? "ERR syntax error, IDMP requires a non-empty idempotent ID" : NULL;
 }
 
 static const char *options_error(const struct options *options, bool adds)
@@ -65,7 +91,9 @@ static bool options_read(struct kv_call *call, bool adds, struct options *out)
     *out = (struct options){.limit = NOT_GIVEN};
     while (good && kv_call_more(call)) {
         struct span word = kv_call_next(call);
-        if (stream_option_is(call, word, "MAXLEN")) {
+        if (adds && kv_argument_is(word, "*")) {
+            break;
+        } else if (stream_option_is(call, word, "MAXLEN")) {
             good = rule_read(call, TRIM_MAXLEN, out);
         } else if (stream_option_is(call, word, "MINID")) {
             good = rule_read(call, TRIM_MINID, out);
@@ -73,7 +101,11 @@ static bool options_read(struct kv_call *call, bool adds, struct options *out)
             good = amount_read(call, "ERR The LIMIT argument must be >= 0.", &out->limit);
         } else if (adds && kv_argument_is(word, "NOMKSTREAM")) {
             out->must_exist = true;
-        } else {
+        } else if (adds && names_producer(call, word)) {
+            good = !kv_call_failed(call, producer_read(call, kv_argument_is(word, "IDMPAUTO"), out));
+        } else if (out->producer.size > 0 && kv_argument_is(word, "REPLICATED")) {
+            out->replicated = true;
+        } else if (!kv_stream_policy_take(call, word, &out->policy)) {
             good = adds ? new_id_read(call, word, out) : !kv_call_failed(call, KV_ERROR_SYNTAX);
             break;
         }
@@ -81,16 +113,20 @@ static bool options_read(struct kv_call *call, bool adds, struct options *out)
     return good && !kv_call_failed(call, options_error(out, adds));
 }
 
-/* How many of the `excess` entries `~` removes: all of the stream, or whole steps, counted from its first entry ever.
- */
-static uint64_t rough_count(const struct kv_value *stream, int64_t limit, uint64_t excess, uint64_t length)
+/* How many of the `excess` entries the LIMIT of `~` lets go. */
+static uint64_t within_limit(const struct kv *kv, int64_t limit, uint64_t excess)
 {
     enum { USUAL_STEPS = 100, STEP_MAX = 10000 };
-    int64_t setting = stream->kv->settings[KV_STREAM_ENTRIES];
+    int64_t setting = kv->settings[KV_STREAM_ENTRIES];
     if (limit == NOT_GIVEN)
         limit = USUAL_STEPS * (setting > 0 && setting < STEP_MAX ? setting : STEP_MAX);
-    if (limit > 0 && excess > (uint64_t)limit)
-        excess = (uint64_t)limit;
+    return limit > 0 && excess > (uint64_t)limit ? (uint64_t)limit : excess;
+}
+
+/* How many of the `excess` entries `~` removes: all of the stream, or whole steps, counted from its first entry ever.
+ */
+static uint64_t rough_count(const struct kv_value *stream, uint64_t excess, uint64_t length)
+{
     if (excess == 0 || excess == length)
         return excess;
     uint64_t odd = (kv_stream_head(&stream->items).added - length + excess) % kv_stream_step(stream);
@@ -105,7 +141,19 @@ static uint64_t trim(struct kv_value *stream, const struct options *options)
                         ? (uint64_t)options->length_max
                         : kv_stream_entries(&stream->items, options->id_min, STREAM_ID_MAX).count;
     uint64_t excess = old.count > kept ? old.count - kept : 0;
-    old.count = options->roughly ? rough_count(stream, options->limit, excess, old.count) : excess;
+    if (options->roughly)
+        excess = within_limit(stream->kv, options->limit, excess);
+    /* These two policies look at each entry anyway, so they gain nothing by whole steps. */
+    if (options->policy == STREAM_ACKED) {
+        struct stream_id last = options->id_min; /* for MAXLEN it is 0-0, and becomes the greatest id */
+        (void)stream_id_lower(&last);
+        return excess > 0 ? kv_stream_trim_acked(stream, last, excess) : 0;
+    }
+    if (options->policy == STREAM_DELREF) {
+        kv_stream_trim_referenced(stream, excess);
+        return excess;
+    }
+    old.count = options->roughly ? rough_count(stream, excess, old.count) : excess;
     if (old.count > 0)
         kv_stream_erase(kv_value_edit(stream), old);
     return old.count;
@@ -147,12 +195,22 @@ void kv_xadd(struct kv_call *call)
         kv_call_null(call);
         return;
     }
-    struct stream_head head = kv_stream_head(&stream.items);
+    uint8_t hash[STREAM_AUTO_IID_SIZE];
+    bool idempotent = options.producer.size > 0;
+    if (idempotent && options.iid.size == 0)
+        options.iid = kv_stream_iid_of_fields(hash, call->rest);
+    if (idempotent && !options.replicated && kv_stream_answer_duplicate(call, &stream, options.producer, options.iid))
+        return;
+    struct stream_head head = stream.spot.entry != NULL ? kv_stream_head(&stream.items) : kv_stream_head_new(call->kv);
     if (kv_call_failed(call, id_advance(&head.last, &options, call->kv->now_ms)))
         return;
     head.added++;
     kv_stream_head_set(kv_value_edit(&stream), &head);
     kv_stream_append(kv_value_edit(&stream), head.last, call->rest);
+    if (idempotent)
+        kv_stream_remember(&stream, options.producer, (struct stream_iid){options.iid, head.last});
+    if (head.idmp.newest_ms != 0)
+        kv_stream_forget_expired(&stream);
     bool trimmed = options.rule != TRIM_NONE && trim(&stream, &options) > 0;
     kv_value_done(&stream, "xadd");
     if (trimmed)
@@ -168,6 +226,8 @@ void kv_xtrim(struct kv_call *call)
     if (!options_read(call, false, &options) || !kv_value_find(call, key, TYPE_STREAM, &stream))
         return;
     kv_call_count(call, (int64_t)trim(&stream, &options));
+    if (stream.edited && kv_has_redis_8(call->kv))
+        kv_stream_forget_expired(&stream);
     kv_value_done_quietly(&stream, "xtrim");
 }
 
@@ -242,12 +302,15 @@ void kv_xsetid(struct kv_call *call)
         kv_call_failed(call, head_change_error(&stream.items, &change)))
         return;
     struct stream_head head = kv_stream_head(&stream.items);
+    bool goes_back = kv_has_redis_8(call->kv) && stream_id_less(change.last, head.last);
+    if (goes_back)
+        kv_stream_idle_reset(&stream);
     head.last = change.last;
     if (change.added != NOT_GIVEN)
         head.added = (uint64_t)change.added;
     if (stream_id_less(STREAM_ID_MIN, change.deleted_max))
         head.deleted_max = change.deleted_max;
     kv_stream_head_set(kv_value_edit(&stream), &head);
-    kv_value_done_quietly(&stream, "xsetid");
+    (goes_back ? kv_value_done : kv_value_done_quietly)(&stream, "xsetid");
     kv_call_ok(call);
 }

@@ -46,8 +46,11 @@ static bool request_of_group(struct kv_call *call, struct request *out, struct s
 static bool position_read(struct kv_call *call, const struct request *request, struct stream_group *group)
 {
     struct span id = request->word;
+    struct stream_head head = kv_stream_head(&request->stream.items);
     group->read = request->read;
-    group->delivered = kv_stream_head(&request->stream.items).last;
+    group->delivered = head.last;
+    if (kv_has_redis_8(call->kv) && group->read > 0 && (uint64_t)group->read > head.added)
+        group->read = (int64_t)head.added;
     if (call->spec->op == OP_XGROUP_SETID && (kv_argument_is(id, "-") || kv_argument_is(id, "+")))
         return kv_stream_first_read(call, id, &group->delivered);
     return kv_argument_is(id, "$") || kv_stream_id_read(call, id, &group->delivered);
@@ -64,8 +67,10 @@ void kv_xgroup_create(struct kv_call *call)
         kv_call_failed(call, taken ? "BUSYGROUP Consumer Group name already exists" : NULL))
         return;
     struct items *row = kv_value_edit(&request.stream);
+    struct stream_head head = kv_stream_head_new(call->kv);
     if (items_count(row) == 0)
-        kv_stream_head_set(row, &(struct stream_head){0});
+        kv_stream_head_set(row, &head);
+    group.turn = kv_has_redis_8(call->kv);
     kv_stream_group_put(row, &group);
     kv_value_done(&request.stream, "xgroup-create");
     kv_call_ok(call);

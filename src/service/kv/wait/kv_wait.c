@@ -38,15 +38,20 @@ void kv_wait_stir_database(struct kv *kv, uint32_t db)
     kv->waiting.stirred_databases |= 1u << db;
 }
 
+static void stir_keys(struct kv *kv, const struct waiter *waiter)
+{
+    for (struct span rest = waiter->keys, key; argument_next(&rest, &key);) {
+        struct spot spot = kv_store_find(kv, waiter->flags & KV_FLAG_DATABASE, key);
+        kv_wait_stir(kv, &spot);
+    }
+}
+
 static void stir_keys_of_databases(struct kv *kv)
 {
     for (uint64_t rank = 0; kv->waiting.stirred_databases != 0 && rank < kv->waiting.count; rank++) {
         struct waiter waiter = kv_waiter_at(kv, rank);
-        uint32_t db = waiter.flags & KV_FLAG_DATABASE;
-        for (struct span key; (kv->waiting.stirred_databases >> db & 1) != 0 && argument_next(&waiter.keys, &key);) {
-            struct spot spot = kv_store_find(kv, db, key);
-            kv_wait_stir(kv, &spot);
-        }
+        if ((kv->waiting.stirred_databases >> (waiter.flags & KV_FLAG_DATABASE) & 1) != 0)
+            stir_keys(kv, &waiter);
     }
     kv->waiting.stirred_databases = 0;
 }
@@ -100,9 +105,13 @@ bool kv_wait(struct kv_call *call, const struct kv_wait *wait)
     if (call->nested)
         return false;
     kv_answer_cut(call, call->reply_begin);
-    if (kv->waiting.serving)
+    int64_t retry_ns = wait->retry_at_ms < SERVICE_NO_TICK / NS_PER_MS ? wait->retry_at_ms * NS_PER_MS : 0;
+    if (kv->waiting.serving) {
+        kv->waiting.retry_ns = retry_ns;
         return true;
+    }
     struct waiter waiter = waiter_for(call, wait);
+    waiter.retry_ns = retry_ns < waiter.deadline_ns ? retry_ns : 0;
     if (!kv_call_room(call, COPIES * (uint64_t)waiter.command.size + KEY_ROOM * (uint64_t)wait->count))
         return true;
     if (kv->tx.ticket != NULL) /* it has waited for a transaction first */
@@ -126,6 +135,15 @@ static void time_out(struct kv *kv, const struct waiter *waiter)
     release(kv, waiter, span_string((waiter->flags & KV_FLAG_RESP3) != 0 ? "_\r\n" : "*-1\r\n"));
 }
 
+/* A retry that comes too early does no harm, so it is only ever brought forward. */
+static void go_on_waiting(struct kv *kv, const struct waiter *waiter, uint64_t stirred)
+{
+    int64_t retry_ns = kv->waiting.retry_ns;
+    unstir_from(&kv->waiting, stirred);
+    if (retry_ns != 0 && retry_ns < (waiter->retry_ns != 0 ? waiter->retry_ns : waiter->deadline_ns))
+        kv_waiter_set_retry(kv, waiter, retry_ns);
+}
+
 static void execute_again(struct kv *kv, const struct waiter *waiter)
 {
     uint64_t stirred = items_count(&kv->waiting.stirred);
@@ -142,6 +160,7 @@ static void execute_again(struct kv *kv, const struct waiter *waiter)
     if (command.op == OP_XREAD) /* it takes nothing, so any number of waiters may get the same entries */
         call.built_max = spare_end;
     kv->waiting.serving = true;
+    kv->waiting.retry_ns = 0;
     kv_execute(&call, &command);
     kv->waiting.serving = false;
     if (command.op == OP_XREADGROUP) /* it waits with little room, and its node asks again with more */
@@ -150,7 +169,7 @@ static void execute_again(struct kv *kv, const struct waiter *waiter)
     if (reply.size > 0)
         kv_waiter_remove(kv, waiter);
     else
-        unstir_from(&kv->waiting, stirred);
+        go_on_waiting(kv, waiter, stirred);
     buffer_free(&reply);
 }
 
@@ -191,8 +210,14 @@ static void serve_first_key(struct kv *kv)
 
 void kv_wait_serve(struct kv *kv)
 {
-    for (struct waiter waiter; kv_waiter_overdue(kv, &waiter);)
-        time_out(kv, &waiter);
+    for (struct waiter waiter; kv_waiter_overdue(kv, &waiter);) {
+        if (waiter.deadline_ns <= kv->now_ns) {
+            time_out(kv, &waiter);
+        } else {
+            stir_keys(kv, &waiter);
+            kv_waiter_set_retry(kv, &waiter, 0);
+        }
+    }
     stir_keys_of_databases(kv);
     kv->waiting.work_before = kv->pool.usage.work;
     while (items_count(&kv->waiting.stirred) > 0)

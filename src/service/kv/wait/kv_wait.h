@@ -18,6 +18,7 @@ struct kv_wait {
     uint32_t count;
     enum kv_type type;
     int64_t timeout_ms;  /* 0: for ever */
+    int64_t retry_at_ms; /* it is also executed again at this time, which is in the future; 0: at none */
     struct span command; /* to be executed again, encoded whole, with flags or without; empty: this one */
     bool needs_key;      /* it is also executed again when a key goes or gets another type */
 };

@@ -25,6 +25,31 @@ static struct item_key place_key(const struct spot *spot, uint8_t line, uint64_t
     return key;
 }
 
+enum { RECORD_NEEDS_KEY = 1, RECORD_RETRIES = 2, RETRY_SIZE = 8 };
+
+static struct waiter waiter_of_record(struct asker_id asker, struct span value)
+{
+    const uint8_t *record = value.data;
+    bool retries = (record[23] & RECORD_RETRIES) != 0;
+    size_t head_size = RECORD_HEAD_SIZE + (retries ? RETRY_SIZE : 0), keys_size = load_u32(record + 16);
+    return (struct waiter){
+        .ticket = {asker, load_u64(record)},
+        .deadline_ns = (int64_t)load_u64(record + 8),
+        .retry_ns = retries ? (int64_t)load_u64(record + RECORD_HEAD_SIZE) : 0,
+        .keys = span_of(record + head_size, keys_size),
+        .command = kv_key_name(value, head_size + keys_size),
+        .flags = load_u16(record + 20),
+        .type = record[22],
+        .needs_key = (record[23] & RECORD_NEEDS_KEY) != 0,
+    };
+}
+
+static struct waiter waiter_in(struct item item)
+{
+    struct asker_id asker = {(uint32_t)item_key_number(item.key, 0, 4), item_key_number(item.key, 4, 8)};
+    return waiter_of_record(asker, item.value);
+}
+
 void kv_wait_load(struct kv *kv)
 {
     struct items waiters = kv_value_own(kv, WAITERS).items, timeouts = kv_value_own(kv, TIMEOUTS).items;
@@ -60,9 +85,10 @@ static void set_items(struct kv *kv, const struct waiter *waiter, struct span as
         if (waiter->needs_key)
             set_item(kv, LINES, place_key(&spot, LINE_NEEDS_KEY, index), asker);
     }
-    if (waiter->deadline_ns != SERVICE_NO_TICK) {
+    int64_t due_ns = waiter->retry_ns != 0 ? waiter->retry_ns : waiter->deadline_ns;
+    if (due_ns != SERVICE_NO_TICK) {
         struct item_key key = {0};
-        item_key_add(&key, (uint64_t)waiter->deadline_ns, 8);
+        item_key_add(&key, (uint64_t)due_ns, 8);
         item_key_add(&key, index, 8);
         set_item(kv, TIMEOUTS, key, asker);
     }
@@ -70,9 +96,11 @@ static void set_items(struct kv *kv, const struct waiter *waiter, struct span as
     kv_wait_load(kv);
 }
 
-void kv_waiter_add(struct kv *kv, const struct waiter *waiter)
+/* `old`, unless NULL, is the same waiter as it is stored now. */
+static void put(struct kv *kv, const struct waiter *waiter, const struct waiter *old)
 {
-    size_t size = RECORD_HEAD_SIZE + waiter->keys.size + waiter->command.size;
+    size_t head_size = RECORD_HEAD_SIZE + (waiter->retry_ns != 0 ? RETRY_SIZE : 0);
+    size_t size = head_size + waiter->keys.size + waiter->command.size;
     uint8_t asker[ASKER_SIZE], *record = heap_alloc(kv->heap, size);
     invariant(record != NULL, "KV-WAIT room for a waiter was seen to");
     store_u32(asker, waiter->ticket.asker.node);
@@ -82,11 +110,28 @@ void kv_waiter_add(struct kv *kv, const struct waiter *waiter)
     store_u32(record + 16, (uint32_t)waiter->keys.size);
     store_u16(record + 20, waiter->flags);
     record[22] = waiter->type;
-    record[23] = waiter->needs_key;
-    memcpy(record + RECORD_HEAD_SIZE, waiter->keys.data, waiter->keys.size);
-    memcpy(record + RECORD_HEAD_SIZE + waiter->keys.size, waiter->command.data, waiter->command.size);
-    set_items(kv, waiter, span_of(asker, sizeof asker), span_of(record, size));
+    record[23] = (waiter->needs_key ? RECORD_NEEDS_KEY : 0) | (waiter->retry_ns != 0 ? RECORD_RETRIES : 0);
+    if (waiter->retry_ns != 0)
+        store_u64(record + RECORD_HEAD_SIZE, (uint64_t)waiter->retry_ns);
+    memcpy(record + head_size, waiter->keys.data, waiter->keys.size);
+    memcpy(record + head_size + waiter->keys.size, waiter->command.data, waiter->command.size);
+    struct waiter copy = waiter_of_record(waiter->ticket.asker, span_of(record, size));
+    if (old != NULL)
+        set_items(kv, old, (struct span){0}, (struct span){0});
+    set_items(kv, &copy, span_of(asker, sizeof asker), span_of(record, size));
     heap_free(kv->heap, record);
+}
+
+void kv_waiter_add(struct kv *kv, const struct waiter *waiter)
+{
+    put(kv, waiter, NULL);
+}
+
+void kv_waiter_set_retry(struct kv *kv, const struct waiter *waiter, int64_t retry_ns)
+{
+    struct waiter changed = *waiter;
+    changed.retry_ns = retry_ns;
+    put(kv, &changed, waiter);
 }
 
 /* Who leaves the line for a lock may have kept those behind from it, as a writer does readers. */
@@ -107,21 +152,6 @@ void kv_waiter_remove(struct kv *kv, const struct waiter *waiter)
 }
 
 /* ---- finding ---- */
-
-static struct waiter waiter_in(struct item item)
-{
-    const uint8_t *record = item.value.data;
-    size_t keys_size = load_u32(record + 16);
-    return (struct waiter){
-        .ticket = {{(uint32_t)item_key_number(item.key, 0, 4), item_key_number(item.key, 4, 8)}, load_u64(record)},
-        .deadline_ns = (int64_t)load_u64(record + 8),
-        .keys = span_of(record + RECORD_HEAD_SIZE, keys_size),
-        .command = kv_key_name(item.value, RECORD_HEAD_SIZE + keys_size),
-        .flags = load_u16(record + 20),
-        .type = record[22],
-        .needs_key = record[23] != 0,
-    };
-}
 
 struct waiter kv_waiter_at(struct kv *kv, uint64_t rank)
 {

@@ -1,9 +1,10 @@
 /* How waiters are stored: three rows of the service's own. Private to this directory and lock/.
  *
  *   waiters     node (4), connection (8)  ->  u64 index, i64 deadline in ns, u32 size of the keys, u16 flags, u8 type,
- *                                             u8 needs its key; the keys, as arguments; the command
+ *                                             u8 1: needs its key + 2: has a retry; with a retry (from LEVEL_REDIS_8
+ *                                             on), its i64 time in ns; the keys, as arguments; the command
  *   lines       database (1), hash of the key (8), line (1), index (8), key  ->  u32 node, u64 connection
- *   timeouts    deadline (8), index (8)  ->  the same
+ *   timeouts    deadline, or the retry before it (8), index (8)  ->  the same
  *
  * A key has a line for each type, and one for those that need it. The name of a lock counts as a key, with lines of its
  * own, which lock/ serves. */
@@ -18,6 +19,7 @@ enum { LINE_NEEDS_KEY = 0xff };
 struct waiter {
     struct ticket ticket;
     int64_t deadline_ns; /* SERVICE_NO_TICK: none */
+    int64_t retry_ns;    /* when its keys are stirred, before the deadline; 0: never */
     struct span keys, command;
     uint16_t flags; /* of the command */
     uint8_t type;
@@ -26,6 +28,8 @@ struct waiter {
 
 void kv_waiter_add(struct kv *kv, const struct waiter *waiter);
 void kv_waiter_remove(struct kv *kv, const struct waiter *waiter);
+/* The waiter keeps its place. */
+void kv_waiter_set_retry(struct kv *kv, const struct waiter *waiter, int64_t retry_ns);
 
 /* False: there is none. What these find is valid until a waiter is added or removed. */
 bool kv_waiter_of(struct kv *kv, struct asker_id asker, struct waiter *out);
