@@ -73,11 +73,12 @@ enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out);
 /* cluster_status, or a function that adds to its object. It is called on several threads at once. */
 typedef enum cluster_outcome cluster_reader(struct cluster_link *link, json_t **out);
 
-/* Reads the node at `address` and then all nodes that it names, up to CLUSTER_NODES_MAX. `out` becomes an array in the
- * order of their ids, and each object gets its "address". For a node that could not be read it has only "node",
- * "address", "gateway", and the reason in "silent". The outcome and `why` are those of the first node; if that fails,
- * `out` is NULL. */
-enum cluster_outcome cluster_survey(struct cluster_login login, const char *address, cluster_reader *read, json_t **out,
-                                    char why[CLUSTER_WHY_SIZE]);
+/* Reads the nodes at `addresses` (addresses.h) and all nodes that they name, up to CLUSTER_NODES_MAX. `out` becomes an
+ * array in the order of their ids, and each object gets its "address". For a node that could not be read it has only
+ * "node", "address", "gateway", and the reason in "silent". If nodes of several clusters answer, the array describes
+ * the cluster with the most answers. Each node of another cluster is then a silent node that has its object in
+ * "foreign". If no node answers, `out` is NULL, and the outcome and `why` are those of one of the addresses. */
+enum cluster_outcome cluster_survey(struct cluster_login login, const char *addresses, cluster_reader *read,
+                                    json_t **out, char why[CLUSTER_WHY_SIZE]);
 
 #endif

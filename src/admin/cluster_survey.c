@@ -1,55 +1,144 @@
-/* Finds and reads all nodes of a cluster (cluster.h). All but the first are asked at the same time, so nodes that do
- * not answer cost one timeout together. */
+/* Finds and reads all nodes of a cluster (cluster.h).
+ *
+ * The survey goes in rounds. The first asks the addresses that it was given, and each further one asks the peers that
+ * the earlier ones have named. The nodes of a round are asked at the same time, so those that do not answer cost one
+ * timeout together. */
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "admin/addresses.h"
 #include "admin/cluster.h"
 
 struct visit {
-    struct cluster_login login;
+    struct cluster_link link;
     cluster_reader *read;
-    const json_t *peer; /* what the first node says about it */
-    json_t *result;
+    enum cluster_outcome outcome;
+    json_t *node; /* NULL: it did not answer */
     pthread_t thread;
     bool threaded;
 };
+
+struct visits {
+    struct cluster_login login;
+    cluster_reader *read;
+    size_t count, done;
+    struct visit list[CLUSTER_NODES_MAX];
+};
+
+#define EACH_VISIT(item, visits)                                                                                       \
+    for (const struct visit *item = (visits)->list; item < (visits)->list + (visits)->done; item++)
 
 static double id_of(const json_t *node)
 {
     return json_number_value(json_object_get(node, "node"));
 }
 
-static enum cluster_outcome read_node(struct cluster_login login, const char *address, cluster_reader *read,
-                                      json_t **out, char why[CLUSTER_WHY_SIZE])
+static const char *text_of(const json_t *object, const char *name)
 {
-    struct cluster_link link;
-    cluster_link_init(&link, login, address);
-    enum cluster_outcome outcome = read(&link, out);
-    cluster_close(&link);
-    if (outcome == CLUSTER_OK)
-        json_object_set_new(*out, "address", json_string(address));
-    else
-        memcpy(why, link.why, CLUSTER_WHY_SIZE);
-    return outcome;
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
 }
 
-static void *visit_peer(void *context)
+static json_t *find_id(const json_t *nodes, double id)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (id_of(json_array_get(nodes, i)) == id)
+            return json_array_get(nodes, i);
+    return NULL;
+}
+
+/* Gateways, older releases and nodes with an empty directory name no cluster, and may belong to any. */
+static bool belongs_to(const json_t *node, const char *cluster)
+{
+    const char *own = text_of(node, "cluster_id");
+    return own[0] == '\0' || cluster[0] == '\0' || strcmp(own, cluster) == 0;
+}
+
+/* ---- asking ---- */
+
+static const struct visit *visit_at(const struct visits *visits, const char *address)
+{
+    for (size_t i = 0; i < visits->count; i++)
+        if (strcmp(visits->list[i].link.address, address) == 0)
+            return &visits->list[i];
+    return NULL;
+}
+
+static const json_t *answer_of(const struct visits *visits, double id, const char *cluster)
+{
+    EACH_VISIT (visit, visits)
+        if (visit->node != NULL && id_of(visit->node) == id && belongs_to(visit->node, cluster))
+            return visit->node;
+    return NULL;
+}
+
+static void plan_visit(struct visits *visits, const char *address)
+{
+    if (address[0] == '\0' || visits->count == CLUSTER_NODES_MAX || visit_at(visits, address) != NULL)
+        return;
+    struct visit *visit = &visits->list[visits->count++];
+    cluster_link_init(&visit->link, visits->login, address);
+    visit->read = visits->read;
+}
+
+static void plan_peers(struct visits *visits, const json_t *node)
+{
+    const json_t *peers = json_object_get(node, "peers");
+    for (size_t i = 0; i < json_array_size(peers); i++) {
+        const json_t *peer = json_array_get(peers, i);
+        if (answer_of(visits, id_of(peer), text_of(node, "cluster_id")) == NULL)
+            plan_visit(visits, text_of(peer, "client_address"));
+    }
+}
+
+static void *make_visit(void *context)
 {
     struct visit *visit = context;
-    const char *address = json_string_value(json_object_get(visit->peer, "client_address"));
-    char why[CLUSTER_WHY_SIZE] = "it has not connected, so its address is not known";
-    if (address == NULL)
-        address = "";
-    if (address[0] != '\0' && read_node(visit->login, address, visit->read, &visit->result, why) == CLUSTER_OK) {
-        if (id_of(visit->result) == id_of(visit->peer))
-            return NULL;
-        snprintf(why, sizeof why, "node %.0f answers at its address", id_of(visit->result));
-        json_decref(visit->result);
-    }
-    visit->result = json_pack("{s:f, s:s, s:b, s:s}", "node", id_of(visit->peer), "address", address, "gateway",
-                              json_is_true(json_object_get(visit->peer, "gateway")), "silent", why);
+    visit->outcome = visit->read(&visit->link, &visit->node);
+    cluster_close(&visit->link);
+    if (visit->outcome == CLUSTER_OK)
+        json_object_set_new(visit->node, "address", json_string(visit->link.address));
     return NULL;
+}
+
+static void make_round(struct visits *visits)
+{
+    struct visit *first = visits->list + visits->done, *end = visits->list + visits->count;
+    for (struct visit *visit = first + 1; visit < end; visit++)
+        visit->threaded = pthread_create(&visit->thread, NULL, make_visit, visit) == 0;
+    for (struct visit *visit = first; visit < end; visit++) {
+        if (visit->threaded)
+            pthread_join(visit->thread, NULL);
+        else
+            make_visit(visit);
+    }
+    visits->done = visits->count;
+    for (const struct visit *visit = first; visit < end; visit++)
+        plan_peers(visits, visit->node);
+}
+
+/* ---- the result ---- */
+
+/* The cluster of which most nodes have answered. Of two such clusters, it is the one with more nodes. */
+static const char *main_cluster(const struct visits *visits)
+{
+    const char *best = "";
+    size_t best_weight = 0;
+    EACH_VISIT (visit, visits) {
+        const char *cluster = text_of(visit->node, "cluster_id");
+        size_t weight = json_array_size(json_object_get(visit->node, "peers"));
+        EACH_VISIT (other, visits)
+            if (strcmp(text_of(other->node, "cluster_id"), cluster) == 0 &&
+                answer_of(visits, id_of(other->node), cluster) == other->node)
+                weight += CLUSTER_NODES_MAX;
+        if (cluster[0] != '\0' && weight > best_weight) {
+            best = cluster;
+            best_weight = weight;
+        }
+    }
+    return best;
 }
 
 static void insert_in_order(json_t *nodes, json_t *node)
@@ -60,30 +149,136 @@ static void insert_in_order(json_t *nodes, json_t *node)
     json_array_insert_new(nodes, place, node);
 }
 
-enum cluster_outcome cluster_survey(struct cluster_login login, const char *address, cluster_reader *read, json_t **out,
-                                    char why[CLUSTER_WHY_SIZE])
+/* The client address of a node, from any node that knows it; "": none does. */
+static const char *address_of(const json_t *nodes, double id)
 {
-    json_t *first;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const char *address = text_of(find_id(json_object_get(json_array_get(nodes, i), "peers"), id),
+                                      "client_address");
+        if (address[0] != '\0')
+            return address;
+    }
+    return "";
+}
+
+static json_t *silent_node(double id, const char *address, bool gateway, const char *why)
+{
+    return json_pack("{s:f, s:s, s:b, s:s}", "node", id, "address", address, "gateway", gateway, "silent", why);
+}
+
+static json_t *foreign_node(double id, json_t *foreign)
+{
+    char why[CLUSTER_WHY_SIZE];
+    snprintf(why, sizeof why, "node %.0f of another cluster answers at %s", id_of(foreign),
+             text_of(foreign, "address"));
+    json_t *node = silent_node(id, text_of(foreign, "address"), false, why);
+    json_object_set(node, "foreign", foreign);
+    return node;
+}
+
+static json_t *missing_node(const struct visits *visits, const json_t *nodes, const json_t *peer, const char *cluster)
+{
+    const char *address = address_of(nodes, id_of(peer));
+    const struct visit *visit = visit_at(visits, address);
+    char why[CLUSTER_WHY_SIZE] = "it has not connected, so its address is not known";
+    if (visit != NULL && visit->node != NULL && !belongs_to(visit->node, cluster))
+        return foreign_node(id_of(peer), visit->node);
+    if (visit != NULL && visit->node != NULL)
+        snprintf(why, sizeof why, "node %.0f answers at its address", id_of(visit->node));
+    else if (visit != NULL)
+        memcpy(why, visit->link.why, sizeof why);
+    return silent_node(id_of(peer), address, json_is_true(json_object_get(peer, "gateway")), why);
+}
+
+/* A node that has been cut off or removed may have an old list of peers, so the list comes from the member that has
+ * seen the most of `default`. A gateway that was asked first has a list too, which names no other gateways. */
+static const json_t *best_informed(const struct visits *visits, const char *cluster)
+{
+    const json_t *best = NULL;
+    double best_applied = -1;
+    EACH_VISIT (visit, visits) {
+        if (visit->node == NULL || !belongs_to(visit->node, cluster))
+            continue;
+        bool gateway = json_is_true(json_object_get(visit->node, "gateway"));
+        if (gateway && best == NULL)
+            return visit->node;
+        const json_t *first = json_array_get(json_object_get(visit->node, "groups"), 0);
+        double applied = json_number_value(json_object_get(first, "applied"));
+        if (!gateway && applied > best_applied) {
+            best = visit->node;
+            best_applied = applied;
+        }
+    }
+    return best;
+}
+
+static bool lists_foreign(const json_t *nodes, const json_t *foreign)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *listed = json_object_get(json_array_get(nodes, i), "foreign");
+        if (listed != NULL && id_of(listed) == id_of(foreign) && belongs_to(listed, text_of(foreign, "cluster_id")))
+            return true;
+    }
+    return false;
+}
+
+static json_t *assemble(const struct visits *visits)
+{
+    const char *cluster = main_cluster(visits);
+    json_t *nodes = json_array();
+    EACH_VISIT (visit, visits)
+        if (visit->node != NULL && answer_of(visits, id_of(visit->node), cluster) == visit->node)
+            insert_in_order(nodes, json_incref(visit->node));
+    const json_t *peers = json_object_get(best_informed(visits, cluster), "peers");
+    for (size_t i = 0; i < json_array_size(peers) && json_array_size(nodes) < CLUSTER_NODES_MAX; i++)
+        if (find_id(nodes, id_of(json_array_get(peers, i))) == NULL)
+            insert_in_order(nodes, missing_node(visits, nodes, json_array_get(peers, i), cluster));
+    EACH_VISIT (visit, visits)
+        if (visit->node != NULL && !belongs_to(visit->node, cluster) && !lists_foreign(nodes, visit->node) &&
+            json_array_size(nodes) < CLUSTER_NODES_MAX)
+            json_array_append_new(nodes, foreign_node(id_of(visit->node), visit->node));
+    return nodes;
+}
+
+/* CLUSTER_OK if any node has answered. Otherwise a failure that needs the operator comes before one that may pass. */
+static enum cluster_outcome overall_outcome(const struct visits *visits, char why[CLUSTER_WHY_SIZE])
+{
+    const struct visit *worst = visits->list;
+    EACH_VISIT (visit, visits) {
+        if (visit->outcome == CLUSTER_OK)
+            return CLUSTER_OK;
+        if (cluster_may_pass(worst->outcome) && !cluster_may_pass(visit->outcome))
+            worst = visit;
+    }
+    snprintf(why, CLUSTER_WHY_SIZE, "%.440s%s", worst->link.why,
+             visits->done > 1 ? ", and no other address of the list answers" : "");
+    return worst->outcome;
+}
+
+enum cluster_outcome cluster_survey(struct cluster_login login, const char *addresses, cluster_reader *read,
+                                    json_t **out, char why[CLUSTER_WHY_SIZE])
+{
+    struct visits *visits = calloc(1, sizeof *visits);
     *out = NULL;
-    enum cluster_outcome outcome = read_node(login, address, read, &first, why);
-    if (outcome != CLUSTER_OK)
-        return outcome;
-    struct visit visits[CLUSTER_NODES_MAX - 1];
-    const json_t *peers = json_object_get(first, "peers");
-    size_t count = 0;
-    for (; count < json_array_size(peers) && count < CLUSTER_NODES_MAX - 1; count++) {
-        struct visit *visit = &visits[count];
-        *visit = (struct visit){.login = login, .read = read, .peer = json_array_get(peers, count)};
-        visit->threaded = pthread_create(&visit->thread, NULL, visit_peer, visit) == 0;
+    if (visits == NULL) {
+        snprintf(why, CLUSTER_WHY_SIZE, "there is no memory for the answers");
+        return CLUSTER_REFUSED;
     }
-    *out = json_array();
-    for (struct visit *visit = visits; visit < visits + count; visit++) {
-        if (visit->threaded)
-            pthread_join(visit->thread, NULL);
-        else
-            visit_peer(visit);
-        insert_in_order(*out, visit->result);
-    }
-    insert_in_order(*out, first);
-    return CLUSTER_OK;
+    visits->login = login;
+    visits->read = read;
+    for (char address[CLUSTER_ADDRESS_SIZE]; addresses_next(&addresses, address, sizeof address);)
+        plan_visit(visits, address);
+    while (visits->done < visits->count)
+        make_round(visits);
+    enum cluster_outcome outcome = CLUSTER_BAD_ADDRESS;
+    if (visits->count > 0)
+        outcome = overall_outcome(visits, why);
+    else
+        snprintf(why, CLUSTER_WHY_SIZE, "the address of the node is not known");
+    if (outcome == CLUSTER_OK)
+        *out = assemble(visits);
+    EACH_VISIT (visit, visits)
+        json_decref(visit->node);
+    free(visits);
+    return outcome;
 }

@@ -34,6 +34,8 @@ static void group_read(const json_t *object, struct group_view *out)
         .applied = number_of(object, "applied"),
         .lag = number_of(object, "lag"),
         .voter = voter == NULL || json_is_true(voter),
+        .ordered = json_is_true(json_object_get(object, "ordered")) &&
+                   !json_is_false(json_object_get(object, "member")),
     };
     text_of(object, "name", out->name, sizeof out->name);
     text_of(object, "role", out->role, sizeof out->role);
@@ -84,6 +86,7 @@ void node_view_read(struct node_view *out, const json_t *root)
     text_of(root, "address", out->address, sizeof out->address);
     text_of(root, "silent", out->why, sizeof out->why);
     out->reachable = out->why[0] == '\0';
+    out->foreign = json_object_get(root, "foreign") != NULL;
     out->node = (uint32_t)number_of(root, "node");
     out->pid = (int64_t)number_of(root, "pid");
     build_read(root, out);
@@ -108,11 +111,13 @@ bool node_view_ask(struct node_view *out, const char *address, int timeout_ms)
     struct cluster_link link;
     json_t *status;
     cluster_link_init(&link, cluster_login_of_process(timeout_ms), address);
-    if (cluster_status(&link, &status) != CLUSTER_OK)
+    enum cluster_outcome outcome = cluster_status(&link, &status);
+    if (outcome != CLUSTER_OK)
         status = json_pack("{s:s}", "silent", link.why);
     cluster_close(&link);
     node_view_read(out, status);
     json_decref(status);
+    out->denied = outcome == CLUSTER_DENIED;
     memcpy(out->address, link.address, sizeof out->address);
     return out->reachable;
 }

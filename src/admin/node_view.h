@@ -24,6 +24,7 @@ struct group_view {
     uint32_t leader;         /* 0: it knows of none */
     uint64_t commit, applied, lag;
     bool voter;
+    bool ordered; /* this is a member of a group that has one log, and so should know a leader */
 };
 
 struct peer_view {
@@ -46,6 +47,8 @@ struct transaction_view {
 struct node_view {
     char address[CLUSTER_ADDRESS_SIZE];
     bool reachable;
+    bool foreign;                              /* not reachable, because a node of another cluster answers there */
+    bool denied;                               /* not reachable, because it refuses the login */
     char why[CLUSTER_WHY_SIZE];                /* not reachable: what happened */
     char trouble[NODE_VIEW_SENTENCE_SIZE_MAX]; /* that strangers made on its port for nodes; "": none */
     char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */

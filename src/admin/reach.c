@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,14 +54,24 @@ static const char *shake(struct tls_stream *stream, int fd, int timeout_ms)
     return NULL;
 }
 
+/* A survey connects on several threads at once, and any of them may be the first. */
+static bool load_context(struct reach *reach, char *why, size_t why_size)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    struct tls_files files = {reach->cert, reach->key, .authorities = reach->cacert, .or_the_systems = true};
+    pthread_mutex_lock(&mutex);
+    if (reach->context == NULL)
+        reach->context = tls_context_load(&files, why, why_size);
+    bool loaded = reach->context != NULL;
+    pthread_mutex_unlock(&mutex);
+    return loaded;
+}
+
 int reach_secure(struct reach *reach, int fd, const char *address, int timeout_ms, struct tls_stream **out, char *why,
                  size_t why_size)
 {
     char host[SOCKET_HOST_SIZE_MAX], port[SOCKET_PORT_SIZE_MAX];
-    struct tls_files files = {reach->cert, reach->key, .authorities = reach->cacert, .or_the_systems = true};
-    if (reach->context == NULL)
-        reach->context = tls_context_load(&files, why, why_size);
-    if (reach->context == NULL || socket_address_split(address, host, port, why, why_size) != OK)
+    if (!load_context(reach, why, why_size) || socket_address_split(address, host, port, why, why_size) != OK)
         return ERROR_PERMISSION;
     const char *name = reach->sni != NULL ? reach->sni : host;
     struct tls_stream *stream = tls_stream_open(reach->context, fd, true, TLS_DEMAND_HOST, name);

@@ -21,17 +21,31 @@ static const char *take_seconds(void *field, const struct option *option, const 
 
 static const char *take_ports(void *field, const struct option *option, const char *value)
 {
-    struct bench_options *options = field;
     char word[8];
     uint64_t port;
     (void)option;
-    options->port_count = 0;
-    while (words_next(&value, word, sizeof word)) {
-        if (!words_whole(word, 1, UINT16_MAX, &port) || options->port_count == BENCH_PORTS_MAX)
+    *(const char **)field = value;
+    for (uint32_t count = 0; words_next(&value, word, sizeof word); count++)
+        if (!words_whole(word, 1, UINT16_MAX, &port) || count == BENCH_ADDRESSES_MAX)
             return "up to 16 ports such as 7001,7002";
-        options->ports[options->port_count++] = (uint16_t)port;
-    }
     return NULL;
+}
+
+/* From -h and -p, as in redis-benchmark, if one of them is given. Otherwise as in the other subcommands. */
+static void list_addresses(struct bench_options *options)
+{
+    bool by_ports = options->host != NULL || options->ports != NULL;
+    const char *list = !by_ports ? addresses_of_process() : options->ports != NULL ? options->ports : "7001";
+    const char *host = options->host != NULL ? options->host : "127.0.0.1";
+    for (char word[CLUSTER_ADDRESS_SIZE]; addresses_next(&list, word, sizeof word);) {
+        if (options->address_count == BENCH_ADDRESSES_MAX)
+            subcommand_refuse(&cli_bench, "it takes at most %d addresses", BENCH_ADDRESSES_MAX);
+        char *address = options->addresses[options->address_count++];
+        if (by_ports)
+            snprintf(address, sizeof word, strchr(host, ':') != NULL ? "[%.250s]:%.5s" : "%.250s:%.5s", host, word);
+        else
+            memcpy(address, word, sizeof word);
+    }
 }
 
 static const char *take_prefix(void *field, const struct option *option, const char *value)
@@ -82,9 +96,6 @@ static void print_report(const struct bench_options *options, const struct bench
 static int bench(int argc, char **argv)
 {
     struct bench_options options = {
-        .host = "127.0.0.1",
-        .ports = {7001},
-        .port_count = 1,
         .connections = 64,
         .pipeline = 1,
         .seconds = -1,
@@ -94,6 +105,7 @@ static int bench(int argc, char **argv)
         .seed = 1,
     };
     subcommand_read(&cli_bench, &options, argc, argv);
+    list_addresses(&options);
     if (options.load == BENCH_FILL && options.requests == 0)
         options.requests = options.keys;
     /* A number of requests alone is no reason to stop earlier; an hour is only for a server that hangs. */
@@ -113,9 +125,11 @@ static int bench(int argc, char **argv)
 #define AT(field) OPTION_AT(struct bench_options, field)
 
 static const struct option options[] = {
-    {NULL, 'h', OPTION_TEXT, "ADDRESS", AT(host), 1, .help = "IPv4 address"},
-    {NULL, 'p', OPTION_OWN, "PORT[,PORT]...", 0, 0, .take = take_ports,
+    {NULL, 'h', OPTION_TEXT, "ADDRESS", AT(host), 1, .help = "host of the ports of -p (127.0.0.1)"},
+    {NULL, 'p', OPTION_OWN, "PORT[,PORT]...", AT(ports), .take = take_ports,
      .help = "ports; connections are dealt out to them in turn (7001)"},
+    {"address", 'a', OPTION_OWN, "HOST:PORT,...", .take = reach_take_addresses,
+     .help = "in place of -h and -p; or the variable LOCKSTEP_CLI_ADDRESS"},
     {NULL, 'c', OPTION_NUMBER, "COUNT", AT(connections), 1, 10000, .help = "connections"},
     {NULL, 'P', OPTION_NUMBER, "COUNT", AT(pipeline), 1, 10000, .help = "requests in a batch: pipelining"},
     {NULL, 'n', OPTION_NUMBER, "COUNT", AT(requests), 1, 4000000000, .help = "stop after so many requests"},

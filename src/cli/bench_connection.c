@@ -1,6 +1,5 @@
 /* Connections of lockstep bench, and a scanner of replies that looks at as few bytes as it can: the generator shares
  * the machine with what it measures. */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -14,6 +13,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "cli/bench_internal.h"
+#include "host/real/socket.h"
 
 enum { LOGIN_MS = 10000, LOGIN_FAILOVER_MS = 1000 };
 
@@ -24,35 +24,32 @@ uint64_t bench_now_ns(void)
     return (uint64_t)now.tv_sec * (uint64_t)NS_PER_S + (uint64_t)now.tv_nsec;
 }
 
-static int dial(const struct bench_options *options, uint16_t port)
+static int dial(const char *text, char why[BENCH_ERROR_SIZE])
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
-    errno = EINVAL;
-    if (inet_pton(AF_INET, options->host, &address.sin_addr) != 1)
+    struct socket_address address;
+    if (socket_address_resolve(text, &address, why, BENCH_ERROR_SIZE) != OK)
         return -1;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0)
+    int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        snprintf(why, BENCH_ERROR_SIZE, "connecting failed: %s", strerror(errno));
         return -1;
+    }
     int yes = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     /* An immediate refusal is told by the poll as well. */
-    (void)!connect(fd, (const struct sockaddr *)&address, sizeof address);
+    (void)!connect(fd, (const struct sockaddr *)&address.storage, address.size);
     return fd;
 }
 
-bool bench_connect(const struct bench_options *options, uint16_t port, struct bench_wire *out,
+bool bench_connect(const struct bench_options *options, const char *address, struct bench_wire *out,
                    char why[BENCH_ERROR_SIZE])
 {
     struct cluster_login login = cluster_login_of_process(options->failover ? LOGIN_FAILOVER_MS : LOGIN_MS);
     *out = (struct bench_wire){.fd = -1};
     if (!reach_has_tls(login.reach) && login.user == NULL && login.password == NULL) {
-        out->fd = dial(options, port);
-        if (out->fd < 0)
-            snprintf(why, BENCH_ERROR_SIZE, "connecting failed: %s", strerror(errno));
+        out->fd = dial(address, why);
         return out->fd >= 0;
     }
-    char address[300];
-    snprintf(address, sizeof address, "%s:%u", options->host, port);
     struct cluster_link link;
     cluster_link_init(&link, login, address);
     if (cluster_open(&link) != CLUSTER_OK) {

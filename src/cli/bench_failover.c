@@ -20,7 +20,7 @@ enum {
 
 struct writer {
     struct bench_wire wire;
-    uint16_t port;
+    const char *address;
     bool waiting;
     uint64_t sent_ns, retry_ns;
     char request[REQUEST_SIZE];
@@ -31,7 +31,7 @@ struct writer {
 struct failover {
     const struct bench_options *options;
     struct bench_result *result;
-    struct writer writers[BENCH_PORTS_MAX];
+    struct writer writers[BENCH_ADDRESSES_MAX];
     uint64_t begin_ns, success_ns; /* success: the last one */
 };
 
@@ -49,7 +49,7 @@ static void writer_close(struct failover *run, struct writer *writer, uint64_t n
 static void writer_send(struct failover *run, struct writer *writer, uint64_t now_ns)
 {
     char why[BENCH_ERROR_SIZE] = "";
-    if (writer->wire.fd < 0 && !bench_connect(run->options, writer->port, &writer->wire, why)) {
+    if (writer->wire.fd < 0 && !bench_connect(run->options, writer->address, &writer->wire, why)) {
         if (run->result->error[0] == '\0')
             memcpy(run->result->error, why, sizeof why);
         /* The others have waited meanwhile, so a server that hangs is asked seldom. */
@@ -114,8 +114,8 @@ static void writer_read(struct failover *run, struct writer *writer, uint64_t no
 /* One pass over all writers: send where one may, then wait a moment for answers. */
 static void turn(struct failover *run)
 {
-    struct pollfd polls[BENCH_PORTS_MAX];
-    uint32_t count = run->options->port_count;
+    struct pollfd polls[BENCH_ADDRESSES_MAX];
+    uint32_t count = run->options->address_count;
     uint64_t now_ns = bench_now_ns();
     for (uint32_t at = 0; at < count; at++) {
         struct writer *writer = &run->writers[at];
@@ -136,12 +136,12 @@ static void turn(struct failover *run)
 bool bench_failover_run(const struct bench_options *options, struct bench_result *result)
 {
     struct failover run = {.options = options, .result = result};
-    for (uint32_t at = 0; at < options->port_count; at++) {
+    for (uint32_t at = 0; at < options->address_count; at++) {
         struct writer *writer = &run.writers[at];
         char key[24];
         int key_size = snprintf(key, sizeof key, "failover:%u", (unsigned)at);
         writer->wire.fd = -1;
-        writer->port = options->ports[at];
+        writer->address = options->addresses[at];
         writer->request_size = (size_t)snprintf(writer->request, REQUEST_SIZE, "*2\r\n$4\r\nINCR\r\n$%d\r\n%s\r\n",
                                                 key_size, key);
     }
@@ -151,7 +151,7 @@ bool bench_failover_run(const struct bench_options *options, struct bench_result
         turn(&run);
     success(&run, bench_now_ns()); /* a gap that lasts to the end counts */
     result->seconds = options->seconds;
-    for (uint32_t at = 0; at < options->port_count; at++)
+    for (uint32_t at = 0; at < options->address_count; at++)
         if (run.writers[at].wire.fd >= 0)
             bench_close(&run.writers[at].wire);
     if (result->latencies.count == 0 && result->error[0] == '\0')

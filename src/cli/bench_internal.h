@@ -6,17 +6,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "admin/resp_client.h"
+#include "admin/cluster.h"
 #include "cli/bench_histogram.h"
 
-enum { BENCH_PORTS_MAX = 16, BENCH_ERROR_SIZE = 256, BENCH_PREFIX_SIZE_MAX = 32 };
+enum { BENCH_ADDRESSES_MAX = 16, BENCH_ERROR_SIZE = 256, BENCH_PREFIX_SIZE_MAX = 32 };
 
 enum bench_load { BENCH_SET, BENCH_GET, BENCH_INCR, BENCH_MIXED, BENCH_FILL, BENCH_MULTI };
 
 struct bench_options {
-    const char *host; /* an IPv4 address */
-    uint16_t ports[BENCH_PORTS_MAX];
-    uint32_t port_count;
+    const char *host, *ports; /* of -h and -p; NULL: not given */
+    char addresses[BENCH_ADDRESSES_MAX][CLUSTER_ADDRESS_SIZE];
+    uint32_t address_count;
     uint32_t connections, pipeline;
     uint64_t requests; /* 0: no bound */
     double seconds, warm_seconds;
@@ -51,7 +51,7 @@ struct bench_wire {
 };
 
 /* Starts a connection, which may still be connecting unless it needs a handshake or a login. False with a sentence. */
-bool bench_connect(const struct bench_options *options, uint16_t port, struct bench_wire *out,
+bool bench_connect(const struct bench_options *options, const char *address, struct bench_wire *out,
                    char why[BENCH_ERROR_SIZE]);
 void bench_close(struct bench_wire *wire);
 

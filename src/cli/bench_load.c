@@ -224,7 +224,8 @@ static bool connections_open(struct load *load)
         request_size = load->templates[1].size;
     for (uint32_t at = 0; at < options->connections; at++) {
         struct connection *connection = &load->connections[at];
-        if (!bench_connect(options, options->ports[at % options->port_count], &connection->wire, load->result->error))
+        if (!bench_connect(options, options->addresses[at % options->address_count], &connection->wire,
+                           load->result->error))
             return false;
         connection->reader.preludes = options->load == BENCH_MULTI ? MULTI_PRELUDES : 0;
         connection->out = malloc(request_size * options->pipeline);

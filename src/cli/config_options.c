@@ -43,7 +43,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"peers", 0, OPTION_LIST, "1=HOST:PORT,2=HOST:PORT,...", AT(peers),
      .help = "all nodes of the cluster, this one included, the same on every node; without it the node is a cluster of "
              "one. Of a gateway: the nodes that it asks"},
-    {"join", 0, OPTION_TEXT, "HOST:PORT", AT(join), .only = "server",
+    {"join", 0, OPTION_TEXT, "HOST:PORT,...", AT(join), .only = "server",
      .help = "with an empty directory: joins the cluster that has this port for clients, and gets number, protocol, "
              "peers and keys from it; with --id, comes back as that node. See `lockstep help member`"},
     {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "data directory, used by one process at a time"},

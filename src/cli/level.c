@@ -9,7 +9,7 @@
 #include "cli/cli.h"
 #include "cli/reach_options.h"
 
-enum { TIMEOUT_MS = 5000, LOOK_US = 50000, LOOKS_MAX = 200 };
+enum { TIMEOUT_MS = 5000, CHOOSE_MS = 1500, LOOK_US = 50000, LOOKS_MAX = 200 };
 
 static int fail(const char *why)
 {
@@ -52,27 +52,28 @@ static int show(const char *address, bool raises)
     return fail("the level has not risen within 10 s, and may yet; try again when `lockstep status` shows a leader");
 }
 
-struct wish {
-    uint32_t port;
-    const char *address; /* NULL: of the port on this machine */
-};
+/* The first member of the list that answers. If there is none it is the last address, whose failure is then shown. */
+static void choose_member(char address[CLUSTER_ADDRESS_SIZE])
+{
+    static struct node_view view;
+    const char *list = addresses_of_process();
+    char next[CLUSTER_ADDRESS_SIZE];
+    (void)addresses_next(&list, address, CLUSTER_ADDRESS_SIZE);
+    while (addresses_next(&list, next, sizeof next) && !(node_view_ask(&view, address, CHOOSE_MS) && view.level != 0))
+        memcpy(address, next, sizeof next);
+}
 
 static int level(int argc, char **argv)
 {
-    struct wish wish = {.port = 7001};
-    char address[32];
-    int count = subcommand_read(&cli_level, &wish, argc, argv);
+    char address[CLUSTER_ADDRESS_SIZE];
+    int count = subcommand_read(&cli_level, address, argc, argv);
     if (count > 1 || (count == 1 && strcmp(argv[1], "raise") != 0 && strcmp(argv[1], "show") != 0))
         subcommand_refuse(&cli_level, "expected show or raise, not '%s'", argv[count]);
-    snprintf(address, sizeof address, "127.0.0.1:%" PRIu32, wish.port);
-    return show(wish.address != NULL ? wish.address : address, count == 1 && strcmp(argv[1], "raise") == 0);
+    choose_member(address);
+    return show(address, count == 1 && strcmp(argv[1], "raise") == 0);
 }
 
-static const struct option options[] = {
-    {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct wish, port), 1, 65535, .help = "of any node on this machine"},
-    {"address", 'a', OPTION_TEXT, "HOST:PORT", OPTION_AT(struct wish, address), 1, .help = "of any node"},
-    REACH_OPTIONS,
-    {0}};
+static const struct option options[] = {ADDRESS_OPTIONS, REACH_OPTIONS, {0}};
 
 const struct subcommand cli_level = {
     "level",

@@ -6,15 +6,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
 #include "admin/node_view.h"
 #include "cli/cli.h"
 #include "cli/reach_options.h"
+#include "cli/watch/can_stop.h"
+#include "cli/watch/quorums.h"
+#include "cli/watch/survey.h"
+#include "host/real/clock.h"
 #include "lab/measure/table.h"
 
-enum { TIMEOUT_MS = 1000 };
+enum { TIMEOUT_MS = 1000, AGAIN_US = 250000 };
 enum { ROWS_MAX = 17, TROUBLED_ROWS_MAX = 5 }; /* of a node; of one that has more groups than that */
 
 struct cluster {
@@ -77,7 +82,9 @@ static void print_table(const struct cluster *cluster)
         const struct node_view *node = &cluster->nodes[i];
         char suspects[128];
         suspects_print(cluster, node->node, suspects, sizeof suspects);
-        if (!node->reachable)
+        if (node->foreign)
+            table_row(&table, "%" PRIu32 "\t%s\t%s", node->node, node->address, node->why);
+        else if (!node->reachable)
             table_row(&table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", node->node,
                       node->address[0] != '\0' ? node->address : "?", node->why, suspects);
         else if (node->group_count > ROWS_MAX)
@@ -261,16 +268,45 @@ static void print_json(const struct cluster *cluster)
     json_decref(nodes);
 }
 
+static bool knows_all_leaders(const struct node_view *node)
+{
+    for (uint32_t i = 0; i < node->group_count; i++)
+        if (node->groups[i].ordered && node->groups[i].leader == 0)
+            return false;
+    return true;
+}
+
 static int verdict(const struct cluster *cluster)
 {
     bool leader = false;
     for (size_t i = 0; i < cluster->count; i++) {
-        if (!cluster->nodes[i].reachable)
+        if (!cluster->nodes[i].reachable || !knows_all_leaders(&cluster->nodes[i]))
             return CLI_FAILED;
         for (uint32_t j = 0; j < cluster->nodes[i].group_count; j++)
             leader = leader || cluster->nodes[i].groups[j].leader != 0;
     }
     return leader ? CLI_OK : CLI_FAILED;
+}
+
+static void print_verdict(const struct cluster *cluster)
+{
+    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++)
+        if (!knows_all_leaders(node))
+            printf("node %" PRIu32 " knows no leader of one or more groups; `lockstep doctor` says why\n", node->node);
+}
+
+/* A member that is cut off knows nothing of what it has missed, so its lag is measured against the other members. */
+static void measure_lags(const json_t *nodes)
+{
+    json_t *groups = groups_of(nodes);
+    FOR_EACH (node, nodes)
+        FOR_EACH (own, figure_at(node, "groups")) {
+            double lag = figure(figure_find(groups, "group", figure_id(own, "group")), "commit") -
+                         figure(own, "applied");
+            if (figure_holds(own, "ordered") && lag > figure(own, "lag"))
+                json_object_set_new(own, "lag", json_real(lag));
+        }
+    json_decref(groups);
 }
 
 /* False: no node has it. */
@@ -288,74 +324,119 @@ static bool keep_group(struct cluster *cluster, const char *name)
     return found;
 }
 
-/* False after printing why not. The caller frees the nodes. */
-static bool read_cluster(const char *address, struct cluster *out)
+struct wish {
+    const char *group; /* NULL: all */
+    uint32_t can_stop; /* 0: the table is wanted */
+    int64_t wait_ns;
+    bool json;
+};
+
+static int complain(enum cluster_outcome outcome, const char *why)
 {
-    char why[CLUSTER_WHY_SIZE];
+    bool runs = outcome == CLUSTER_BUSY || outcome == CLUSTER_BAD_TLS || outcome == CLUSTER_DENIED ||
+                outcome == CLUSTER_REFUSED;
+    fprintf(stderr, "lockstep status: %s%s\n", why,
+            runs ? "" : "; is a node running there? -p PORT or -a HOST:PORT names another");
+    return CLI_FAILED;
+}
+
+/* The caller frees the nodes. */
+static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_WHY_SIZE])
+{
     json_t *nodes;
-    enum cluster_outcome outcome = cluster_survey(cluster_login_of_process(TIMEOUT_MS), address, cluster_status, &nodes,
-                                                  why);
-    if (outcome != CLUSTER_OK) {
-        bool runs = outcome == CLUSTER_BUSY || outcome == CLUSTER_BAD_TLS || outcome == CLUSTER_DENIED ||
-                    outcome == CLUSTER_REFUSED;
-        fprintf(stderr, "lockstep status: %s%s\n", why,
-                runs ? "" : "; is a node running there? -p PORT or -a HOST:PORT names another");
-        return false;
-    }
+    enum cluster_outcome outcome = cluster_survey(cluster_login_of_process(TIMEOUT_MS), addresses_of_process(),
+                                                  cluster_status, &nodes, why);
+    if (outcome != CLUSTER_OK)
+        return outcome;
+    measure_lags(nodes);
     out->count = json_array_size(nodes);
     out->nodes = calloc(out->count, sizeof *out->nodes);
-    if (out->nodes == NULL)
-        fputs("lockstep status: there is no memory for the answers\n", stderr);
     for (size_t i = 0; out->nodes != NULL && i < out->count; i++)
         node_view_read(&out->nodes[i], json_array_get(nodes, i));
     json_decref(nodes);
-    return out->nodes != NULL;
+    snprintf(why, CLUSTER_WHY_SIZE, "there is no memory for the answers");
+    return out->nodes != NULL ? CLUSTER_OK : CLUSTER_REFUSED;
 }
 
-static int show(const char *address, const char *group, bool json)
+static void print_cluster(const struct cluster *cluster)
+{
+    print_table(cluster);
+    print_builds(cluster);
+    print_waits(cluster);
+    print_troubles(cluster);
+    print_clocks(cluster);
+    print_wrong_answers(cluster);
+    print_transactions(cluster);
+    print_verdict(cluster);
+}
+
+/* The result of an attempt that has failed and printed nothing, because --wait allows another. */
+enum { TRY_AGAIN = -1 };
+
+static int show(const struct wish *wish, bool last)
 {
     struct cluster cluster;
-    if (!read_cluster(address, &cluster))
-        return CLI_FAILED;
-    bool found = group == NULL || keep_group(&cluster, group);
+    char why[CLUSTER_WHY_SIZE];
+    enum cluster_outcome outcome = read_cluster(&cluster, why);
+    if (outcome != CLUSTER_OK)
+        return !last && cluster_may_pass(outcome) ? TRY_AGAIN : complain(outcome, why);
+    bool found = wish->group == NULL || keep_group(&cluster, wish->group);
     int result = verdict(&cluster);
-    if (!found) {
-        fprintf(stderr, "lockstep status: no node that answers has a group '%s'; GROUP.LIST names them\n", group);
-    } else if (json) {
-        print_json(&cluster);
-    } else {
-        print_table(&cluster);
-        print_builds(&cluster);
-        print_waits(&cluster);
-        print_troubles(&cluster);
-        print_clocks(&cluster);
-        print_wrong_answers(&cluster);
-        print_transactions(&cluster);
-    }
+    if (result != CLI_OK && !last)
+        result = TRY_AGAIN;
+    else if (!found)
+        fprintf(stderr, "lockstep status: no node that answers has a group '%s'; GROUP.LIST names them\n", wish->group);
+    else
+        (wish->json ? print_json : print_cluster)(&cluster);
     free(cluster.nodes);
     return result;
 }
 
-struct wish {
-    uint32_t port;
-    const char *address; /* NULL: of the port on this machine */
-    const char *group;   /* NULL: all */
-    bool json;
-};
+static int answer_can_stop(const struct wish *wish, bool last)
+{
+    char why[CLUSTER_WHY_SIZE];
+    json_t *reasons;
+    enum cluster_outcome outcome = can_stop_ask(cluster_login_of_process(SURVEY_TIMEOUT_MS), addresses_of_process(),
+                                                wish->can_stop, &reasons, why);
+    if (outcome != CLUSTER_OK)
+        return !last && cluster_may_pass(outcome) ? TRY_AGAIN : complain(outcome, why);
+    int result = json_array_size(reasons) == 0 ? CLI_OK : last ? CLI_FAILED : TRY_AGAIN;
+    json_t *answer = json_pack("{s:I, s:b, s:o}", "node", (json_int_t)wish->can_stop, "can_stop", result == CLI_OK,
+                               "reasons", reasons);
+    if (result != TRY_AGAIN && wish->json) {
+        json_dumpf(answer, stdout, JSON_INDENT(2));
+        putchar('\n');
+    } else if (result != TRY_AGAIN) {
+        can_stop_print(stdout, wish->can_stop, reasons);
+    }
+    json_decref(answer);
+    return result;
+}
 
 static int status(int argc, char **argv)
 {
-    struct wish wish = {.port = 7001};
-    char address[32];
+    struct wish wish = {0};
     subcommand_read(&cli_status, &wish, argc, argv);
-    snprintf(address, sizeof address, "127.0.0.1:%" PRIu32, wish.port);
-    return show(wish.address != NULL ? wish.address : address, wish.group, wish.json);
+    if (wish.can_stop != 0 && wish.group != NULL)
+        subcommand_refuse(&cli_status, "--can-stop looks at all groups of the node, so it takes no --group");
+    int64_t until_ns = clock_monotone_ns() + wish.wait_ns;
+    for (bool first = true;; first = false) {
+        int result = (wish.can_stop != 0 ? answer_can_stop : show)(&wish, clock_monotone_ns() >= until_ns);
+        if (result != TRY_AGAIN)
+            return result;
+        if (first)
+            fputs("lockstep status: not yet; waiting\n", stderr);
+        usleep(AGAIN_US);
+    }
 }
 
 static const struct option options[] = {
-    {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct wish, port), 1, 65535, .help = "of any node on this machine"},
-    {"address", 'a', OPTION_TEXT, "HOST:PORT", OPTION_AT(struct wish, address), 1, .help = "of any node"},
+    ADDRESS_OPTIONS,
     {"group", 'g', OPTION_TEXT, "NAME", OPTION_AT(struct wish, group), 1, .help = "this one only"},
+    {"can-stop", 0, OPTION_NUMBER, "NODE", OPTION_AT(struct wish, can_stop), 1, 999999999,
+     .help = "say only whether all groups keep a quorum if this node is stopped now, and if not, why"},
+    {"wait", 0, OPTION_SECONDS, "TIME", OPTION_AT(struct wish, wait_ns), 0, 86400 * NS_PER_S,
+     .help = "keep asking until the exit status would be 0, for at most this long"},
     {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct wish, json), .help = "for people or for programs"},
     REACH_OPTIONS,
     {0}};
@@ -365,5 +446,6 @@ const struct subcommand cli_status = {
     .about =
         "Shows every node and group of a running cluster: node, process, role, term, commit and applied index, lag,\n"
         "duration of the last durable write, and by whom a node is suspected; of gateways, which node gave wrong\n"
-        "answers; and transactions that have lasted a second. The exit status is 0 if every node answers and a leader\n"
-        "is known, else 1. Of a node with more than 17 groups the table has the first, five that are in trouble, and a sum."};
+        "answers; and transactions that have lasted a second. Of a node with more than 17 groups the table has the first,\n"
+        "five that are in trouble, and a sum. The exit status is 0 if all nodes answer, belong to one cluster, and know\n"
+        "the leader of each of their groups. With --can-stop it is 0 if that node can be stopped. Otherwise it is 1."};

@@ -45,12 +45,18 @@ struct up {
 
 /* ---- looking at the cluster ---- */
 
-/* Asks one of our processes what it knows; false when nobody answers, or somebody else who has its port. */
+/* Asks one of our processes what it knows; false when nobody answers, or somebody else who has its port. A node that
+ * refuses the login does not tell its process id. It is ours if our process has lived for a while, because a process
+ * whose port is taken ends at once. */
 static bool ask_own(const struct up_node *node, struct node_view *out)
 {
     char address[32];
     snprintf(address, sizeof address, "127.0.0.1:%d", node->port);
-    return node->pid != 0 && node_view_ask(out, address, ASK_TIMEOUT_MS) && out->pid == node->pid;
+    if (node->pid == 0)
+        return false;
+    if (node_view_ask(out, address, ASK_TIMEOUT_MS))
+        return out->pid == node->pid;
+    return out->denied && clock_monotone_ns() - node->started_ns > SETTLED_MS * NS_PER_MS;
 }
 
 /* Do all processes run, as far as one can know? One that has ended once is to show first that it stays this time. */
@@ -76,28 +82,40 @@ static const struct up_node *first_process(const struct up_cluster *cluster)
     return NULL;
 }
 
-/* Does a linearizable read work, and is it our cluster that answers? */
+static enum cluster_outcome try_read(struct cluster_login login, const struct up_node *node)
+{
+    char address[32];
+    struct cluster_link link;
+    struct resp_value answer;
+    snprintf(address, sizeof address, "127.0.0.1:%d", node->port);
+    cluster_link_init(&link, login, address);
+    enum cluster_outcome outcome = cluster_ask(&link, (const char *const[]){"EXISTS", "lockstep:ready", NULL}, &answer);
+    resp_value_free(&answer);
+    cluster_close(&link);
+    return outcome;
+}
+
+/* Does a linearizable read work, and is it our cluster that answers? The data may have users that forbid the read. A
+ * node holds a command back until it has read the users from the cluster, so its refusal shows a working cluster too.
+ */
 static bool is_ready(const struct up_cluster *cluster)
 {
     const struct up_node *first = first_process(cluster);
     struct node_view view;
-    char address[32];
     if (!all_run(cluster) || !ask_own(first, &view))
         return false;
-    snprintf(address, sizeof address, "127.0.0.1:%d", first->port);
-    struct cluster_link link;
-    struct resp_value answer;
-    cluster_link_init(&link, cluster_login_of_process(ASK_TIMEOUT_MS), address);
-    bool ready = cluster_ask(&link, (const char *const[]){"EXISTS", "lockstep:ready", NULL}, &answer) == CLUSTER_OK;
-    resp_value_free(&answer);
-    cluster_close(&link);
-    return ready;
+    struct cluster_login login = cluster_login_of_process(ASK_TIMEOUT_MS);
+    if (view.denied)
+        login.user = login.password = NULL;
+    enum cluster_outcome outcome = try_read(login, first);
+    return outcome == CLUSTER_OK || outcome == CLUSTER_DENIED;
 }
 
 struct summary {
     uint32_t leader;
     uint64_t instance, term, commit;
     uint32_t groups;
+    bool denied; /* a node refuses the login */
     char down[96];
 };
 
@@ -120,6 +138,7 @@ static void look(const struct up_cluster *cluster, struct summary *out)
             continue;
         }
         const struct group_view *group = &view.groups[0];
+        out->denied |= view.denied;
         if (view.group_count > 0 && group->leader != 0 && !is_outdated(group, out)) {
             out->instance = group->instance;
             out->term = group->term;
@@ -158,6 +177,8 @@ static void show(struct up *up)
     bool views = up->cluster.gateway; /* then it is who orders, not who knows */
     char leader[64], down[128] = "all nodes up", line[LINE_SIZE];
     snprintf(leader, sizeof leader, views ? "no primary" : "no leader");
+    if (summary.denied)
+        snprintf(leader, sizeof leader, "leader not shown without a login in REDISCLI_AUTH");
     if (summary.leader != 0)
         snprintf(leader, sizeof leader, "%s node %" PRIu32 ", %s %" PRIu64, views ? "primary" : "leader",
                  summary.leader, views ? "view" : "term", summary.term);

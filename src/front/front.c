@@ -125,6 +125,7 @@ void front_destroy(struct front *front)
     buffer_free(&front->text);
     buffer_free(&front->other);
     access_free(&front->access);
+    heap_free(front->heap, front->probes.list);
     heap_free(front->heap, front->handover.marks);
     heap_free(front->heap, front->places);
     heap_free(front->heap, front);

@@ -54,6 +54,7 @@
 #include "front/connection.h"
 #include "front/front.h"
 #include "front/front_preview.h"
+#include "front/front_probe.h"
 #include "front/front_tls.h"
 #include "front/handover/handover_state.h"
 #include "front/front_figures.h"
@@ -201,6 +202,7 @@ struct front {
     struct service_figures figures_before; /* CONFIG RESETSTAT */
     struct slowlog slowlog;
     struct latency latency;
+    struct probes probes;
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
     int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct reserve reserve;
@@ -576,6 +578,7 @@ bool front_client_set_text(struct connection *connection, char **field, struct s
 
 /* front_info.c, front_status.c, front_command.c, front_config.c */
 front_plain front_info, front_role, front_time, front_lockstep_status, front_lockstep_journal, front_lockstep_help;
+front_control front_lockstep_probe;
 front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
     front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;

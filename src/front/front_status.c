@@ -73,10 +73,31 @@ static void contact_json(const struct node_contact *contact, int64_t now_ns, str
 {
     bool flapping = true;
     for (size_t i = 0; i < sizeof contact->lost_ns / sizeof contact->lost_ns[0]; i++)
-        flapping = flapping && i < contact->losses && now_ns - contact->lost_ns[i] < 60 * NS_PER_S;
+        flapping = flapping && contact->lost_ns[i] != 0 && now_ns - contact->lost_ns[i] < 60 * NS_PER_S;
     front_print_durations(out, "round_trips", &contact->round_trips, now_ns);
     name_number(out, "losses", contact->losses);
     name_boolean(out, "flapping", flapping);
+}
+
+static void name_seats(struct buffer *out, const char *name, const struct roster *roster, uint32_t flag)
+{
+    front_print(out, ",\"%s\":[", name);
+    for (uint32_t i = 0, count = 0; i < roster->seat_count; i++)
+        if ((roster->seats[i].flags & flag) != 0)
+            front_print(out, "%s%u", count++ > 0 ? "," : "", roster->seats[i].node);
+    front_print(out, "]");
+}
+
+static void configuration_json(const struct front *front, uint32_t group, struct buffer *out)
+{
+    struct roster roster;
+    bool known = node_roster(front->node, group, &roster);
+    name_number(out, "instance", known ? roster.instance : 0);
+    if (!known)
+        return;
+    name_number(out, "k", roster.k);
+    name_seats(out, "member_ids", &roster, SEAT_MEMBER);
+    name_seats(out, "planned_ids", &roster, SEAT_PLANNED);
 }
 
 static void group_json(const struct front *front, uint32_t group, const struct node_group_status *status,
@@ -93,8 +114,7 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     front_print(out, ",");
     name_text(out, "role", member->role);
     name_number(out, "term", member->term);
-    struct roster roster;
-    name_number(out, "instance", node_roster(front->node, group, &roster) ? roster.instance : 0);
+    configuration_json(front, group, out);
     name_number(out, "leader", member->orderer);
     name_number(out, "commit", member->commit_index);
     name_number(out, "applied", member->applied_index);
@@ -242,6 +262,23 @@ static void front_counters_json(const struct front_counters *counters, struct bu
     front_print(out, "}");
 }
 
+/* A gateway, and a node with an empty directory, do not know their cluster's id. */
+static void cluster_id_json(const struct front *front, struct buffer *out)
+{
+    struct greeting own;
+    node_greeting_of(front->node, &own);
+    if (own.card.cluster != 0 && own.card.standing == STANDING_MEMBER)
+        front_print(out, ",\"cluster_id\":\"%llx\"", (unsigned long long)own.card.cluster);
+}
+
+/* What keeps this node from taking writes although its groups work. */
+static void refusals_json(const struct front *front, struct buffer *out)
+{
+    int64_t paused_ns = front->writes_paused_ns > front->now_ns ? front->writes_paused_ns - front->now_ns : 0;
+    name_number(out, "writes_paused_ms", (uint64_t)(paused_ns / NS_PER_MS));
+    name_boolean(out, "memory_full", front->full);
+}
+
 static void status_json(const struct front_call *call, struct buffer *out)
 {
     struct front *front = call->front;
@@ -249,6 +286,8 @@ static void status_json(const struct front_call *call, struct buffer *out)
     front_print(out, ",\"pid\":%u,\"version\":\"" LOCKSTEP_VERSION "\",", front->options.process_id);
     levels_json(front, out);
     name_text(out, "cluster", front->options.cluster_name);
+    cluster_id_json(front, out);
+    refusals_json(front, out);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
     front_print_client_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""),
@@ -318,6 +357,8 @@ void front_lockstep_help(struct front_call *call, struct buffer *reply)
         "    Proposes the newest level that all nodes speak, although it is held back.",
         "JOURNAL <group> <seconds>",
         "    What the member of that group did lately, packed for the dashboard's diagram.",
+        "PROBE START|RESULT",
+        "    Begins a read in each group that is not idle, or lists those reads that have not succeeded.",
         "HELP",
         "    Prints this help.",
     };

@@ -139,6 +139,8 @@ front_control *front_control_of(uint16_t op)
     case OP_ACL_DELUSER:
     case OP_ACL_LOAD:
         return front_acl_change;
+    case OP_LOCKSTEP_PROBE:
+        return front_lockstep_probe;
     case OP_SAVE:
         return front_save;
     case OP_DEBUG_DIGEST:

@@ -301,12 +301,10 @@ static void watch_points(struct saving *saving)
 void backup_save(const struct backup_wish *wish, const char *path)
 {
     static struct saving saving;
-    char local[32];
     saving.wish = wish;
     saving.path = path;
     directory_init(&saving.offers.directory, moving_heap());
-    snprintf(local, sizeof local, "127.0.0.1:%u", wish->remote.port);
-    donors_name(&saving.donors, wish->remote.addresses != NULL ? wish->remote.addresses : local);
+    donors_name(&saving.donors, addresses_of_process());
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
     save(&saving, true);

@@ -69,10 +69,8 @@ static void add(struct donors *donors, const char *address, size_t size)
 
 void donors_name(struct donors *donors, const char *addresses)
 {
-    for (const char *at = addresses; *at != '\0'; at += strspn(at, ", ")) {
-        add(donors, at, strcspn(at, ", "));
-        at += strcspn(at, ", ");
-    }
+    for (char address[CLUSTER_ADDRESS_SIZE]; addresses_next(&addresses, address, sizeof address);)
+        add(donors, address, strlen(address));
     donors->named = donors->count;
     donors->witnesses = 1;
     snprintf(donors->why, sizeof donors->why, "--address names no node");

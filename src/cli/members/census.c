@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "admin/addresses.h"
 #include "admin/cluster.h"
 #include "base/time.h"
 
@@ -94,11 +95,28 @@ static void look_around(struct census *census, const struct member_view *from, s
     }
 }
 
+/* The first address of the list that answers. A refusal is reported only if none does. */
+static enum asked look_at_contact(struct census *census, struct member_view *out)
+{
+    char address[MEMBERS_ADDRESS_SIZE_MAX], refusal[sizeof census->why] = "";
+    for (const char *list = census->contact; addresses_next(&list, address, sizeof address);) {
+        enum asked asked = look(census, address, out);
+        if (asked == ASKED_DONE)
+            return asked;
+        if (asked == ASKED_REFUSED && refusal[0] == '\0')
+            memcpy(refusal, census->why, sizeof refusal);
+    }
+    if (refusal[0] == '\0')
+        return ASKED_AGAIN;
+    memcpy(census->why, refusal, sizeof refusal);
+    return ASKED_REFUSED;
+}
+
 enum asked census_take(struct census *census)
 {
     struct member_view first;
     struct node_set tried = {0};
-    enum asked asked = census->count == 0 ? look(census, census->contact, &first) : ASKED_AGAIN;
+    enum asked asked = census->count == 0 ? look_at_contact(census, &first) : ASKED_AGAIN;
     /* Members before others: one that has left hears nothing new. */
     for (int members = 1; members >= 0; members--)
         for (uint32_t i = 0; i < census->count && asked != ASKED_DONE; i++)

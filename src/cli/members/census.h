@@ -11,7 +11,7 @@ enum { CENSUS_PATIENCE_S = 10 }; /* with a cluster that takes no command: longer
 
 /* Begins as zeros and a contact. */
 struct census {
-    const char *contact;
+    const char *contact;                      /* a list of addresses (admin/addresses.h) */
     char local[SOCKET_ADDRESS_TEXT_SIZE_MAX]; /* from which this machine reaches it */
     char why[600];                            /* of the last thing that failed */
     uint32_t count;

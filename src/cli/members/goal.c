@@ -16,8 +16,7 @@ enum { LINE_SIZE = 1024, TIMEOUT_S = 600, QUIET_MS = 500, BATCH_GOALS = 32 };
 #define AT(field) OPTION_AT(struct pursuit, field)
 
 const struct option pursuit_options[] = {
-    {"port", 'p', OPTION_NUMBER, "PORT", AT(port), 1, 65535, .help = "of any node or gateway on this machine"},
-    {"address", 'a', OPTION_TEXT, "HOST:PORT", AT(address), 1, .help = "of any node or gateway"},
+    ADDRESS_OPTIONS,
     {"group", 'g', OPTION_TEXT, "NAME", AT(group), 1, .help = "in this group only"},
     {"k", 0, OPTION_TEXT, "N", AT(k), 1, .only = "member",
      .help = "failures that the changed groups are to mask; without it, a change that would mask fewer is refused"},
@@ -30,7 +29,6 @@ const struct option pursuit_options[] = {
 int pursuit_read(struct pursuit *pursuit, const struct subcommand *command, int argc, char **argv)
 {
     pursuit->command = command;
-    pursuit->port = 7001;
     pursuit->timeout_ns = TIMEOUT_S * NS_PER_S;
     setvbuf(stdout, NULL, _IOLBF, 0);
     return subcommand_read(command, pursuit, argc, argv);
@@ -66,8 +64,7 @@ const struct listed_group *pursuit_group(const struct pursuit *pursuit, uint32_t
 
 bool pursuit_begin(struct pursuit *pursuit)
 {
-    snprintf(pursuit->near, sizeof pursuit->near, "127.0.0.1:%" PRIu32, pursuit->port);
-    pursuit->census.contact = pursuit->address != NULL ? pursuit->address : pursuit->near;
+    pursuit->census.contact = addresses_of_process();
     enum asked asked = census_take(&pursuit->census);
     if (asked != ASKED_DONE)
         return pursuit_fail(pursuit, "%s%s", pursuit->census.why,

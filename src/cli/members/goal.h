@@ -19,13 +19,10 @@ struct goal {
 
 struct pursuit {
     const struct subcommand *command;
-    uint32_t port;
-    const char *address; /* NULL: of the port on this machine */
-    const char *group;   /* NULL: all */
+    const char *group; /* NULL: all */
     int64_t timeout_ns;
     const char *k;
     bool json;
-    char near[32];
     struct census census;
     uint32_t goal_count;
     struct goal goals[DIRECTORY_GROUPS_MAX + 2];

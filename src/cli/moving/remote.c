@@ -6,17 +6,14 @@
 #include <uv.h>
 
 #include "base/error.h"
-#include "cli/words.h"
 
 enum { TIMEOUT_MS = 30000, PAUSE_MS = 100 };
 
 static bool connect_next(struct remote *remote)
 {
     char address[CLUSTER_ADDRESS_SIZE];
-    if (remote->untried == NULL || remote->untried[0] == '\0')
-        remote->untried = remote->addresses;
-    if (remote->untried == NULL || !words_next(&remote->untried, address, sizeof address))
-        snprintf(address, sizeof address, "127.0.0.1:%" PRIu32, remote->port);
+    while (remote->untried == NULL || !addresses_next(&remote->untried, address, sizeof address))
+        remote->untried = addresses_of_process();
     cluster_link_init(&remote->link, cluster_login_of_process(TIMEOUT_MS), address);
     enum cluster_outcome outcome = cluster_open(&remote->link);
     if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS)

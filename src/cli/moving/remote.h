@@ -9,8 +9,6 @@
 #include "cli/reach_options.h"
 
 struct remote {
-    uint32_t port;
-    const char *addresses; /* NULL: the port on this machine */
     int64_t patience_ns;
 
     struct requests requests; /* for the next exchange */
@@ -19,14 +17,11 @@ struct remote {
     char why[CLUSTER_WHY_SIZE];
 };
 
-#define REMOTE_USUAL {.port = 7001, .patience_ns = 60 * NS_PER_S}
+#define REMOTE_USUAL {.patience_ns = 60 * NS_PER_S}
 /* For a table of options whose structure has the field `remote`. */
 /* clang-format off */
 #define REMOTE_OPTIONS(type)                                                                                           \
-    {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(type, remote.port), 1, 65535,                                       \
-     .help = "of any node on this machine"},                                                                           \
-    {"address", 'a', OPTION_LIST, "HOST:PORT,...", OPTION_AT(type, remote.addresses), 1,                               \
-     .help = "of any nodes; when one fails, the next is used"},                                                        \
+    ADDRESS_OPTIONS,                                                                                                   \
     {"patience", 0, OPTION_SECONDS, "TIME", OPTION_AT(type, remote.patience_ns), NS_PER_S, 86400 * NS_PER_S,           \
      .help = "with a server that is gone or has no leader"},                                                        \
     REACH_OPTIONS

@@ -25,9 +25,9 @@ static void print_findings(const json_t *nodes, const json_t *findings)
 
 static int doctor(int argc, char **argv)
 {
-    struct terminal_wish wish = {.port = 7001};
+    struct terminal_wish wish = {0};
     subcommand_read(&cli_doctor, &wish, argc, argv);
-    json_t *nodes = terminal_survey("doctor", &wish);
+    json_t *nodes = terminal_survey("doctor");
     if (nodes == NULL)
         return CLI_FAILED;
     json_t *findings = findings_of(nodes);

@@ -2,6 +2,7 @@
 #include "cli/watch/figures.h"
 
 #include <math.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,6 +111,25 @@ json_t *printable(const char *bytes, size_t size)
 {
     json_t *string = escaped((const uint8_t *)bytes, size, false);
     return string != NULL ? string : escaped((const uint8_t *)bytes, size, true);
+}
+
+struct phrase phrase_of(const char *format, ...)
+{
+    struct phrase phrase;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(phrase.text, sizeof phrase.text, format, arguments);
+    va_end(arguments);
+    return phrase;
+}
+
+void phrase_add(struct phrase *phrase, const char *format, ...)
+{
+    size_t length = strlen(phrase->text);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(phrase->text + length, sizeof phrase->text - length, format, arguments);
+    va_end(arguments);
 }
 
 static struct amount amount_of(double value, double step, const char *const *units)

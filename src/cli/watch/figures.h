@@ -33,6 +33,13 @@ json_t *figure_find(const json_t *array, const char *path, uint32_t id);
 /* Any bytes as a string that a terminal can show: control characters, and what is no UTF-8, as \xHH. */
 json_t *printable(const char *bytes, size_t size);
 
+/* A text that is built piece by piece. What does not fit is left out. */
+struct phrase {
+    char text[1024];
+};
+__attribute__((format(printf, 1, 2))) struct phrase phrase_of(const char *format, ...);
+__attribute__((format(printf, 2, 3))) void phrase_add(struct phrase *phrase, const char *format, ...);
+
 /* For people: "1.5 ms", "20 MiB"; "-" for NaN. */
 struct amount {
     char text[32];

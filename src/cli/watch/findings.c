@@ -50,6 +50,18 @@ void finding_add(json_t *found, enum finding kind, uint32_t node, const char *fo
                                            printable(advice, strlen(advice))));
 }
 
+bool disk_is_stalled(const json_t *node)
+{
+    return figure(node, "disk.waiting_us") > DISK_STALLED_US;
+}
+
+/* A log that refuses what does not fit keeps its last bytes for ever. */
+bool disk_is_full(const json_t *node)
+{
+    return figure_holds(node, "disk.full") ||
+           (figure(node, "disk.log_room_bytes") < LOG_ROOM_MIN && figure(node, "disk.free_bytes") < SEGMENT_BYTES);
+}
+
 static void look_at_writes(json_t *found, const json_t *disk, uint32_t id)
 {
     static const char advice[] = "See what else uses that device (iostat -x 1) and whether it fails (dmesg); give the "
@@ -74,9 +86,7 @@ static void look_at_room(json_t *found, const json_t *node, uint32_t id)
     double free_bytes = figure(node, "disk.free_bytes"), bytes = figure(node, "disk.bytes");
     double little_bytes = fmin(bytes * ROOM_LITTLE_PERCENT / 100, ROOM_AMPLE_GIB * 0x1p30);
     bool for_checkpoint = !(free_bytes < figure(node, "info.used_memory_dataset"));
-    /* A log that refuses what does not fit keeps its last bytes for ever. */
-    bool at_its_end = figure(node, "disk.log_room_bytes") < LOG_ROOM_MIN && free_bytes < SEGMENT_BYTES;
-    if (figure_holds(node, "disk.full") || at_its_end)
+    if (disk_is_full(node))
         finding_add(found, FINDING_FULL_DIRECTORY, id,
                     "node %u refuses writes: there is no room in %.300s (%s free)\n"
                     "Make room on that file system, or lift its quota or ulimit -f; the node goes on by itself. Delete "

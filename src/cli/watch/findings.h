@@ -38,6 +38,10 @@ struct link_fault {
 };
 struct link_fault link_fault(const json_t *node, const json_t *peer);
 
+bool peer_is_heard(const json_t *peer);
+bool disk_is_full(const json_t *node);
+bool disk_is_stalled(const json_t *node);
+
 /* ---- between the files of findings ---- */
 
 /* The text is what was found, a line break, and what to do. */

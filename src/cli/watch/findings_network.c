@@ -13,13 +13,19 @@ enum {
     SILENT_MS = 3000,          /* nodes ask each other every second */
 };
 
+bool peer_is_heard(const json_t *peer)
+{
+    return figure_holds(peer, "connected") &&
+           !(figure_holds(peer, "round_trips.count") && figure(peer, "last_heard_ms") > SILENT_MS);
+}
+
 struct link_fault link_fault(const json_t *node, const json_t *peer)
 {
     struct link_fault fault = {""};
     double usual_us = figure(peer, "round_trips.usual_us"), silent_ms = figure(peer, "last_heard_ms");
     if (!figure_holds(peer, "connected"))
         snprintf(fault.text, sizeof fault.text, "no connection");
-    else if (figure_holds(peer, "round_trips.count") && silent_ms > SILENT_MS)
+    else if (!peer_is_heard(peer))
         snprintf(fault.text, sizeof fault.text, "connected, but silent for %s", amount_of_us(silent_ms * 1000).text);
     else if (figure_holds(peer, "flapping"))
         snprintf(fault.text, sizeof fault.text, "the connection broke three times within a minute");

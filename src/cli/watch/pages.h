@@ -6,6 +6,7 @@
 
 #include <microhttpd.h>
 
+#include "admin/cluster.h"
 #include "cli/watch/watch.h"
 
 struct page {
@@ -20,9 +21,14 @@ struct page {
 typedef unsigned page_writer(struct page *page);
 
 /* pages_probe.c: open to all, and without data. */
-page_writer page_livez, page_readyz, page_metrics;
+page_writer page_livez, page_readyz, page_can_stop, page_metrics;
 /* pages_dashboard.c */
 page_writer page_dashboard, page_style, page_script, page_overview, page_diagram;
+
+/* How a page asks the cluster as a client of its own node. User and password are borrowed, and may be NULL. */
+struct cluster_login page_login(struct page *page, const char *user, const char *password);
+/* Takes one of the turns, or returns false after some seconds. */
+bool page_wait_for_turn(sem_t *turns);
 
 static inline unsigned page_refuse(struct page *page, unsigned status, const char *sentence)
 {

@@ -67,7 +67,14 @@ static unsigned refuse_for(struct page *page, int error, const char *why)
     return page_refuse(page, MHD_HTTP_UNAUTHORIZED, why);
 }
 
-static bool wait_for_turn(sem_t *turns)
+struct cluster_login page_login(struct page *page, const char *user, const char *password)
+{
+    struct entrance *entrance = &page->look.entrance;
+    entrance->reach.sni = entrance->node_name[0] != '\0' ? entrance->node_name : NULL;
+    return (struct cluster_login){&entrance->reach, user, password, TIMEOUT_MS, .from_environment = false};
+}
+
+bool page_wait_for_turn(sem_t *turns)
 {
     return sem_timedwait(turns, &(struct timespec){.tv_sec = time(NULL) + TURN_S}) == 0;
 }
@@ -80,15 +87,13 @@ static unsigned with_survey(struct page *page, survey_writer *write)
         return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
     if (objection(page) != NULL)
         return page_refuse(page, MHD_HTTP_FORBIDDEN, objection(page));
-    if (!wait_for_turn(&page->watch->surveys))
+    if (!page_wait_for_turn(&page->watch->surveys))
         return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "too many dashboards ask this node at once: use another");
     char why[CLUSTER_WHY_SIZE], *password = NULL;
     char *user = MHD_basic_auth_get_username_password(page->connection, &password);
-    struct entrance *entrance = &page->look.entrance;
-    entrance->reach.sni = entrance->node_name[0] != '\0' ? entrance->node_name : NULL;
-    struct cluster_login login = {&entrance->reach, user, password, TIMEOUT_MS, .from_environment = false};
+    struct cluster_login login = page_login(page, user, password);
     json_t *nodes;
-    enum cluster_outcome outcome = cluster_survey(login, entrance->address, survey_node, &nodes, why);
+    enum cluster_outcome outcome = cluster_survey(login, page->look.entrance.address, survey_node, &nodes, why);
     sem_post(&page->watch->surveys);
     unsigned status = outcome == CLUSTER_OK
                           ? write(page, &login, nodes)
@@ -157,7 +162,7 @@ static unsigned write_diagram(struct page *page, const struct cluster_login *log
         snprintf(why, sizeof why, "seconds takes a number from 1 to %d", JOURNAL_SECONDS_MAX);
         return page_refuse(page, MHD_HTTP_BAD_REQUEST, why);
     }
-    if (!wait_for_turn(&page->watch->diagrams))
+    if (!page_wait_for_turn(&page->watch->diagrams))
         return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "a node draws one diagram at a time: reload in a moment");
     page->held = &page->watch->diagrams;
     (void)setpriority(PRIO_PROCESS, 0, DIAGRAM_NICENESS); /* under Linux, of this thread alone */

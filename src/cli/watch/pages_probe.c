@@ -1,6 +1,7 @@
-/* /livez, /readyz and /metrics. */
+/* /livez, /readyz, /can-stop and /metrics. */
 #include <string.h>
 
+#include "cli/watch/can_stop.h"
 #include "cli/watch/findings.h"
 #include "cli/watch/metrics.h"
 #include "cli/watch/pages.h"
@@ -74,6 +75,35 @@ unsigned page_readyz(struct page *page)
     };
     unsigned status = write_checks(page, checks, sizeof checks / sizeof checks[0]);
     json_decref(findings);
+    return status;
+}
+
+/* The probe has no login of its own, so the node logs in at the others in the way that it would join them. */
+static struct cluster_login own_login(struct page *page)
+{
+    struct cluster_login process = cluster_login_of_process(0);
+    return page_login(page, process.user, process.password != NULL ? process.password : page->watch->options->password);
+}
+
+unsigned page_can_stop(struct page *page)
+{
+    if (page_unseen(page) != NULL)
+        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
+    if (!page_wait_for_turn(&page->watch->surveys))
+        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, "too many requests ask this node at once: try again");
+    char why[CLUSTER_WHY_SIZE];
+    json_t *reasons;
+    uint32_t node = figure_id(page->look.figures, "node");
+    enum cluster_outcome outcome = can_stop_ask(own_login(page), page->look.entrance.address, node, &reasons, why);
+    sem_post(&page->watch->surveys);
+    if (outcome == CLUSTER_DENIED)
+        fputs("the node cannot log in: put a user and password into its LOCKSTEP_CLI_USER and REDISCLI_AUTH\n",
+              page->out);
+    if (outcome != CLUSTER_OK)
+        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, why);
+    can_stop_print(page->out, node, reasons);
+    unsigned status = json_array_size(reasons) == 0 ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    json_decref(reasons);
     return status;
 }
 

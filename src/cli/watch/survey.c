@@ -2,8 +2,11 @@
 #include "cli/watch/survey.h"
 
 #include <string.h>
+#include <unistd.h>
 
-enum { COMMAND_SIZE_MAX = 200 };
+#include "cli/watch/quorums.h"
+
+enum { COMMAND_SIZE_MAX = 200, READ_PATIENCE_MS = 1000, PAUSE_MS_MAX = 64 };
 
 static json_t *words_joined(const struct resp_value *words)
 {
@@ -34,10 +37,121 @@ static json_t *slow_commands(const struct resp_value *log, uint32_t node)
     return slow;
 }
 
+/* The parsed reply of a command that replies with JSON; NULL if it fails. */
+static json_t *ask_json(struct cluster_link *link, const char *const *words)
+{
+    struct resp_value answer;
+    (void)cluster_ask(link, words, &answer);
+    json_t *parsed = answer.text != NULL ? json_loadb(answer.text, answer.size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
+    resp_value_free(&answer);
+    return parsed;
+}
+
+static bool has_failed(const json_t *read)
+{
+    return figure_text(read, "error")[0] != '\0' || figure(read, "age_ms") >= READ_PATIENCE_MS;
+}
+
+static bool all_have_failed(const json_t *reads)
+{
+    FOR_EACH (read, reads)
+        if (!has_failed(read))
+            return false;
+    return true;
+}
+
+/* The reads that have not succeeded; NULL if they could not be tried. Other clients may keep starting new reads, so the
+ * wait has a limit of its own. */
+static json_t *await_reads(struct cluster_link *link)
+{
+    for (unsigned waited_ms = 0, pause_ms = 1;; waited_ms += pause_ms) {
+        json_t *reads = ask_json(link, (const char *const[]){"LOCKSTEP", "PROBE", "RESULT", NULL});
+        if (all_have_failed(reads) || waited_ms > READ_PATIENCE_MS)
+            return reads;
+        json_decref(reads);
+        pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : pause_ms;
+        usleep(1000 * pause_ms);
+    }
+}
+
+static void add_reads(json_t *node, const json_t *reads)
+{
+    json_object_set_new(node, "reads_tried", json_boolean(reads != NULL));
+    FOR_EACH (read, reads) {
+        json_t *group = figure_find(figure_at(node, "groups"), "group", figure_id(read, "group"));
+        const char *error = figure_text(read, "error");
+        if (group != NULL && has_failed(read))
+            json_object_set_new(group, "read_failure", json_string(error[0] != '\0' ? error : "no reply within 1 s"));
+    }
+}
+
+static json_t *seats_with(const json_t *group, const char *flag)
+{
+    json_t *ids = json_array();
+    FOR_EACH (seat, figure_at(group, "seats"))
+        if (figure_holds(seat, flag))
+            json_array_append(ids, figure_at(seat, "node"));
+    return ids;
+}
+
+/* An older release tells its configurations only in MEMBER.LIST, and they matter most during an upgrade. */
+static void add_configurations(struct cluster_link *link, json_t *node)
+{
+    json_t *list = ask_json(link, (const char *const[]){"MEMBER.LIST", NULL});
+    FOR_EACH (listed, figure_at(list, "groups")) {
+        json_t *group = figure_find(figure_at(node, "groups"), "group", figure_id(listed, "group"));
+        json_object_set(group, "k", figure_at(listed, "k"));
+        json_object_set_new(group, "member_ids", seats_with(listed, "member"));
+        json_object_set_new(group, "planned_ids", seats_with(listed, "planned"));
+    }
+    json_decref(list);
+}
+
+enum cluster_outcome survey_member(struct cluster_link *link, json_t **out)
+{
+    struct resp_value answer;
+    *out = NULL;
+    enum cluster_outcome outcome = cluster_ask(link, (const char *const[]){"LOCKSTEP", "PROBE", "START", NULL},
+                                               &answer);
+    resp_value_free(&answer);
+    if (link->client == NULL)
+        return outcome;
+    json_t *reads = outcome == CLUSTER_OK ? await_reads(link) : NULL;
+    outcome = cluster_status(link, out);
+    if (outcome == CLUSTER_OK) {
+        add_reads(*out, reads);
+        if (figure_at(*out, "memory_full") == NULL)
+            add_configurations(link, *out);
+    }
+    json_decref(reads);
+    return outcome;
+}
+
+/* Members that do not answer cannot be told from other nodes, so any node that does not answer may be one. */
+static json_t *members_by_claim(const json_t *nodes, const json_t *group)
+{
+    json_t *ids = json_array();
+    FOR_EACH (node, nodes) {
+        const json_t *own = group_at(node, group);
+        if (survey_answered(node) ? own != NULL && !json_is_false(figure_at(own, "member"))
+                                  : !figure_holds(node, "gateway"))
+            json_array_append(ids, figure_at(node, "node"));
+    }
+    return ids;
+}
+
+void survey_complete(json_t *nodes)
+{
+    FOR_EACH (node, nodes)
+        FOR_EACH (group, figure_at(node, "groups"))
+            if (figure_at(group, "member_ids") == NULL)
+                json_object_set_new(group, "member_ids", members_by_claim(nodes, group));
+}
+
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out)
 {
     struct resp_value info, log;
-    enum cluster_outcome outcome = cluster_status(link, out);
+    enum cluster_outcome outcome = survey_member(link, out);
     if (outcome == CLUSTER_OK)
         outcome = cluster_ask(link, (const char *const[]){"INFO", NULL}, &info);
     if (outcome != CLUSTER_OK) {

@@ -7,7 +7,14 @@
 
 enum { SURVEY_TIMEOUT_MS = 1500 };
 
-/* A cluster_reader: the figures of one node, with its "slow" commands. */
+/* A cluster_reader: the status of one node, after it has tried a read in each group that is not idle. A group whose
+ * read has not succeeded within a second gets a sentence in "read_failure". The node gets "reads_tried" unless it is
+ * too old for that, or the user lacks the permission. */
+enum cluster_outcome survey_member(struct cluster_link *link, json_t **out);
+/* Gives each group "member_ids" where a node did not tell them, from the nodes that say that they are members. */
+void survey_complete(json_t *nodes);
+
+/* A cluster_reader: the same as survey_member, with the node's "info" and its "slow" commands. */
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out);
 
 static inline bool survey_answered(const json_t *node)

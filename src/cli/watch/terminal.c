@@ -5,13 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
-json_t *terminal_survey(const char *command, const struct terminal_wish *wish)
+json_t *terminal_survey(const char *command)
 {
     struct cluster_login login = cluster_login_of_process(SURVEY_TIMEOUT_MS);
-    char local[32], why[CLUSTER_WHY_SIZE];
+    char why[CLUSTER_WHY_SIZE];
     json_t *nodes;
-    snprintf(local, sizeof local, "127.0.0.1:%u", wish->port);
-    const char *address = wish->address != NULL ? wish->address : local;
+    const char *address = addresses_of_process();
     enum cluster_outcome outcome = cluster_survey(login, address, survey_node, &nodes, why);
     if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS) /* a node is there, and `why` says what to do */
         fprintf(stderr, "lockstep %s: %s\n", command, why);

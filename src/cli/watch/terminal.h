@@ -8,24 +8,20 @@
 #include "cli/watch/survey.h"
 
 struct terminal_wish {
-    uint32_t port;
-    const char *address; /* NULL: of the port on this machine */
     bool json;
 };
 
 /* For a structure that begins with a terminal_wish. */
 /* clang-format off */
 #define TERMINAL_OPTIONS                                                                                               \
-    {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct terminal_wish, port), 1, 65535,                              \
-     .help = "of any node on this machine"},                                                                           \
-    {"address", 'a', OPTION_TEXT, "HOST:PORT", OPTION_AT(struct terminal_wish, address), 1, .help = "of any node"},    \
+    ADDRESS_OPTIONS,                                                                                                   \
     {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct terminal_wish, json),                                  \
      .help = "for people or for programs"},                                                                            \
     REACH_OPTIONS
 /* clang-format on */
 
 /* The survey; NULL, and standard error says why and what to do. */
-json_t *terminal_survey(const char *command, const struct terminal_wish *wish);
+json_t *terminal_survey(const char *command);
 /* Is standard output a terminal that takes escape sequences? */
 bool terminal_is_screen(void);
 /* True on a screen, unless NO_COLOR is set. */

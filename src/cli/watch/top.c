@@ -251,10 +251,10 @@ static void show(const json_t *nodes, bool json, bool on_screen)
 
 static int top(int argc, char **argv)
 {
-    struct wish wish = {.target.port = 7001, .interval_ns = NS_PER_S};
+    struct wish wish = {.interval_ns = NS_PER_S};
     struct screen screen = {.signals = -1};
     subcommand_read(&cli_top, &wish, argc, argv);
-    json_t *nodes = terminal_survey("top", &wish.target);
+    json_t *nodes = terminal_survey("top");
     if (nodes == NULL)
         return CLI_FAILED;
     if (wish.count == 0 && !wish.target.json && terminal_is_screen())

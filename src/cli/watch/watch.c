@@ -22,7 +22,7 @@ static const struct {
 } pages[] = {
     {"/livez", page_livez},         {"/readyz", page_readyz},       {"/metrics", page_metrics},
     {"/", page_dashboard},          {"/overview", page_overview},   {"/diagram", page_diagram},
-    {"/dashboard.css", page_style}, {"/dashboard.js", page_script},
+    {"/dashboard.css", page_style}, {"/dashboard.js", page_script}, {"/can-stop", page_can_stop},
 };
 
 static unsigned write_page(struct page *page, const char *method, const char *path)
@@ -37,7 +37,8 @@ static unsigned write_page(struct page *page, const char *method, const char *pa
         look_free(&page->look);
         return status;
     }
-    return page_refuse(page, MHD_HTTP_NOT_FOUND, "there are /, /diagram, /overview, /livez, /readyz and /metrics");
+    return page_refuse(page, MHD_HTTP_NOT_FOUND,
+                       "there are /, /diagram, /overview, /livez, /readyz, /can-stop and /metrics");
 }
 
 static void add_headers(struct MHD_Response *response, const struct page *page, unsigned status)

@@ -153,6 +153,13 @@ bool node_takes_stranger(const struct node *node, const struct node_card *card)
            card->cluster != 0 && card->cluster == node->identity.cluster;
 }
 
+/* The connections that were lost with a process that has ended, and its delays, say nothing about the network. */
+static void forget_former_process(struct node_contact *contact)
+{
+    memset(contact->lost_ns, 0, sizeof contact->lost_ns);
+    memset(contact->round_trips.latest_ns, 0, sizeof contact->round_trips.latest_ns);
+}
+
 void node_peer_connected(struct node *node, const struct greeting *greeting)
 {
     struct peer *peer = node_peer_of(node, greeting->node);
@@ -166,6 +173,8 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
     forget_connection(node, peer);
     peer->connected = true;
     peer->heard = false;
+    if (peer->incarnation != greeting->incarnation)
+        forget_former_process(&peer->contact);
     peer->incarnation = greeting->incarnation;
     peer->card = greeting->card;
     peer->last_heard_ns = node->now_ns;
