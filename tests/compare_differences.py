@@ -5,6 +5,7 @@ a normal form, and is applied to the answers of both servers. Where the states w
 sent in place of a command. lockstep follows Redis 7.2, and Valkey where its suite asks for more.
 """
 import collections
+import itertools
 import re
 import time
 
@@ -164,9 +165,9 @@ def unknown_type(words):
     return [] if words[-2:] == [b"TYPE", b"x"] else [words]
 
 
-@detour("SORT SORT_RO", only="valkey")
+@detour("SORT SORT_RO", since=(8,))
 def empty_number(words):
-    """It is 0 for Redis, an error for Valkey."""
+    """It is 0 for Redis 7, an error for Valkey and Redis 8."""
     return [words] if b"ALPHA" in words or b"nosort" in words else []
 
 
@@ -188,6 +189,43 @@ def special_ids_of_xread(words, answer):
 def bad_expiry_without_a_string(words):
     """Valkey reads the expiry first."""
     return [[b"SET", *words[1:2], b"a", b"KEEPTTL"], words]
+
+
+@rule("MSETEX", of=Error, only="valkey")
+def bad_count_of_pairs(words, answer):
+    """Valkey has other texts."""
+    return answer.replace(" or out of range", "").replace("wrong number of key-value pairs", "syntax error")
+
+
+@rule("GEOSEARCH GEOSEARCHSTORE", of=Error, only="valkey")
+def shapes_of_a_search(words, answer):
+    """Valkey lists the polygon among them."""
+    return answer.replace(", BYBOX and BYPOLYGON", " and BYBOX")
+
+
+# --- between Redis 7 and 8 ---
+
+@rule("GEOPOS GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", only="redis", since=(8,))
+def shortest_coordinates(words, answer):
+    """Redis 8 prints the fewest digits that give the same number, where Redis 7 and Valkey print 17 decimals."""
+    def as_number(leaf):
+        return round(float(leaf), 13) if isinstance(leaf, bytes) and re.fullmatch(rb"-?\d+\.\d{5,}", leaf) else leaf
+    return each_leaf(answer, as_number)
+
+
+@rule("PSUBSCRIBE", only="redis", since=(8, 4))
+def events_of_msetex(words, answer):
+    """Redis sends "expire" before "set" there. Valkey has the order of SET."""
+    def run_of(event):
+        return event[1] if event[0].endswith((b":set", b":expire")) else object()
+    return [event for _, run in itertools.groupby(answer, run_of) for event in sorted(run)]
+
+
+@detour("SET", only="redis", since=(8, 4))
+def bad_digest_with_get(words):
+    """Redis sends two replies: the value and an error."""
+    digests = [digest for option, digest in zip(words, words[1:]) if option in (b"IFDEQ", b"IFDNE")]
+    return [] if b"GET" in words and any(len(digest) != 16 for digest in digests) else [words]
 
 
 # --- where lockstep differs on purpose ---
@@ -228,6 +266,12 @@ def watched_consumer_groups(words):
 def long_double(words):
     """Redis' sums have more digits; those of the grammar's own fractions are exact in both."""
     return [words] if b"FLOAT" in words and len(words[-1]) < 10 else []
+
+
+@detour("INCREX")
+def long_double_within_bounds(words):
+    """The same."""
+    return [] if b"BYFLOAT" in words and (b"FLOAT" not in words or b"9" * 20 in words) else [words]
 
 
 # --- between any two servers ---

@@ -35,6 +35,9 @@ WORDS = {name: words.split(" ") for name, words in {
     "lex": "- + - + [a (a [c (d [ab [ (1",
     "longitude": "13.361389 15.087269 13.4 14 -0.1 179.9 -179.9",
     "latitude": "38.115556 37.502669 38.1 37 51.5 -70 0.3",
+    # Vertices. Valkey misses points in a polygon that spans much of the globe.
+    "east": "-2 5 13.38 14.5 16 20",
+    "north": "30 37.2 38.11 39 45 53",
     "distance": "1 50 200 3000 100000",
     "unit": "m km km mi ft",
     "id": "0 1 1-1 1-2 1-3 2-0 2-1 2-2 3 3-1",
@@ -53,6 +56,8 @@ WORDS = {name: words.split(" ") for name, words in {
     "many": " ".join(map(str, range(3000))),
     "pattern": "string* string* hash*->a hash*-> none*",
     "constant": "nosort",
+    "digest": "e6c632b61e964e1f 575A0B1C44D8843F 8c40219a46b9f81b",  # of a, b and c
+    "small": "0 1 1 2 -1 -3 10",
     "type": "string list hash set zset stream",
     **compare_streams.WORDS,
 }.items()}
@@ -71,6 +76,34 @@ FAMILIES = {
         SETRANGE string offset value
         INCRBYFLOAT FLOAT fraction
         LCS string string [LEN] [IDX] [MINMATCHLEN count] [WITHMATCHLEN]""",
+    "msetex": """
+        (SET string value|RPUSH list value)
+        3 MSETEX (1|2 key value|3 string value string value) string value [NX|XX] [EX seconds|PXAT at_ms|KEEPTTL]
+        SET string value IFEQ value [EX seconds|KEEPTTL] [GET]""",
+    "compare": """
+        3 SET string name [EXAT at]
+        3 SET string name ((IFEQ|IFNE) name|(IFDEQ|IFDNE) digest) [PXAT at_ms|KEEPTTL] [GET]
+        3 DELEX string [(IFEQ|IFNE) name|(IFDEQ|IFDNE) digest|IFEQ name|IFDEQ digest]
+        2 DIGEST string
+        SET string value""",
+    "increx": """
+        SET string (integer|small) [EXAT at]
+        5 INCREX string [BYINT (small|integer)] [LBOUND (small|integer)] [UBOUND (small|integer)] [SATURATE] \
+            [EX seconds|PXAT at_ms|EXAT (at|1)|PERSIST] [ENX]
+        3 INCREX FLOAT BYFLOAT fraction [LBOUND exact] [UBOUND exact] [SATURATE] [PX ms|PERSIST]""",
+    "bitop": """
+        2 (SETBIT bits offset 1|SET bits value)
+        3 BITOP (DIFF|DIFF1|ANDOR|ONE) bits {bits}""",
+    "tally": """
+        2 (ZADD zset {score name}|SADD set {name})
+        2 (ZUNION|ZINTER) 2 zset (zset|set) [WEIGHTS exact exact] [AGGREGATE MIN] AGGREGATE COUNT [WITHSCORES]
+        (ZUNIONSTORE|ZINTERSTORE) zset 3 (zset|set) zset zset [WEIGHTS exact exact exact] AGGREGATE COUNT""",
+    "polygon": """
+        3 GEOADD geo {longitude latitude name}
+        3 GEOSEARCH geo BYPOLYGON (3|4 east north) east north east north east north \
+            [COUNT 1000 [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]
+        GEOSEARCH geo BYPOLYGON 4 10 30 20 30 21 60 east north (ASC|DESC) [WITHDIST] [FROMMEMBER name]
+        GEOSEARCHSTORE geo geo BYPOLYGON 3 east north east north east north""",
     "key": """
         (DEL|UNLINK|EXISTS|TOUCH) {key}
         2 (TYPE|TTL|PTTL|EXPIRETIME|PEXPIRETIME|PERSIST) key
@@ -198,6 +231,12 @@ FAMILIES = {
 SINCE = {
     "field": {"valkey": (9,)},
     **compare_streams.SINCE,
+    "msetex": {"redis": (8, 4), "valkey": (9, 1)},
+    "compare": {"redis": (8, 4)},
+    "increx": {"redis": (8, 8)},
+    "bitop": {"redis": (8, 2)},
+    "tally": {"redis": (8, 8)},
+    "polygon": {"valkey": (9,)},
 }
 
 

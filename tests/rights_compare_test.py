@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from compare_grammar import FAMILIES, KINDS, draw
+from compare_grammar import FAMILIES, KINDS, SINCE, draw
 from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, Error, ask
@@ -92,7 +92,7 @@ def compare(theirs, ours, seed, rounds):
     exact = len(call(theirs, "COMMAND", "LIST", "FILTERBY", "PATTERN", "waitaof")) > 0
     categories = compare_categories(theirs, ours, exact)
     rng, seen = random.Random(seed), set()
-    families = [family for family in FAMILIES if family != "field"]
+    families = [family for family in FAMILIES if family not in SINCE]
     for number in range(rounds):
         change = ["DELUSER", "u"] if number % 8 == 0 else ["SETUSER", "u", *draw_rules(rng, categories)]
         answers = [str(call(each, "ACL", *change)) for each in (theirs, ours)]

@@ -115,7 +115,7 @@ static void reply_key_specs(struct buffer *reply, const struct command_spec *spe
         reply_step(reply, "find_keys", "keynum", 3);
         reply_field(reply, "keynumidx", 0);
         reply_field(reply, "firstkey", 1);
-        reply_field(reply, "keystep", 1);
+        reply_field(reply, "keystep", command_counted_step(spec));
     }
     if (distances)
         reply_keys_after(reply, spec, "STOREDIST", false);
@@ -343,13 +343,25 @@ static const struct command_spec *spec_of(const struct resp_command *inner, stru
     return NULL;
 }
 
-/* SET reads its key only with the option GET. */
+static bool is_comparison(struct span word)
+{
+    return front_same(word, "ifeq") || front_same(word, "ifne") || front_same(word, "ifdeq") ||
+           front_same(word, "ifdne");
+}
+
+/* What SET and DELEX do with their key depends on their options. */
 static uint32_t use_of(const struct command_spec *spec, const struct resp_command *inner, bool first)
 {
-    bool reads = spec->op != OP_SET;
-    for (uint32_t i = 3; !reads && i < inner->count; i++)
+    if (spec->op == OP_DELEX && inner->count == 2)
+        return KEY_RM | KEY_DELETE;
+    bool reads = spec->op != OP_SET, compares = false;
+    for (uint32_t i = 3; !reads && i < inner->count; i++) {
         reads = front_same(resp_argument(inner, i), "get");
-    return reads ? command_key_use(spec, first) & ~(uint32_t)KEY_VARIABLE_FLAGS : KEY_OW | KEY_UPDATE;
+        compares |= is_comparison(resp_argument(inner, i));
+    }
+    if (reads)
+        return command_key_use(spec, first) & ~(uint32_t)KEY_VARIABLE_FLAGS;
+    return (compares ? KEY_RW : KEY_OW) | KEY_UPDATE;
 }
 
 /* Appends the keys of one command, without those that it wraps, and returns how many; -1: it is malformed. */

@@ -150,6 +150,13 @@ static const struct new_option {
     {OP_XADD, "-ERR Invalid stream ID", {"keepref", "delref", "acked", "idmp", "idmpauto"}},
     {OP_XTRIM, "-ERR syntax error", {"keepref", "delref", "acked"}},
     {OP_XREADGROUP, "-ERR syntax error", {"claim"}},
+    {OP_BITOP, "-ERR syntax error", {"diff", "diff1", "andor", "one"}},
+    {OP_ZUNION, "-ERR syntax error", {"count"}},
+    {OP_ZUNIONSTORE, "-ERR syntax error", {"count"}},
+    {OP_ZINTER, "-ERR syntax error", {"count"}},
+    {OP_ZINTERSTORE, "-ERR syntax error", {"count"}},
+    {OP_GEOSEARCH, "-ERR syntax error", {"bypolygon"}},
+    {OP_GEOSEARCHSTORE, "-ERR syntax error", {"bypolygon"}},
 };
 
 static bool names_option(const struct new_option *option, struct span arguments)

@@ -112,6 +112,7 @@ enum command_more_keys {
     KEYS_THEN_READ = 1 << 20,
     KEYS_THEN_ADDED_TO = 1 << 21,
     KEYS_THEN_REPLACED = 1 << 22,
+    KEYS_WITH_VALUES = 1 << 25, /* a value follows each of the counted keys */
     /* A command without keys goes to the group `default`, unless it concerns (front/front_everywhere.c): */
     KEYS_OF_ALL_GROUPS = 1 << 23,  /* a whole database */
     KEYS_OF_GROUPS_HERE = 1 << 24, /* what each group has a copy of, such as scripts */
@@ -205,6 +206,8 @@ struct command_keys command_keys_begin(const struct command_spec *spec, uint32_t
 bool command_keys_take(struct command_keys *keys, struct span argument);
 /* What is done with the first key, or with one behind it: KEY_… */
 uint32_t command_key_use(const struct command_spec *spec, bool first);
+/* The distance from one counted key to the next. */
+uint32_t command_counted_step(const struct command_spec *spec);
 /* The first place at which STREAMS or STORE is an option. */
 uint32_t command_option_place(const struct command_spec *spec);
 

@@ -20,12 +20,18 @@ struct command_keys command_keys_of(const struct command_spec *spec, const struc
     return keys;
 }
 
+uint32_t command_counted_step(const struct command_spec *spec)
+{
+    return (spec->key_flags & KEYS_WITH_VALUES) != 0 ? 2 : 1;
+}
+
 /* So many keys follow the present argument. */
 static void announce(struct command_keys *keys, int64_t count)
 {
-    keys->malformed = count < 0 || count > keys->argc - keys->place;
+    uint32_t step = command_counted_step(keys->spec);
+    keys->malformed = count < 0 || count > (keys->argc - keys->place) / step;
     keys->more_first = keys->place + 1;
-    keys->more_end = keys->more_first + (keys->malformed ? 0 : (uint32_t)count);
+    keys->more_end = keys->more_first + (keys->malformed ? 0 : (uint32_t)count * step);
 }
 
 /* Names and patterns are passed over, since they may look like options. */
@@ -54,7 +60,7 @@ bool command_keys_take(struct command_keys *keys, struct span argument)
     if (place >= spec->first_key && place <= last)
         return (place - spec->first_key) % spec->key_step == 0;
     if (place >= keys->more_first && place < keys->more_end)
-        return true;
+        return (spec->key_flags & KEYS_WITH_VALUES) == 0 || (place - keys->more_first) % 2 == 0;
     if (place <= 2 && (spec->key_flags & (place == 1 ? KEYS_COUNTED_AT_1 : KEYS_COUNTED_AT_2)) != 0)
         announce(keys, number_parse_i64(argument, &count) ? count : -1);
     else if ((spec->key_flags & (KEYS_AFTER_STREAMS | KEYS_AFTER_STORE)) != 0 && place >= keys->option_place)

@@ -365,7 +365,7 @@ static uint64_t digest_entry(struct kv *kv, uint64_t digest, const struct entry 
 }
 
 /* The digest covers everything that the future depends on: each entry, in the order of its table, and the time. */
-static uint64_t kv_digest(void *self)
+static uint64_t kv_state_digest(void *self)
 {
     struct kv *kv = self;
     uint64_t digest = (uint64_t)kv->now_ns + 3 * (uint64_t)kv->meter.busy_until_ns;
@@ -441,7 +441,7 @@ const struct service kv_service = {
     .restore_begin = kv_restore_begin,
     .restore_next = kv_restore_next,
     .restore_end = kv_restore_end,
-    .digest = kv_digest,
+    .digest = kv_state_digest,
     .bytes_used = kv_bytes_used,
     .item_count = kv_item_count,
     .figures = kv_figures,

@@ -90,12 +90,13 @@ void kv_exec_commands(struct kv_call *call, struct span commands)
 }
 
 /* Its work, the memory that it takes and its answer are all small multiples of its own size. */
-static bool is_plain(const struct command *command)
+static bool is_plain(const struct kv *kv, const struct command *command)
 {
     switch (command->op) {
     case OP_SET:
         for (struct span rest = command->arguments, word; command->argc > 2 && argument_next(&rest, &word);)
-            if (kv_argument_is(word, "GET"))
+            if (kv_argument_is(word, "GET") ||
+                (kv_has_redis_8(kv) && (kv_argument_is(word, "IFDEQ") || kv_argument_is(word, "IFDNE"))))
                 return false;
         return true;
         // clang-format off
@@ -117,7 +118,7 @@ static bool may_be_stopped(const struct kv *kv, struct span commands)
     uint64_t growth = 0;
     struct command command;
     for (struct span bytes; argument_next(&commands, &bytes) && command_next(&bytes, &command);) {
-        if (!is_plain(&command))
+        if (!is_plain(kv, &command))
             return true;
         growth += (command_of_service(command.op)->flags & CMD_DENYOOM) != 0 ? GROWTH * command.whole.size : 0;
     }

@@ -8,7 +8,9 @@
 // clang-format off
 static const char *const LINES[] = {
     "SET k w", "SET k w PX n", "SETRANGE k n w", "APPEND k w", "INCR k", "GET K", "SETBIT k n 1", "BITOP OR K k k",
-    "BITFIELD k INCRBY i8 n n SET u4 n n", "GETEX k PX n", NULL,
+    "BITFIELD k INCRBY i8 n n SET u4 n n", "GETEX k PX n", "MSETEX 2 k w K w PX n", "MSETEX 1 k w XX KEEPTTL",
+    "INCREX k BYINT n UBOUND n SATURATE PX n", "DELEX K IFNE w", "DIGEST K", "SET k w IFDNE 0123456789abcdef",
+    "BITOP ONE K k k", "BITOP DIFF K k k", NULL,
     "PFADD k W", "PFMERGE k k", "PFCOUNT k k", NULL,
     "RPUSH k W", "LPUSH k w", "LPOP k n", "LREM k 0 w", "LTRIM k n -2", "LSET k n w", "LINSERT k AFTER w w",
     "LMOVE k k LEFT RIGHT", "LRANGE k 0 n", "SORT K ALPHA STORE k", "LMPOP 2 k k RIGHT", NULL,
@@ -17,7 +19,8 @@ static const char *const LINES[] = {
     "SADD k W", "SADD k n n", "SREM k W", "SPOP k n", "SMOVE k k w", "SUNIONSTORE k k k", "SDIFFSTORE K k k",
     "SINTER k k", "SUNION k k", NULL,
     "ZADD k P", "ZINCRBY k n w", "ZREM k W", "ZPOPMAX k n", "ZREMRANGEBYSCORE k n n", "ZUNIONSTORE k 2 k K",
-    "ZRANGESTORE K k 0 n", "ZDIFF 2 k k", "GEOADD k n n w", "GEOSEARCHSTORE k k FROMLONLAT n n BYRADIUS 2000 km", NULL,
+    "ZRANGESTORE K k 0 n", "ZDIFF 2 k k", "GEOADD k n n w", "GEOSEARCHSTORE k k FROMLONLAT n n BYRADIUS 2000 km",
+    "GEOSEARCHSTORE k k BYPOLYGON 3 n n n n n n STOREDIST", "ZINTERSTORE k 2 k K AGGREGATE COUNT", NULL,
     "XADD k * P", "XADD k MAXLEN n * n w", "XGROUP CREATE k g 0 MKSTREAM", "XREADGROUP GROUP g n COUNT 2 STREAMS k >",
     "XAUTOCLAIM k g n 0 0", "XGROUP DELCONSUMER k g n", "XTRIM k MAXLEN ~ n", "XINFO STREAM k FULL", NULL,
     "DEL K", "PEXPIRE K n", "EXPIRE K n", "PERSIST K", "RENAME K K", "COPY K K REPLACE", "MOVE K 1", "TOUCH K K",

@@ -15,8 +15,7 @@ static const struct expiry_word expiry_words[] = {
     {"PXAT", false, UNIT_MILLISECONDS},
 };
 
-/* Reads an expiry, whose number is the next argument. False when `word` begins none, or one too many. */
-static bool expiry_read(struct kv_call *call, struct span word, struct kv_expiry *out)
+bool kv_expiry_read(struct kv_call *call, struct span word, struct kv_expiry *out)
 {
     for (size_t i = 0; i < sizeof expiry_words / sizeof expiry_words[0]; i++) {
         const struct expiry_word *known = &expiry_words[i];
@@ -36,11 +35,13 @@ static bool condition_suits(const struct kv_options *options, enum kv_condition 
     return options->condition == CONDITION_NONE || options->condition == condition;
 }
 
-static bool ifeq_read(struct kv_call *call, struct span word, struct kv_options *options)
+/* Redis lets a comparison be repeated. Valkey, from which IFEQ comes, does not. */
+static bool comparison_read(struct kv_call *call, struct span word, struct kv_options *options)
 {
-    if (!call->typed || !kv_argument_is(word, "IFEQ") || options->condition != CONDITION_NONE)
+    enum kv_condition condition = kv_comparison_named(call, word);
+    if (condition == CONDITION_NONE || !condition_suits(options, condition) || options->condition == CONDITION_IFEQ)
         return false;
-    options->condition = CONDITION_IFEQ;
+    options->condition = condition;
     return argument_next(&call->rest, &options->expected);
 }
 
@@ -83,11 +84,12 @@ bool kv_options_read(struct kv_call *call, enum kv_options_of command, struct kv
     *out = (struct kv_options){.condition = CONDITION_NONE};
     while (call->rest.size > 0) {
         struct span word = kv_call_next(call);
-        bool known = command == OPTIONS_SET     ? set_word(word, out) || ifeq_read(call, word, out)
-                     : command == OPTIONS_GETEX ? getex_word(word, out)
-                                                : hsetex_word(word, out);
+        bool known = command == OPTIONS_SET      ? set_word(word, out) || comparison_read(call, word, out)
+                     : command == OPTIONS_GETEX  ? getex_word(word, out)
+                     : command == OPTIONS_MSETEX ? set_word(word, out) && !out->get
+                                                 : hsetex_word(word, out);
         if (!known && !out->keep && !out->persist)
-            known = expiry_read(call, word, &out->expiry);
+            known = kv_expiry_read(call, word, &out->expiry);
         if (!known) {
             kv_call_error(call, KV_ERROR_SYNTAX);
             return false;

@@ -1,8 +1,9 @@
-/* Options of the commands that set values and expiries: EX, PX, EXAT, PXAT, KEEPTTL, PERSIST, NX, XX, IFEQ, GET. */
+/* Options of the commands that set values and expiries: EX, PX, EXAT, PXAT, KEEPTTL, PERSIST, NX, XX, GET, and the
+ * comparisons of kv_condition.h. */
 #ifndef LOCKSTEP_SERVICE_KV_OPTION_H
 #define LOCKSTEP_SERVICE_KV_OPTION_H
 
-#include "service/kv/kv_call.h"
+#include "service/kv/kv_condition.h"
 
 enum kv_unit { UNIT_SECONDS, UNIT_MILLISECONDS };
 
@@ -14,21 +15,22 @@ struct kv_expiry {
     struct span text; /* the number */
 };
 
-enum kv_condition { CONDITION_NONE, CONDITION_NX, CONDITION_XX, CONDITION_IFEQ };
-
 struct kv_options {
     enum kv_condition condition, field_condition;
-    struct span expected; /* by IFEQ */
+    struct span expected; /* by a comparison */
     bool get;     /* answer the old value */
     bool keep;    /* keep the old deadline */
     bool persist; /* take the deadline away */
     struct kv_expiry expiry;
 };
 
-enum kv_options_of { OPTIONS_SET, OPTIONS_GETEX, OPTIONS_HSETEX };
+enum kv_options_of { OPTIONS_SET, OPTIONS_GETEX, OPTIONS_HSETEX, OPTIONS_MSETEX };
 
 /* Reads the options of a command to the end of the arguments. Answers a syntax error when they are wrong. */
 bool kv_options_read(struct kv_call *call, enum kv_options_of command, struct kv_options *out);
+
+/* Reads an expiry, whose number is the next argument. False when `word` begins none, or one too many. */
+bool kv_expiry_read(struct kv_call *call, struct span word, struct kv_expiry *out);
 
 /* The deadline that an expiry gives: what is relative becomes absolute by the agreed time. Answers an error when it is
  * no number, not positive, or too large. */

@@ -27,15 +27,10 @@ void kv_get(struct kv_call *call)
     answer_string(call, &spot);
 }
 
-static bool string_is(const struct spot *spot, struct span expected)
+static bool condition_holds(struct kv_call *call, const struct kv_options *options, const struct spot *spot)
 {
-    return spot->entry != NULL && span_equal(entry_value(spot->entry), expected);
-}
-
-static bool condition_holds(const struct kv_options *options, const struct spot *spot)
-{
-    if (options->condition == CONDITION_IFEQ)
-        return string_is(spot, options->expected);
+    if (options->condition >= CONDITION_IFEQ)
+        return kv_comparison_holds(call, options->condition, spot, options->expected);
     return options->condition != (spot->entry != NULL ? CONDITION_NX : CONDITION_XX);
 }
 
@@ -50,11 +45,11 @@ void kv_set(struct kv_call *call)
     if (options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms))
         return;
     struct spot spot = kv_call_find(call, key);
-    if (options.condition == CONDITION_IFEQ && !kv_call_holds(call, &spot, TYPE_STRING))
+    if (options.condition >= CONDITION_IFEQ && !kv_comparison_check(call, options.condition, &spot, options.expected))
         return;
     if (options.get && !answer_string(call, &spot))
         return;
-    if (!condition_holds(&options, &spot)) {
+    if (!condition_holds(call, &options, &spot)) {
         if (!options.get)
             kv_call_value(call, NULL);
         return;
@@ -116,16 +111,6 @@ void kv_getdel(struct kv_call *call)
         kv_call_delete(call, &spot);
 }
 
-void kv_delifeq(struct kv_call *call)
-{
-    struct spot spot = kv_call_find(call, kv_call_next(call));
-    if (!kv_call_holds(call, &spot, TYPE_STRING))
-        return;
-    bool equal = string_is(&spot, kv_call_next(call));
-    if (!equal || kv_call_delete(call, &spot))
-        kv_call_count(call, equal);
-}
-
 /* The deadline that GETEX leaves, or false when nothing is to be changed. */
 static bool getex_changes(const struct kv_options *options, const struct spot *spot, int64_t *deadline_ms)
 {
@@ -168,14 +153,14 @@ void kv_mget(struct kv_call *call)
 }
 
 /* What setting all pairs would fail on, found before any is set; NULL: nothing. */
-static const char *pairs_error(const struct kv_call *call)
+static const char *pairs_error(const struct kv_call *call, uint32_t count, int64_t deadline_ms)
 {
     enum { ROOM_MIN = 64 << 10 };
     struct kv_call ahead = *call;
     while (ahead.rest.size > 0)
         if (kv_call_next(&ahead).size > ENTRY_VALUE_SIZE_MAX)
             return KV_ERROR_SIZE;
-    uint64_t charge = call->rest.size + (uint64_t)call->argc / 2 * entry_charge(0, 0, KV_NEVER);
+    uint64_t charge = call->rest.size + (uint64_t)count * entry_charge(0, 0, deadline_ms);
     if (!kv_call_may_grow(call, charge) || !kv_store_has_room(call->kv, 2 * charge + ROOM_MIN))
         return KV_ERROR_MEMORY;
     return NULL;
@@ -188,7 +173,7 @@ static bool set_pairs(struct kv_call *call)
         kv_call_error_arity(call);
         return false;
     }
-    bool set = !kv_call_failed(call, pairs_error(call));
+    bool set = !kv_call_failed(call, pairs_error(call, call->argc / 2, KV_NEVER));
     while (set && call->rest.size > 0) {
         struct spot spot = kv_call_find(call, kv_call_next(call));
         set = set_string(call, &spot, kv_call_next(call), KV_NEVER);
@@ -214,4 +199,57 @@ void kv_msetnx(struct kv_call *call)
     }
     if (set_pairs(call))
         kv_call_count(call, 1);
+}
+
+/* True when the condition holds for all keys among the pairs. */
+static bool condition_holds_for_all(struct kv_call *call, const struct kv_options *options, struct span pairs)
+{
+    for (struct span key, value; argument_next(&pairs, &key) && argument_next(&pairs, &value);) {
+        struct spot spot = kv_call_find(call, key);
+        if (!condition_holds(call, options, &spot))
+            return false;
+    }
+    return true;
+}
+
+/* Takes the count and that many pairs from the arguments. False after an answered error. */
+static bool take_counted_pairs(struct kv_call *call, struct span *pairs, uint32_t *out_count)
+{
+    int64_t count;
+    if (!kv_call_between(call, kv_call_next(call), 1, INT32_MAX, "ERR invalid numkeys value", &count))
+        return false;
+    if (count > (call->argc - 1) / 2)
+        return !kv_call_failed(call, "ERR wrong number of key-value pairs");
+    *pairs = call->rest;
+    for (int64_t i = 0; i < 2 * count; i++)
+        (void)kv_call_next(call);
+    pairs->size -= call->rest.size;
+    *out_count = (uint32_t)count;
+    return true;
+}
+
+void kv_msetex(struct kv_call *call)
+{
+    struct span pairs = {0};
+    uint32_t count = 0;
+    struct kv_options options;
+    int64_t deadline_ms = KV_NEVER;
+    if (!take_counted_pairs(call, &pairs, &count) || !kv_options_read(call, OPTIONS_MSETEX, &options) ||
+        (options.expiry.given && !kv_expiry_deadline(call, &options.expiry, &deadline_ms)))
+        return;
+    if (options.condition != CONDITION_NONE && !condition_holds_for_all(call, &options, pairs)) {
+        kv_call_count(call, 0);
+        return;
+    }
+    call->rest = pairs;
+    if (kv_call_failed(call, pairs_error(call, count, options.keep ? 0 : deadline_ms)))
+        return;
+    while (kv_call_more(call)) {
+        struct spot spot = kv_call_find(call, kv_call_next(call));
+        if (!set_string(call, &spot, kv_call_next(call), options.keep ? spot_deadline_ms(&spot) : deadline_ms))
+            return;
+        if (options.expiry.given)
+            kv_notify(call->kv, &spot, NOTIFY_GENERIC, "expire");
+    }
+    kv_call_count(call, 1);
 }

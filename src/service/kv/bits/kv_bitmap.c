@@ -110,18 +110,29 @@ void kv_bitpos(struct kv_call *call)
 
 /* ---- BITOP ---- */
 
-enum operation { BITS_AND, BITS_OR, BITS_XOR, BITS_NOT, BITS_UNKNOWN };
+/* DIFF, DIFF1 and ANDOR set the first source against the union of the others: they keep the bits that only the first
+ * has, that only the others have, and that both have. ONE keeps the bits that exactly one source has. */
+enum operation { BITS_AND, BITS_OR, BITS_XOR, BITS_NOT, BITS_DIFF, BITS_DIFF1, BITS_ANDOR, BITS_ONE, BITS_UNKNOWN };
+static const char *const OPERATIONS[] = {"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"};
 
-static enum operation operation_of(struct span word)
+static enum operation operation_of(const struct kv_call *call, struct span word)
 {
-    static const char *const names[] = {"AND", "OR", "XOR", "NOT"};
-    return kv_argument_place(word, names, BITS_UNKNOWN);
+    unsigned known = kv_has_redis_8(call->kv) ? BITS_UNKNOWN : BITS_DIFF;
+    unsigned place = kv_argument_place(word, OPERATIONS, known);
+    return place < known ? place : BITS_UNKNOWN;
 }
 
-/* NOT is XOR into ones. */
+static bool sets_first_apart(enum operation operation)
+{
+    return operation == BITS_DIFF || operation == BITS_DIFF1 || operation == BITS_ANDOR;
+}
+
+/* NOT is XOR into ones. Where the first source is set apart, it is `b`, and `a` is the union of the others. */
 static inline uint64_t apply(enum operation operation, uint64_t a, uint64_t b)
 {
-    return operation == BITS_AND ? a & b : operation == BITS_OR ? a | b : a ^ b;
+    if (operation == BITS_DIFF || operation == BITS_DIFF1)
+        return operation == BITS_DIFF ? ~a & b : a & ~b;
+    return operation == BITS_AND || operation == BITS_ANDOR ? a & b : operation == BITS_OR ? a | b : a ^ b;
 }
 
 static void combine(enum operation operation, uint8_t *result, struct span source)
@@ -162,19 +173,53 @@ static bool sources_measure(struct kv_call *call, struct sizes *out)
     return sum <= BITOP_BYTES_MAX || !kv_call_failed(call, "ERR the sources of BITOP exceed the limit of 8 GiB");
 }
 
+static struct span next_source(struct kv_call *call)
+{
+    struct spot source = kv_call_find(call, kv_call_next(call));
+    return spot_string(&source);
+}
+
+static void combine_with_first(struct kv_call *call, enum operation operation, uint8_t *result, size_t size)
+{
+    struct span first = next_source(call);
+    while (kv_call_more(call))
+        combine(BITS_OR, result, next_source(call));
+    combine(operation, result, first);
+    if (operation != BITS_DIFF1)
+        memset(result + first.size, 0, size - first.size);
+}
+
+/* The second half of `result` collects the bits that several sources have. */
+static void combine_one(struct kv_call *call, uint8_t *result, size_t size)
+{
+    uint8_t *several = result + size;
+    while (kv_call_more(call)) {
+        struct span source = next_source(call);
+        kv_work(call->kv, source.size / KV_BYTES_A_STEP);
+        for (size_t at = 0; at < source.size; at++)
+            several[at] |= result[at] & source.data[at];
+        combine(BITS_OR, result, source);
+    }
+    combine(BITS_DIFF1, result, span_of(several, size));
+}
+
 static bool store_combined(struct kv_call *call, enum operation operation, struct spot *target, struct sizes sizes)
 {
-    if (!kv_call_scratch(call, 2 * sizes.greatest))
+    size_t size = operation == BITS_ONE ? 2 * sizes.greatest : sizes.greatest;
+    if (!kv_call_scratch(call, size + sizes.greatest))
         return false;
-    uint8_t *result = heap_alloc_zero(call->kv->heap, sizes.greatest);
+    uint8_t *result = heap_alloc_zero(call->kv->heap, size);
     if (result == NULL)
         return !kv_call_failed(call, KV_ERROR_MEMORY);
     if (operation == BITS_AND || operation == BITS_NOT)
         memset(result, 0xff, sizes.least);
-    while (kv_call_more(call)) {
-        struct spot source = kv_call_find(call, kv_call_next(call));
-        combine(operation, result, spot_string(&source));
-    }
+    if (operation == BITS_ONE)
+        combine_one(call, result, sizes.greatest);
+    else if (sets_first_apart(operation))
+        combine_with_first(call, operation, result, sizes.greatest);
+    else
+        while (kv_call_more(call))
+            combine(operation, result, next_source(call));
     const char *error = kv_store_put(call, target, span_of(result, sizes.greatest), KV_NEVER);
     heap_free(call->kv->heap, result);
     if (error == NULL)
@@ -184,13 +229,16 @@ static bool store_combined(struct kv_call *call, enum operation operation, struc
 
 void kv_bitop(struct kv_call *call)
 {
-    enum operation operation = operation_of(kv_call_next(call));
+    enum operation operation = operation_of(call, kv_call_next(call));
     struct spot target = kv_call_find(call, kv_call_next(call));
     struct sizes sizes;
     if (operation == BITS_UNKNOWN)
         kv_call_error(call, KV_ERROR_SYNTAX);
     else if (operation == BITS_NOT && call->argc != 3)
         kv_call_error(call, "ERR BITOP NOT must be called with a single source key.");
+    else if (sets_first_apart(operation) && call->argc < 4)
+        kv_call_error_with(call, "ERR BITOP ", span_string(OPERATIONS[operation]),
+                           " must be called with at least two source keys.");
     else if (sources_measure(call, &sizes) &&
              (sizes.greatest == 0 ? kv_call_delete(call, &target) : store_combined(call, operation, &target, sizes)))
         kv_call_count(call, (int64_t)sizes.greatest);

@@ -23,6 +23,11 @@ static double lesser(double a, double b)
     return a < b ? a : b;
 }
 
+static double greater(double a, double b)
+{
+    return a > b ? a : b;
+}
+
 /* --- functions, to a few units of the last place --- */
 
 /* 1/first! - square/(first + 2)! + square^2/(first + 4)! - ... */
@@ -100,6 +105,29 @@ static double arcsine(double x)
     return x <= 0.5 ? small_arcsine(x) : PI / 2 - (2 * small_arcsine(square_root((1 - x) / 2)) - PI_REST / 2);
 }
 
+/* From -pi to pi. */
+static double signed_sine(double x)
+{
+    return x < 0 ? -sine(-x) : sine(x);
+}
+
+static double signed_cosine(double x)
+{
+    return magnitude(x) <= PI / 2 ? cosine(x) : -cosine(PI - magnitude(x));
+}
+
+/* The angle of the point (x, y), from -pi to pi. It uses the smaller coordinate, where the arcsine is precise. */
+static double angle_of(double x, double y)
+{
+    double radius = square_root(x * x + y * y);
+    if (radius == 0)
+        return 0;
+    double angle = arcsine(lesser(magnitude(x), magnitude(y)) / radius);
+    angle = magnitude(y) > magnitude(x) ? PI / 2 - angle : angle;
+    angle = x < 0 ? PI - angle : angle;
+    return y < 0 ? -angle : angle;
+}
+
 /* --- scores --- */
 
 static const uint64_t STRIPES[] = {0x5555555555555555, 0x3333333333333333, 0x0f0f0f0f0f0f0f0f,
@@ -175,14 +203,44 @@ double globe_distance_m(struct globe_point from, struct globe_point to)
     return 2 * RADIUS_M * arcsine(square_root(haversine));
 }
 
+struct globe_area globe_polygon(const struct globe_point *vertices, size_t count)
+{
+    double x = 0, y = 0, z = 0;
+    for (size_t i = 0; i < count; i++) {
+        double longitude = vertices[i].longitude * DEGREE, latitude = vertices[i].latitude * DEGREE;
+        x += cosine(latitude) * signed_cosine(longitude);
+        y += cosine(latitude) * signed_sine(longitude);
+        z += signed_sine(latitude);
+    }
+    struct globe_point middle = {angle_of(x, y) / DEGREE, angle_of(square_root(x * x + y * y), z) / DEGREE};
+    return (struct globe_area){.middle = middle, .vertices = vertices, .vertex_count = count};
+}
+
+/* A point is inside if an odd number of edges cross its parallel to the east of it. */
+static bool polygon_contains(const struct globe_area *area, struct globe_point point)
+{
+    bool inside = false;
+    struct globe_point previous = area->vertices[area->vertex_count - 1];
+    for (size_t i = 0; i < area->vertex_count; previous = area->vertices[i++]) {
+        struct globe_point vertex = area->vertices[i];
+        if ((vertex.latitude > point.latitude) == (previous.latitude > point.latitude))
+            continue;
+        double east = previous.longitude - vertex.longitude, north = previous.latitude - vertex.latitude;
+        inside ^= point.longitude < east * (point.latitude - vertex.latitude) / north + vertex.longitude;
+    }
+    return inside;
+}
+
 bool globe_contains(const struct globe_area *area, struct globe_point point, double *distance_m)
 {
+    if (area->vertex_count > 0 && !polygon_contains(area, point))
+        return false;
     struct globe_point corner = {area->middle.longitude, point.latitude};
     if (area->box &&
         (globe_distance_m(area->middle, corner) > area->north_m || globe_distance_m(corner, point) > area->east_m))
         return false;
     *distance_m = globe_distance_m(area->middle, point);
-    return area->box || *distance_m <= area->east_m;
+    return area->box || area->vertex_count > 0 || *distance_m <= area->east_m;
 }
 
 /* The greatest difference in longitude between the middle and a point of the area, in radians. */
@@ -227,15 +285,13 @@ static int usual_shift(const struct globe_area *area)
     return shift < STEP_BITS ? shift : STEP_BITS - 1;
 }
 
-size_t globe_cover(const struct globe_area *area, struct globe_range out[GLOBE_RANGES_MAX])
+/* Begins with squares of 2^shift steps, and takes larger ones until nine of them suffice. */
+static size_t cover_extents(struct extent x, struct extent y, int shift, struct globe_range out[GLOBE_RANGES_MAX])
 {
     static const int around[9][2] = {{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}};
-    struct extent x = extent_of(area->middle.longitude, reach_east(area), LONGITUDE_MAX);
-    struct extent y = extent_of(area->middle.latitude, lesser(area->north_m / RADIUS_M, PI), LATITUDE_MAX);
     bool at_edge = x.low <= STEPS || x.high >= 2 * STEPS || y.high >= 2 * STEPS;
     y.low = y.low < STEPS ? STEPS : y.low;
     y.high = y.high < 2 * STEPS ? y.high : 2 * STEPS - 1;
-    int shift = usual_shift(area);
     while (shift < STEP_BITS - 1 &&
            (reaches(x, shift, -2) || reaches(x, shift, 2) || reaches(y, shift, -2) || reaches(y, shift, 2)))
         shift++;
@@ -252,4 +308,30 @@ size_t globe_cover(const struct globe_area *area, struct globe_range out[GLOBE_R
     if (at_edge) /* what lies on it has a score beyond all squares */
         out[count++] = (struct globe_range){0x1p52, 0x1p54};
     return count;
+}
+
+static struct extent extent_between(double low, double high, double max)
+{
+    return extent_of((low + high) / 2, (high - low) / 2 * DEGREE, max);
+}
+
+static size_t cover_polygon(const struct globe_area *area, struct globe_range out[GLOBE_RANGES_MAX])
+{
+    struct globe_point low = area->vertices[0], high = low;
+    for (size_t i = 1; i < area->vertex_count; i++) {
+        struct globe_point vertex = area->vertices[i];
+        low = (struct globe_point){lesser(low.longitude, vertex.longitude), lesser(low.latitude, vertex.latitude)};
+        high = (struct globe_point){greater(high.longitude, vertex.longitude), greater(high.latitude, vertex.latitude)};
+    }
+    return cover_extents(extent_between(low.longitude, high.longitude, LONGITUDE_MAX),
+                         extent_between(low.latitude, high.latitude, LATITUDE_MAX), 0, out);
+}
+
+size_t globe_cover(const struct globe_area *area, struct globe_range out[GLOBE_RANGES_MAX])
+{
+    if (area->vertex_count > 0)
+        return cover_polygon(area, out);
+    struct extent x = extent_of(area->middle.longitude, reach_east(area), LONGITUDE_MAX);
+    struct extent y = extent_of(area->middle.latitude, lesser(area->north_m / RADIUS_M, PI), LATITUDE_MAX);
+    return cover_extents(x, y, usual_shift(area), out);
 }

@@ -26,12 +26,18 @@ void globe_hash(struct globe_point point, char out[GLOBE_HASH_SIZE]);
 /* Along a great circle, by the haversine formula. */
 double globe_distance_m(struct globe_point from, struct globe_point to);
 
-/* A circle, whose radius both reaches are, or a box. They may be infinite. */
+/* A circle, whose radius both reaches are, or a box. They may be infinite. Or a polygon, which has no reaches. */
 struct globe_area {
     struct globe_point middle;
     bool box;
-    double east_m, north_m; /* how far it reaches from the middle, either way */
+    double east_m, north_m;             /* how far it reaches from the middle, either way */
+    const struct globe_point *vertices; /* of a polygon; borrowed */
+    size_t vertex_count;                /* 0: it is none */
 };
+
+/* The polygon with these vertices, which globe_has must accept. As in Valkey, its edges are straight lines in longitude
+ * and latitude, so none crosses the 180th meridian, and its middle is the mean of its vertices in space. */
+struct globe_area globe_polygon(const struct globe_point *vertices, size_t count);
 
 /* If so, `distance_m` is that from the middle. */
 bool globe_contains(const struct globe_area *area, struct globe_point point, double *distance_m);

@@ -2,12 +2,15 @@
 #include "service/kv/geo/kv_geo.h"
 #include "service/kv/kv_meter.h"
 
+enum { STEPS_A_POINT = 40 };
+
 enum sorting { AS_FOUND, NEAREST_FIRST, FARTHEST_FIRST };
-enum origin { NOWHERE, FROM_POINT, FROM_MEMBER };
+enum origin { NOWHERE, FROM_POINT, FROM_MEMBER, FROM_POLYGON };
 
 struct search {
     struct kv_value zset;
     struct globe_area area;
+    struct globe_point *vertices; /* of a polygon; owned */
     bool area_by_options;
     enum origin origin;
     double unit_m; /* 0 until the size is known */
@@ -59,22 +62,56 @@ static bool read_circle(struct kv_call *call, struct search *search)
     return true;
 }
 
+static bool has_arguments(const struct kv_call *call, uint64_t count)
+{
+    struct span rest = call->rest, argument;
+    while (count > 0 && argument_next(&rest, &argument))
+        count--;
+    return count == 0;
+}
+
+/* A polygon has its own middle, and its distances are in meters. */
+static bool read_polygon(struct kv_call *call, struct search *search)
+{
+    int64_t count;
+    if (!kv_call_between(call, kv_call_next(call), INT32_MIN, INT32_MAX, "ERR invalid number of vertices", &count))
+        return false;
+    if (count < 3 || !has_arguments(call, 2 * (uint64_t)count))
+        return !kv_call_failed(call, "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    size_t size = (size_t)count * sizeof *search->vertices;
+    if (!kv_call_scratch(call, size))
+        return false;
+    heap_free(call->kv->heap, search->vertices);
+    search->vertices = heap_alloc(call->kv->heap, size);
+    if (search->vertices == NULL)
+        return !kv_call_failed(call, KV_ERROR_MEMORY);
+    for (int64_t i = 0; i < count; i++)
+        if (!kv_geo_read_point(call, &search->vertices[i]))
+            return false;
+    kv_work(call->kv, STEPS_A_POINT * (uint64_t)count);
+    search->area = globe_polygon(search->vertices, (size_t)count);
+    search->origin = FROM_POLYGON;
+    search->unit_m = 1;
+    return true;
+}
+
 /* Whether a word is that option, and its arguments follow. */
 static bool is_option(const struct kv_call *call, struct span word, const char *name, unsigned arguments)
 {
-    struct span rest = call->rest, argument;
-    while (arguments > 0 && argument_next(&rest, &argument))
-        arguments--;
-    return arguments == 0 && kv_argument_is(word, name);
+    return has_arguments(call, arguments) && kv_argument_is(word, name);
 }
 
 static bool read_search_option(struct kv_call *call, struct search *search, struct span word)
 {
-    if (is_option(call, word, "FROMMEMBER", 1) && search->origin != FROM_POINT)
+    bool polygon = search->origin == FROM_POLYGON;
+    if (is_option(call, word, "BYPOLYGON", 2) && kv_has_redis_8(call->kv) &&
+        (polygon || (search->origin == NOWHERE && search->unit_m == 0)))
+        return read_polygon(call, search);
+    if (is_option(call, word, "FROMMEMBER", 1) && search->origin != FROM_POINT && !polygon)
         return read_middle(call, search, FROM_MEMBER);
-    if (is_option(call, word, "FROMLONLAT", 2) && search->origin != FROM_MEMBER)
+    if (is_option(call, word, "FROMLONLAT", 2) && search->origin != FROM_MEMBER && !polygon)
         return read_middle(call, search, FROM_POINT);
-    if (is_option(call, word, "BYRADIUS", 2) && !search->area.box)
+    if (is_option(call, word, "BYRADIUS", 2) && !search->area.box && !polygon)
         return read_size(call, search, false);
     if (is_option(call, word, "BYBOX", 3) && (search->area.box || search->unit_m == 0))
         return read_size(call, search, true);
@@ -173,14 +210,13 @@ static bool hit_next(struct items_cursor *cursor, struct hit *out)
 
 static bool find_hits(struct kv_call *call, const struct search *search, struct items *hits)
 {
-    enum { STEPS_A_POINT = 40 };
     const struct kv_value *zset = &search->zset;
     struct globe_range ranges[GLOBE_RANGES_MAX];
     uint64_t found = 0;
     for (size_t i = 0, count = globe_cover(&search->area, ranges); i < count; i++) {
         struct items_cursor cursor = items_from(&zset->items, kv_zset_below(zset, ranges[i].begin, false));
         for (struct hit hit; kv_zset_next(zset, &cursor, &hit.scored) && hit.scored.score < ranges[i].end;) {
-            if (!kv_meter_allows_work(call, STEPS_A_POINT))
+            if (!kv_meter_allows_work(call, STEPS_A_POINT + search->area.vertex_count / 2))
                 return false;
             if (!globe_contains(&search->area, globe_point_of(hit.scored.score), &hit.distance))
                 continue;
@@ -237,6 +273,7 @@ static void run(struct kv_call *call, struct search *search)
     if (read_options(call, search) && find_hits(call, search, &hits))
         (search->stores ? store_hits : answer_hits)(call, search, &hits);
     items_clear(&hits);
+    heap_free(call->kv->heap, search->vertices);
 }
 
 void kv_geosearch(struct kv_call *call)

@@ -11,6 +11,7 @@ struct combination {
     enum operation operation;
     enum purpose purpose;
     enum aggregate aggregate;
+    bool counts; /* AGGREGATE COUNT: a sum in which every member has the score 1 */
     bool with_scores;
     int64_t key_count, limit;
     struct span keys, weights; /* for argument_next */
@@ -64,7 +65,9 @@ static bool read_option(struct kv_call *call, struct combination *all)
     if (weighs && kv_argument_is(word, "AGGREGATE")) {
         word = kv_call_next(call);
         all->aggregate = kv_argument_is(word, "MIN") ? LEAST : kv_argument_is(word, "MAX") ? GREATEST : SUM;
-        return all->aggregate != SUM || kv_argument_is(word, "SUM") || !kv_call_failed(call, KV_ERROR_SYNTAX);
+        all->counts = kv_has_redis_8(call->kv) && kv_argument_is(word, "COUNT");
+        return all->aggregate != SUM || all->counts || kv_argument_is(word, "SUM") ||
+               !kv_call_failed(call, KV_ERROR_SYNTAX);
     }
     if (all->purpose == TO_COUNT && kv_argument_is(word, "LIMIT") && kv_call_more(call))
         return kv_call_between(call, kv_call_next(call), 0, INT64_MAX, "ERR LIMIT can't be negative", &all->limit);
@@ -108,6 +111,11 @@ static struct input input_at(const struct combination *all, int64_t place)
     return input;
 }
 
+static double weighted(const struct combination *all, const struct input *input, double score)
+{
+    return all->counts ? input->weight : score * input->weight;
+}
+
 /* The weighted score, which may be NaN; false when it is no member. */
 static bool input_score(const struct combination *all, int64_t place, struct span member, double *score)
 {
@@ -115,7 +123,7 @@ static bool input_score(const struct combination *all, int64_t place, struct spa
     *score = 1;
     bool has = input.value.type == TYPE_SET ? kv_set_has(&input.value, member)
                                             : kv_zset_score(&input.value, member, score);
-    *score *= input.weight;
+    *score = weighted(all, &input, *score);
     return has;
 }
 
@@ -134,7 +142,7 @@ static bool input_walk(struct kv_call *call, struct combination *all, int64_t pl
     while (input.value.type == TYPE_SET ? kv_set_next(&cursor, &scored.member)
                                         : kv_zset_next(&input.value, &cursor.at, &scored))
         if (!kv_meter_allows_work(call, 0) ||
-            !take(call, all, (struct kv_scored){scored.member, or_zero(scored.score * input.weight)}))
+            !take(call, all, (struct kv_scored){scored.member, or_zero(weighted(all, &input, scored.score))}))
             return false;
     return true;
 }
