@@ -90,6 +90,11 @@ struct front_host {
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);
 };
 
+/* The highest values of proto-max-bulk-len and maxmemory. CONFIG SET and the options must agree on them, or a node
+ * could not start with what CONFIG REWRITE has written. */
+#define FRONT_VALUE_BYTES_MAX (UINT64_C(512) << 20)
+#define FRONT_MAXMEMORY_MAX (UINT64_C(1024) << 30)
+
 struct front_options {
     uint32_t number;               /* among the fronts of its node, which share nothing; below NODE_DOORS_MAX */
     uint32_t clients_max;          /* 10000 */
@@ -124,6 +129,14 @@ void front_destroy(struct front *front);
 
 /* Is that a parameter that front_set takes? */
 bool front_is_setting(const char *name, size_t name_size);
+/* Is it a parameter of Redis that front_set takes, but that has no effect here? */
+bool front_setting_is_idle(const char *name);
+/* Makes a front that has no node, and serves only front_check_setting, front_users_name and front_users_check. It ends
+ * with its heap. NULL: there is no memory. */
+struct front *front_create_checker(struct heap *heap, const struct front_options *options);
+/* Would front_set take it? False: `why` says why not. */
+bool front_check_setting(struct front *front, const struct front_setting *setting, bool gateway, char *why,
+                         size_t why_size);
 /* CONFIG SET of one parameter, before there are clients. False: `why` says why not. */
 bool front_set(struct front *front, const struct front_setting *setting, char *why, size_t why_size);
 
@@ -132,6 +145,8 @@ bool front_set(struct front *front, const struct front_setting *setting, char *w
 bool front_users_name(struct front *front, const char *words, char *why, size_t why_size);
 /* Reads the aclfile. The named users become the cluster's if it has none, or with `overwrite`. */
 bool front_users_begin(struct front *front, bool overwrite, char *why, size_t why_size);
+/* Reads and checks the same, but changes nobody's permissions. */
+bool front_users_check(struct front *front, bool overwrite, char *why, size_t why_size);
 /* What the host was last given to keep; empty: it never was. */
 void front_users_recall(struct front *front, struct span kept);
 

@@ -154,6 +154,28 @@ static bool pairs_check(const struct front_call *call)
     return true;
 }
 
+/* `save` is kept by the front's own family, which checks its value. */
+static bool is_idle(const struct parameter *parameter)
+{
+    return parameter->family == &config_idle ||
+           (parameter->family == &config_own && strcmp(parameter->name, "save") == 0);
+}
+
+/* Remembers the change for CONFIG REWRITE. The log is told once of each parameter that has no effect. */
+static void note_change(struct front *front, const struct parameter *parameter)
+{
+    uint32_t own_before = front->settings_changed;
+    uint64_t idle_before = front->idle_changed;
+    if (parameter->family == &config_own)
+        front->settings_changed |= 1U << parameter->place;
+    if (parameter->family == &config_idle)
+        front->idle_changed |= UINT64_C(1) << parameter->place;
+    const struct front_host *host = &front->options.host;
+    bool first = own_before != front->settings_changed || idle_before != front->idle_changed;
+    if (first && is_idle(parameter) && host->ignored != NULL)
+        host->ignored(host->context, parameter->name);
+}
+
 static bool pairs_commit(const struct front_call *call, bool of_host)
 {
     for (uint32_t i = 2; i < call->words.count; i += 2) {
@@ -162,8 +184,7 @@ static bool pairs_commit(const struct front_call *call, bool of_host)
             continue;
         if (!pair_set(call, i, true))
             return false;
-        if (parameter.family == &config_own)
-            call->front->settings_changed |= 1U << parameter.place;
+        note_change(call->front, &parameter);
     }
     limits_apply_all(call->front);
     return true;
@@ -225,6 +246,8 @@ static bool belongs_in_file(const struct front *front, const struct parameter *p
 {
     if (parameter->family == &config_shared)
         return (front->wished_places >> parameter->place & 1) != 0;
+    if (parameter->family == &config_idle)
+        return (front->idle_changed >> parameter->place & 1) != 0;
     if (parameter->family == &config_tls)
         return (front->tls_changed >> parameter->place & 1) != 0;
     return parameter->family == &config_own && (front->settings_changed >> parameter->place & 1) != 0;
@@ -232,7 +255,7 @@ static bool belongs_in_file(const struct front *front, const struct parameter *p
 
 void front_config_rewrite(struct front_call *call, struct buffer *reply)
 {
-    enum { CHANGED_MAX = 32 + 64 + FRONT_TLS_SETTINGS_MAX }; /* the bits of the families */
+    enum { CHANGED_MAX = 32 + 64 + FRONT_IDLE_MAX + FRONT_TLS_SETTINGS_MAX }; /* the bits of the families */
     struct front *front = call->front;
     const struct front_host *host = &front->options.host;
     const char *file = front->options.config_file;
@@ -269,10 +292,50 @@ bool front_is_setting(const char *name, size_t name_size)
     return family != NULL && family != &config_fixed;
 }
 
+bool front_setting_is_idle(const char *name)
+{
+    struct parameter parameter = parameter_find(NULL, span_string(name));
+    return is_idle(&parameter);
+}
+
+struct front *front_create_checker(struct heap *heap, const struct front_options *options)
+{
+    struct front *front = heap_alloc_zero(heap, sizeof *front);
+    if (front == NULL)
+        return NULL;
+    front->heap = heap;
+    front->options = *options;
+    front->access.command_bytes_max = UINT64_MAX;
+    buffer_init(&front->rights.named, heap);
+    return front;
+}
+
+static const char NOT_OF_GATEWAY[] = "it is a setting of the cluster's nodes, not of a gateway";
+
+static bool refuse_setting(const struct front_setting *setting, const char *reason, char *why, size_t why_size)
+{
+    bool secret = front_same(span_string(setting->name), "requirepass");
+    snprintf(why, why_size, "%s %.100s: %s", setting->name, secret ? "***" : setting->value, reason);
+    return false;
+}
+
+bool front_check_setting(struct front *front, const struct front_setting *setting, bool gateway, char *why,
+                         size_t why_size)
+{
+    char reason[WHY_SIZE_MAX] = "";
+    struct parameter parameter = parameter_find(NULL, span_string(setting->name));
+    if (gateway && parameter.family == &config_shared)
+        return refuse_setting(setting, NOT_OF_GATEWAY, why, why_size);
+    if (parameter.family != NULL &&
+        parameter.family->set(front, parameter.place, span_string(setting->value), false, reason))
+        return true;
+    return refuse_setting(setting, reason, why, why_size);
+}
+
 /* The groups are told as soon as they can be (front_upkeep.c). */
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
-    snprintf(why, WHY_SIZE_MAX, "it is a setting of the cluster's nodes, not of a gateway");
+    snprintf(why, WHY_SIZE_MAX, "%s", NOT_OF_GATEWAY);
     if (route_is_gateway(&front->access) || !front_settings_choose(&front->wished, place, value, why))
         return false;
     front->wished_places |= UINT64_C(1) << place;
@@ -292,9 +355,7 @@ bool front_set(struct front *front, const struct front_setting *setting, char *w
             ? wish(front, parameter.place, value, reason)
             : parameter.family != NULL && parameter.family->set(front, parameter.place, value, true, reason))
         return true;
-    bool secret = front_same(span_string(setting->name), "requirepass");
-    snprintf(why, why_size, "%s %s: %s", setting->name, secret ? "***" : setting->value, reason);
-    return false;
+    return refuse_setting(setting, reason, why, why_size);
 }
 
 /* ---- the rest ---- */

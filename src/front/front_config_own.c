@@ -7,6 +7,8 @@
 #include "front/front_text.h"
 #include "front/log/log_config.h"
 
+enum { MIB = 1 << 20 };
+
 enum parameter {
     PARAMETER_MAXCLIENTS,
     PARAMETER_TIMEOUT,
@@ -198,6 +200,18 @@ static bool is_within_agreed(const struct front *front, uint64_t bytes, char *wh
     return bytes <= UINT64_C(6) << 30 && (agreed == 0 || (bytes != 0 && bytes <= agreed));
 }
 
+/* The groups' limit for a command is fixed when the nodes start. `framing` is what a command needs beside the bytes. */
+static bool fits_command(const struct front *front, uint64_t bytes, uint64_t framing, char *why)
+{
+    uint64_t most = front->access.command_bytes_max;
+    most = (most > COMMAND_BYTES_DEFAULT ? most : COMMAND_BYTES_DEFAULT) - framing;
+    snprintf(why, WHY_SIZE_MAX,
+             "the nodes were started for at most %llu bytes; for more, put this setting into the configuration file of "
+             "every node, and restart them one by one",
+             (unsigned long long)most);
+    return bytes <= most;
+}
+
 static bool has_clients(const struct front *front, uint32_t wanted, char *why)
 {
     const struct front_host *host = &front->options.host;
@@ -269,12 +283,13 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
             front->client_timeout_ns = (int64_t)number * NS_PER_S;
         return ok;
     case PARAMETER_VALUE_MAX:
-        ok = in_range(value, parsed, number, 1024 * 1024, UINT32_MAX / 2, why);
+        ok = in_range(value, parsed, number, MIB, FRONT_VALUE_BYTES_MAX, why) && fits_command(front, number, MIB, why);
         if (ok && commit)
             front->limits.value_bytes_max = number;
         return ok;
     case PARAMETER_QUERY_MAX:
-        ok = in_range(value, parsed, number, 1024 * 1024, UINT32_MAX / 4 * UINT64_C(3), why);
+        ok = in_range(value, parsed, number, MIB, FRONT_VALUE_BYTES_MAX + MIB, why) &&
+             fits_command(front, number, 0, why);
         if (ok && commit)
             front->limits.query_bytes_max = number;
         return ok;
@@ -352,7 +367,8 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         return front_password_set(front, value, commit);
     case PARAMETER_MAXMEMORY:
         snprintf(why, WHY_SIZE_MAX, "argument must be a memory value");
-        ok = parsed && in_range(value, parsed, number, 0, INT64_MAX, why) && is_within_agreed(front, number, why);
+        ok = parsed && in_range(value, parsed, number, 0, FRONT_MAXMEMORY_MAX, why) &&
+             is_within_agreed(front, number, why);
         if (ok && commit) {
             front->options.memory_bytes_max = number;
             front_look_at_memory(front);

@@ -87,14 +87,11 @@ static const char *idle_check(const struct front_setting *usual, struct span val
 
 static bool idle_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
 {
-    const struct front_host *host = &front->options.host;
     const char *error = idle_check(&idle[place], value);
     if (error != NULL)
         snprintf(why, WHY_SIZE_MAX, "%s", error);
     if (error != NULL || !commit)
         return error == NULL;
-    if (front->idle[place][0] == '\0' && host->ignored != NULL)
-        host->ignored(host->context, idle[place].name);
     uint64_t number;
     if (config_bytes_read(value, &number))
         snprintf(front->idle[place], FRONT_IDLE_SIZE, "%llu", (unsigned long long)number);

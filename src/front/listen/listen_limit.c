@@ -45,6 +45,8 @@ const char *listen_limits_set(struct front *front, struct span text, bool commit
         if (!config_bytes_read(hard, &limit.hard_bytes) || !config_bytes_read(soft, &limit.soft_bytes) ||
             !front_number(seconds, &limit.soft_s))
             return "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
+        if (class_of(name) == LIMIT_NORMAL && limit.soft_bytes != 0)
+            return "The class normal has no soft limit here. Give 0 for it; the hard limit works.";
         if (commit)
             front->listening.limits[class_of(name)] = limit;
     }

@@ -32,6 +32,24 @@ void rights_print_user(struct buffer *out, struct span name, struct span text)
     }
 }
 
+static bool lines_read(struct front *front, struct span text, struct buffer *list, struct text *why);
+
+/* A node would not start with a file that it cannot read. That can happen to a user at the limits for one line, or to
+ * one whose rules name a command of a newer build. */
+static bool can_be_read(struct front *front, struct span file, struct buffer *reply)
+{
+    char error[USER_ERROR_SIZE];
+    struct text why = text_begin(error, sizeof error);
+    struct buffer list;
+    buffer_init(&list, front->heap);
+    text_add(&why, "ERR nothing was saved, since this node could not load the file again; simplify the user of line");
+    bool good = lines_read(front, file, &list, &why);
+    buffer_free(&list);
+    if (!good)
+        (void)reply_error(reply, error);
+    return good;
+}
+
 void front_acl_save(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
@@ -47,6 +65,8 @@ void front_acl_save(struct front_call *call, struct buffer *reply)
         rights_print_user(&front->text, rights->users.list[i].name, rights->users.list[i].text);
         front_print(&front->text, "\n");
     }
+    if (!can_be_read(front, buffer_span(&front->text), reply))
+        return;
     const char *why = front->options.host.users->write(front->options.acl_file, buffer_span(&front->text));
     if (why == NULL) {
         (void)reply_simple(reply, "OK");
@@ -161,12 +181,32 @@ static struct span take_word(struct span *line, const char *spaces)
     return word;
 }
 
+/* Takes a word, or a whole selector. As in Redis, a selector ends with its first word that ends in a parenthesis, but a
+ * pattern such as ~report(final) may be inside it. The selectors that ACL SAVE writes end with a rule about commands,
+ * so such a rule decides where there is one before the next selector. */
+static struct span take_rule(struct span *line, const char *spaces)
+{
+    struct span rule = take_word(line, spaces), rest = *line;
+    if (rule.size == 0 || rule.data[0] != '(')
+        return rule;
+    bool closed = rule.data[rule.size - 1] == ')';
+    for (struct span word; (word = take_word(&rest, spaces)).size > 0 && word.data[0] != '(';) {
+        bool closes = word.data[word.size - 1] == ')';
+        if (closes && closed && (word.data[0] == '+' || word.data[0] == '-')) {
+            rule.size = (size_t)(word.data + word.size - rule.data);
+            *line = rest;
+        }
+        closed |= closes;
+    }
+    return rule;
+}
+
 static bool line_read(struct front *front, struct span line, const char *spaces, struct buffer *list, struct text *why)
 {
     struct buffer words;
     bool good = true;
     buffer_init(&words, front->heap);
-    for (struct span word; good && (word = take_word(&line, spaces)).size > 0;)
+    for (struct span word = take_word(&line, spaces); good && word.size > 0; word = take_rule(&line, spaces))
         good = command_argument(&words, word) || fail(why, "no memory is left");
     good = good && user_read(front, buffer_span(&words), list, why);
     buffer_free(&words);
@@ -224,7 +264,7 @@ bool front_users_name(struct front *front, const char *words, char *why, size_t 
     return line_read(front, span_string(words), "\n", &front->rights.named, &line);
 }
 
-bool front_users_begin(struct front *front, bool overwrite, char *why, size_t why_size)
+bool front_users_check(struct front *front, bool overwrite, char *why, size_t why_size)
 {
     struct rights *rights = &front->rights;
     struct text line = text_begin(why, why_size);
@@ -232,7 +272,16 @@ bool front_users_begin(struct front *front, bool overwrite, char *why, size_t wh
         return false;
     if (rights->named.size == 0)
         return !overwrite || fail(&line, "--acl-overwrite needs `user` lines, in the aclfile or the configuration");
-    rights->overwrites = overwrite;
-    return list_finish(&rights->named, &line) &&
-           (rights_adopt(front, 0, (struct span){0}) || fail(&line, "no memory is left for the users"));
+    return list_finish(&rights->named, &line);
+}
+
+bool front_users_begin(struct front *front, bool overwrite, char *why, size_t why_size)
+{
+    if (!front_users_check(front, overwrite, why, why_size))
+        return false;
+    if (front->rights.named.size == 0)
+        return true;
+    struct text line = text_begin(why, why_size);
+    front->rights.overwrites = overwrite;
+    return rights_adopt(front, 0, (struct span){0}) || fail(&line, "no memory is left for the users");
 }

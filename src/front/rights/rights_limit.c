@@ -28,6 +28,8 @@ void limits_apply(struct connection *connection)
         connection->limits = &user->parsing;
     }
     uint64_t own = stranger ? STRANGER_OUTPUT_MAX : user->limits[USER_OUTPUT], usual = front->options.output_bytes_max;
+    uint64_t of_class = front->listening.limits[LIMIT_NORMAL].hard_bytes;
+    usual = is_lower(of_class, usual) ? of_class : usual;
     connection->output_bytes_max = is_lower(own, usual) ? own : usual;
     bool watched = user->restricted || user->limits[USER_RATE] != 0 || user->limits[USER_REQUEST] != 0 ||
                    front->rights.client_rate_max != 0 || !front->rights.users.confirmed;
@@ -45,6 +47,8 @@ void limits_apply_all(struct front *front)
 
 const char *limits_output_name(const struct connection *connection)
 {
+    if (connection->output_bytes_max == connection->front->listening.limits[LIMIT_NORMAL].hard_bytes)
+        return "client-output-buffer-limit";
     return connection->output_bytes_max == connection->caller.user->limits[USER_OUTPUT] ? "the user's maxoutput"
                                                                                         : "client-output-buffer-max";
 }

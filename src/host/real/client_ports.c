@@ -36,7 +36,7 @@ static bool on_failure(void *context, int error)
 
 static void on_accepted(void *context, int fd, const struct socket_address *from)
 {
-    const struct client_port *port = context;
+    const struct client_port *port = ((const struct client_port *)context)->first;
     port->ports->accepted(port->ports->context, fd, from, port == port->ports->tls);
 }
 
@@ -48,13 +48,42 @@ static struct client_port *port_make(struct client_ports *ports, int fd, uint16_
         close(fd);
         return NULL;
     }
-    *port = (struct client_port){.ports = ports, .fd = fd, .number = number};
+    *port = (struct client_port){.ports = ports, .fd = fd, .number = number, .first = port};
     struct acceptor_handler handler = {port, on_accepted, on_failure, ACCEPTED_PER_TURN_MAX};
     port->acceptor = acceptor_open(ports->loop, fd, handler);
     if (port->acceptor != NULL)
         return port;
     free(port);
     return NULL;
+}
+
+static void port_close(struct client_port *port)
+{
+    while (port != NULL) {
+        struct client_port *next = port->next;
+        acceptor_close(port->acceptor);
+        free(port);
+        port = next;
+    }
+}
+
+/* Listens on one host. NULL with a sentence, and with errno. */
+static struct client_port *port_open(struct client_ports *ports, struct socket_address address, uint16_t number,
+                                     const char *option, char *why, size_t why_size)
+{
+    char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
+    socket_address_set_port(&address, number);
+    socket_address_print(&address, text, sizeof text);
+    int fd = parcel_listen(ports->parcel, &address);
+    struct client_port *port = fd >= 0 ? port_make(ports, fd, number) : NULL;
+    int error = errno;
+    if (port == NULL && error == EADDRINUSE)
+        snprintf(why, why_size, "port %u of %s is in use; stop the process that has it, or choose another %s", number,
+                 text, option);
+    else if (port == NULL)
+        snprintf(why, why_size, "cannot listen on %s for clients: %s", text, strerror(error));
+    errno = error;
+    return port;
 }
 
 /* The one that has the number, of whichever kind, or a new one. NULL with a sentence. */
@@ -65,26 +94,27 @@ static struct client_port *port_get(struct client_ports *ports, uint16_t number,
         return ports->plain;
     if (ports->tls != NULL && ports->tls->number == number)
         return ports->tls;
-    char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
-    struct socket_address address = ports->host;
-    socket_address_set_port(&address, number);
-    socket_address_print(&address, text, sizeof text);
-    int fd = parcel_listen(ports->parcel, &address);
-    struct client_port *port = fd >= 0 ? port_make(ports, fd, number) : NULL;
-    if (port == NULL && errno == EADDRINUSE)
-        snprintf(why, why_size, "port %u of %s is in use; stop the process that has it, or choose another %s", number,
-                 text, option);
-    else if (port == NULL)
-        snprintf(why, why_size, "cannot listen on %s for clients: %s", text, strerror(errno));
-    return port;
+    struct client_port *first = port_open(ports, ports->host, number, option, why, why_size);
+    for (uint32_t i = 0; first != NULL && i < ports->more_host_count; i++) {
+        const struct client_host *host = &ports->more_hosts[i];
+        struct client_port *port = port_open(ports, host->address, number, option, why, why_size);
+        if (port != NULL) {
+            port->first = first;
+            port->next = first->next;
+            first->next = port;
+        } else if (!host->optional || (errno != EADDRNOTAVAIL && errno != EAFNOSUPPORT)) {
+            port_close(first);
+            return NULL;
+        }
+    }
+    return first;
 }
 
 static void close_if_unused(const struct client_ports *ports, struct client_port *port)
 {
     if (port == NULL || port == ports->plain || port == ports->tls)
         return;
-    acceptor_close(port->acceptor);
-    free(port);
+    port_close(port);
 }
 
 static void exchange(struct client_ports *ports, struct client_port *plain, struct client_port *tls)
@@ -116,12 +146,16 @@ int client_ports_open(struct client_ports *ports, const char *listen, char *why,
     return status;
 }
 
+static void port_pack(const struct client_port *port)
+{
+    for (; port != NULL; port = port->next)
+        (void)parcel_add(port->ports->parcel, fcntl(port->fd, F_DUPFD_CLOEXEC, 0));
+}
+
 void client_ports_pack(struct client_ports *ports)
 {
-    if (ports->plain != NULL)
-        (void)parcel_add(ports->parcel, fcntl(ports->plain->fd, F_DUPFD_CLOEXEC, 0));
-    if (ports->tls != NULL)
-        (void)parcel_add(ports->parcel, fcntl(ports->tls->fd, F_DUPFD_CLOEXEC, 0));
+    port_pack(ports->plain);
+    port_pack(ports->tls);
 }
 
 void client_ports_close(struct client_ports *ports)

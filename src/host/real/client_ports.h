@@ -1,4 +1,4 @@
-/* The ports at which clients connect: a plain one and one for TLS, on one host. Each may come and go. */
+/* The ports at which clients connect: a plain one and one for TLS, on the same hosts. Each may come and go. */
 #ifndef LOCKSTEP_HOST_REAL_CLIENT_PORTS_H
 #define LOCKSTEP_HOST_REAL_CLIENT_PORTS_H
 
@@ -7,11 +7,20 @@
 #include "host/real/parcel.h"
 #include "host/real/socket.h"
 
+enum { CLIENT_HOSTS_MAX = 16 };
+
+/* A further host on which each port listens, as Redis' `bind` names it. */
+struct client_host {
+    struct socket_address address;
+    bool optional; /* it is left out if this machine does not have the address */
+};
+
 struct client_port {
     struct client_ports *ports;
     struct acceptor *acceptor;
     int fd; /* the acceptor's */
     uint16_t number;
+    struct client_port *first, *next; /* the same port has one of these for each host */
 };
 
 /* Its owner fills in the first part. */
@@ -20,7 +29,9 @@ struct client_ports {
     void *context;
     void (*accepted)(void *context, int fd, const struct socket_address *from, bool tls);
     void (*complain)(void *context, const char *sentence);
-    struct parcel *parcel; /* sockets come from it and go into it; may be NULL */
+    struct parcel *parcel;                /* sockets come from it and go into it; may be NULL */
+    const struct client_host *more_hosts; /* borrowed */
+    uint32_t more_host_count;
 
     struct socket_address host;
     struct client_port *plain, *tls; /* NULL: closed */

@@ -276,7 +276,9 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.lab = options->lab || host->spec.protocol->maturity == MATURITY_LAB;
     front.value_bytes_max = options->value_bytes_max;
     front.memory_bytes_max = options->memory_bytes_max;
-    front.query_bytes_max = options->value_bytes_max + (UINT64_C(1) << 20);
+    front.query_bytes_max = host_command_bytes(options);
+    if (front.output_bytes_max < front.query_bytes_max)
+        front.output_bytes_max = front.query_bytes_max; /* a value that can be written can be read */
     front.process_id = (uint32_t)getpid();
     front.commit = options->commit;
     front.config_file = options->config_file;
@@ -393,7 +395,11 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK && host->clients != NULL && host->crew.threads != NULL)
         status = clients_use_crew(host->clients, host->crew.threads);
     if (status == OK && host->clients != NULL) {
-        clients_ports(host->clients)->parcel = host->options.parcel;
+        struct client_ports *ports = clients_ports(host->clients);
+        ports->parcel = host->options.parcel;
+        ports->host.v6_only = host->options.more_hosts != NULL;
+        ports->more_hosts = host->more_hosts;
+        ports->more_host_count = host->more_host_count;
         status = clients_listen(host->clients, host->tls, why, why_size);
     }
     if (status == OK)
@@ -411,6 +417,31 @@ static void reword(const struct host_options *options, char *why, size_t why_siz
     snprintf(said, sizeof said, "%s", why);
     if (options->word != NULL)
         options->word(why, why_size, said);
+}
+
+int real_host_check(const struct host_options *options, char *why, size_t why_size)
+{
+    struct real_host *host = calloc(1, sizeof *host);
+    if (host == NULL) {
+        snprintf(why, why_size, "there is no memory for a node");
+        return ERROR_NO_MEMORY;
+    }
+    host->options = *options;
+    host->report = (struct report){.write = options->log, .context = options->log_context};
+    host->only_checks = true;
+    host->joins = real_host_joins(options); /* then the cluster, not the options, decides about its group */
+    int status = check_options(host, why, why_size);
+    if (status == OK && !host->joins)
+        status = host_check_group(host, why, why_size);
+    tls_settings_free(host->tls);
+#ifdef LOCKSTEP_ADVERSARY
+    if (host->adversary != NULL)
+        adversary_free(host->adversary);
+#endif
+    if (host->keys != NULL)
+        proof_sodium_close(host->keys);
+    free(host);
+    return status;
 }
 
 int real_host_create(struct real_host **out, const struct host_options *options, char *why, size_t why_size)

@@ -42,6 +42,9 @@ struct host_options {
     const char *join;        /* a port for clients of the cluster to join; NULL or "": none; read by real_host_create */
     join_asker *ask_to_join; /* needed beside it */
     const char *listen;       /* "host:port" for clients; NULL: no socket for clients */
+    /* Set by Redis' `bind`, and otherwise NULL: the other hosts on which clients are served, separated by spaces. A
+     * host that begins with - is left out if this machine does not have it. Borrowed. */
+    const char *more_hosts;
     const char *advertise;    /* address that clients elsewhere reach this node at; NULL: the same */
     const char *peer_listen; /* "host:port" for the other nodes; NULL: the host of `listen`, the port that `peers` gives
                                 this node */
@@ -61,6 +64,7 @@ struct host_options {
     const char *build;        /* what a recording calls this program; NULL: nothing; borrowed */
     const char *release;      /* what the log calls it; the same */
     const char *commit;       /* for LOCKSTEP STATUS; the same */
+    bool check_config;        /* for the program: it checks these options and ends */
     bool take_over;           /* for the program: from the process that has the directory */
     struct parcel *parcel;    /* what the last process left, and later what this one does; borrowed; NULL: neither */
     const char *detector;     /* the name of node_options.detector */
@@ -85,7 +89,8 @@ struct host_options {
     uint64_t log_bytes; /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of
                            the disk where that is less */
     uint64_t value_bytes_max;
-    uint64_t memory_limit;     /* of the whole process; 0: what the system allows it */
+    uint64_t request_bytes_max; /* client-query-buffer-limit of the configuration; 0: there is none */
+    uint64_t memory_limit;      /* of the whole process; 0: what the system allows it */
     uint64_t memory_bytes_max; /* of data, by the service's own accounting; 0: no limit */
     const char *memory_policy; /* maxmemory-policy; NULL: as the cluster has it */
     uint64_t disk_inline_bytes_max;
@@ -125,6 +130,15 @@ int real_host_peer_port(int client_port);
 
 /* Is it to join, or has it? Then its directory says more than its options. */
 bool real_host_joins(const struct host_options *options);
+
+/* These two find mistakes without changing a file or opening a port, so they may run beside the node itself.
+ *
+ * Calls `found` for each of the settings and users that real_host_create would refuse. `place` is NULL where the
+ * sentence names the file. With `reads_aclfile` it checks that file too. */
+void real_host_check_settings(const struct host_options *options, bool reads_aclfile,
+                              void (*found)(void *context, const char *place, const char *sentence), void *context);
+/* Checks the other options. 0, or the first error, as real_host_create would return it. */
+int real_host_check(const struct host_options *options, char *why, size_t why_size);
 
 /* Starts everything. Texts are copied. 0, or a negative error with a sentence in `why` that says what happened, to
  * what, and what to do. */

@@ -53,6 +53,8 @@ static bool is_given_out(int port)
 static int check_port(const struct real_host *host, const struct socket_address *where, const char *option, char *why,
                       size_t why_size)
 {
+    if (host->only_checks)
+        return OK;
     int probe = parcel_listen(host->options.parcel, where), port = socket_address_port(where);
     if (probe < 0 && errno == EADDRINUSE) {
         char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
@@ -83,6 +85,8 @@ static bool is_guarded(const struct real_host *host, bool clients)
 {
     if (!clients)
         return host->tls->cluster == TLS_YES;
+    if (host->options.more_hosts != NULL)
+        return true; /* As in Redis, the node starts, and refuses other machines for as long as it has no password. */
     return (host_has_password(&host->options) || host_names_users(&host->options)) ||
            (host->tls->port != 0 && host->tls->auth_clients != TLS_NO);
 }
@@ -98,6 +102,7 @@ static int check_address(const struct real_host *host, const char *address, cons
         return status;
     }
     bool clients = strcmp(option, "--listen") == 0, guarded = is_guarded(host, clients);
+    where.v6_only = clients && host->options.more_hosts != NULL;
     if (!host->options.protected_mode || guarded || socket_address_is_loopback(&where))
         return clients ? check_client_ports(host, where, why, why_size)
                        : check_port(host, &where, option, why, why_size);
@@ -219,6 +224,30 @@ int host_choose_peer_listen(struct real_host *host, char *why, size_t why_size)
     return status;
 }
 
+static int read_more_hosts(struct real_host *host, char *why, size_t why_size)
+{
+    host->more_host_count = 0;
+    for (const char *at = host->options.more_hosts;
+         at != NULL && *at != '\0' && host->more_host_count < CLIENT_HOSTS_MAX;) {
+        struct client_host *more = &host->more_hosts[host->more_host_count];
+        char name[SOCKET_HOST_SIZE_MAX], address[SOCKET_HOST_SIZE_MAX + 16], sentence[512];
+        more->optional = *at == '-';
+        at += more->optional;
+        size_t size = strcspn(at, " ");
+        snprintf(name, sizeof name, "%.*s", (int)size, at);
+        at += size + (at[size] == ' ');
+        print(address, sizeof address, name, 0);
+        int status = socket_address_resolve(address, &more->address, sentence, sizeof sentence);
+        if (status != OK && !more->optional) {
+            snprintf(why, why_size, "bind: %s", sentence);
+            return status;
+        }
+        more->address.v6_only = true;
+        host->more_host_count += status == OK;
+    }
+    return OK;
+}
+
 int host_choose_addresses(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
@@ -228,6 +257,8 @@ int host_choose_addresses(struct real_host *host, char *why, size_t why_size)
         status = read_client_address(host, options->listen, "--listen", name, &port, why, why_size);
         if (status == OK)
             status = check_address(host, options->listen, "--listen", why, why_size);
+        if (status == OK)
+            status = read_more_hosts(host, why, why_size);
     }
     if (status == OK && options->advertise != NULL && options->advertise[0] != '\0') {
         char elsewhere[SOCKET_HOST_SIZE_MAX];

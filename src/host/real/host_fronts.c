@@ -56,6 +56,8 @@ static int check_front(const struct real_host *host, uint32_t place, char *why, 
         snprintf(why, why_size, "%s", fault);
         return ERROR_INVALID;
     }
+    if (host->only_checks)
+        return OK;
     struct socket_address address;
     int status = address_of(host, place, &address, why, why_size);
     if (status == OK && kind->accept != NULL && !close_if_open(socket_listen(&address)))

@@ -106,6 +106,10 @@ struct real_host {
     char peer_listen[2][280]; /* for other nodes; "": nowhere. The second one only if it is free */
     char client_address[280]; /* at which others find this node; "": it has no socket for clients */
 
+    struct client_host more_hosts[CLIENT_HOSTS_MAX];
+    uint32_t more_host_count;
+    bool only_checks; /* real_host_check: no port is tried, since the running node has them */
+
     struct group_spec spec;
     struct node_options node_options;
     struct proof_sodium *keys; /* NULL: none are needed */
@@ -204,6 +208,8 @@ int host_users_begin(struct real_host *host, char *why, size_t why_size);
 
 /* Fills in the group's specification and reads the keys. 0, or a negative error with a sentence; nothing was written. */
 int host_check_group(struct real_host *host, char *why, size_t why_size);
+/* The size of the largest command that the options allow. */
+uint64_t host_command_bytes(const struct host_options *options);
 /* Opens the data directory and makes the node. The same. */
 int host_make_node(struct real_host *host, char *why, size_t why_size);
 const char *host_keys_path(const struct host_options *options, char out[HOST_PATH_SIZE]);

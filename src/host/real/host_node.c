@@ -56,6 +56,14 @@ static uint32_t faults_masked(const struct protocol *protocol, uint32_t members)
     return members > 4 ? (members - 1) / 3 : 1;
 }
 
+uint64_t host_command_bytes(const struct host_options *options)
+{
+    uint64_t bytes = options->value_bytes_max + (UINT64_C(1) << 20);
+    if (bytes < options->request_bytes_max)
+        bytes = options->request_bytes_max;
+    return bytes > COMMAND_BYTES_DEFAULT ? bytes : COMMAND_BYTES_DEFAULT;
+}
+
 static void fill_spec(struct real_host *host, const struct protocol *protocol, uint64_t identity)
 {
     const struct host_options *options = &host->options;
@@ -77,9 +85,7 @@ static void fill_spec(struct real_host *host, const struct protocol *protocol, u
     tuning->service_bytes_max = options->memory_bytes_max;
     tuning->service_heap_bytes = DATA_SPACE;
     tuning->signatures = options->signatures;
-    uint64_t command_bytes = options->value_bytes_max + (UINT64_C(1) << 20);
-    if (command_bytes > tuning->command_bytes_max)
-        tuning->command_bytes_max = command_bytes;
+    tuning->command_bytes_max = host_command_bytes(options);
 }
 
 /* Turns the members' specification into that of their client. */

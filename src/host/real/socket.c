@@ -96,6 +96,7 @@ static int look_up(const char *text, int flags, struct socket_address *out, char
         chosen = found;
     memcpy(&out->storage, chosen->ai_addr, chosen->ai_addrlen);
     out->size = chosen->ai_addrlen;
+    out->v6_only = false;
     freeaddrinfo(found);
     return OK;
 }
@@ -189,6 +190,8 @@ int socket_listen(const struct socket_address *address)
         return -1;
     /* So that a node that is started again at once does not wait for its own old connections. */
     set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+    if (address->storage.ss_family == AF_INET6 && address->v6_only)
+        set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1);
     if (bind(fd, (const struct sockaddr *)&address->storage, address->size) != 0 || listen(fd, BACKLOG) != 0)
         return close_keeping_errno(fd);
     return fd;

@@ -19,6 +19,7 @@ enum {
 struct socket_address {
     struct sockaddr_storage storage;
     socklen_t size;
+    bool v6_only; /* a socket that listens on this IPv6 address takes no connections over IPv4 */
 };
 
 /* Splits "host:port" as people write it, for every option that takes an address; brackets around the host are taken
