@@ -113,6 +113,7 @@ def a_killed_node_comes_back(machine):
     machines.until("it is restarted", lambda: service(machine, "NRestarts") == "1")
     assert machine.insist(f"{ASK} GET kept") == "yes"
     assert "777" in machine.run(f"{ASK} CONFIG GET timeout")
+    assert "lockstep.conf" not in machine.run("dpkg --verify lockstep || true"), "an upgrade would ask about that file"
 
 
 def an_upgrade_keeps_connections(machine):

@@ -101,6 +101,7 @@ VERDICTS = {
     "record": Verdict(safe="{root}/recordings"),
     "disk-inline-size": Verdict(safe="0"),
     "disk-slow": Verdict(safe="0"),
+    "check-config": Verdict(),
     "config": Verdict("{root}/node-{id}.conf", REFUSED, refused="{root}/missing"),
 }
 # Where a protocol has another verdict.

@@ -1,47 +1,80 @@
-/* The configuration file, read and written (config_file.h). A new one is written beside the old one, and put in its
- * place when it is durable. */
+/* Reads a configuration file and those that it includes (config_file.h). */
 #include "cli/config_file.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <glob.h>
-#include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
-#include <unistd.h>
-
-#include "cli/config.h"
-#include "host/real/durable.h"
 
 static const char byte_order_mark[] = "\xef\xbb\xbf"; /* some editors begin a file with it */
 
-struct config_text {
-    struct config_text *next;
+/* ---- memory ---- */
+
+struct config_block {
+    struct config_block *next;
     char bytes[];
 };
 
-char *config_text_add(struct config_text **texts, const char *bytes, size_t size)
+/* Returns zeroed memory, or NULL. */
+static void *block_add(struct config_lines *lines, size_t size)
 {
-    struct config_text *text = malloc(sizeof *text + size + 1);
-    if (text == NULL)
+    struct config_block *block = calloc(1, sizeof *block + size);
+    lines->out_of_memory |= block == NULL;
+    if (block == NULL)
         return NULL;
-    memcpy(text->bytes, bytes, size);
-    text->bytes[size] = '\0';
-    text->next = *texts;
-    *texts = text;
-    return text->bytes;
+    block->next = lines->blocks;
+    lines->blocks = block;
+    return block->bytes;
 }
 
-void config_texts_free(struct config_text *texts)
+static char *text_copy(struct config_lines *lines, const char *bytes, size_t size)
 {
-    while (texts != NULL) {
-        struct config_text *next = texts->next;
-        free(texts);
-        texts = next;
+    char *copy = block_add(lines, size + 1);
+    return copy != NULL ? memcpy(copy, bytes, size) : NULL;
+}
+
+const char *config_text(struct config_lines *lines, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    size_t size = (size_t)vsnprintf(NULL, 0, format, arguments) + 1;
+    va_end(arguments);
+    char *text = block_add(lines, size);
+    if (text == NULL)
+        return "";
+    va_start(arguments, format);
+    vsnprintf(text, size, format, arguments);
+    va_end(arguments);
+    return text;
+}
+
+void config_lines_free(struct config_lines *lines)
+{
+    while (lines->blocks != NULL) {
+        struct config_block *next = lines->blocks->next;
+        free(lines->blocks);
+        lines->blocks = next;
     }
+}
+
+static void line_add(struct config_lines *lines, struct config_line line)
+{
+    struct config_line *kept = block_add(lines, sizeof *kept);
+    if (kept == NULL)
+        return;
+    *kept = line;
+    kept->name = line.name != NULL ? line.name : "";
+    *(lines->last != NULL ? &lines->last->next : &lines->first) = kept;
+    lines->last = kept;
+}
+
+void config_lines_add_problem(struct config_lines *lines, const char *problem)
+{
+    line_add(lines, (struct config_line){.problem = problem});
 }
 
 /* ---- a line ---- */
@@ -73,17 +106,17 @@ static int line_split(char *line)
 {
     int count = 0;
     char *to = line;
-    const char *from = line + strspn(line, " \t\r");
+    const char *from = line + strspn(line, " \t");
     for (; *from != '\0' && (count > 0 || *from != '#'); count++) {
         char quote = '\0';
-        while (quote != '\0' || (*from != '\0' && strchr(" \t\r", *from) == NULL)) {
+        while (quote != '\0' || (*from != '\0' && strchr(" \t", *from) == NULL)) {
             if (*from == '\0')
                 return -1;
             if (quote == '\0' && (*from == '"' || *from == '\'')) {
                 quote = *from++;
             } else if (quote != '\0' && *from == quote) {
                 quote = '\0';
-                if (strchr(" \t\r", *++from) == NULL) /* nor the end, which strchr finds too */
+                if (strchr(" \t", *++from) == NULL) /* nor the end, which strchr finds too */
                     return -1;
             } else {
                 *to = quote != '\0' ? unescape(&from, quote) : *from++;
@@ -91,222 +124,176 @@ static int line_split(char *line)
                     return -1;
             }
         }
-        from += strspn(from, " \t\r");
+        from += strspn(from, " \t");
         *to++ = '\0';
     }
     return count;
 }
 
-const char *config_line_join(const struct config_line *line, char between)
+const char *config_line_join(struct config_lines *lines, const struct config_line *line, char between)
 {
-    char *at = line->values;
-    for (int i = 1; i < line->value_count; i++) {
-        at += strlen(at);
-        *at = between;
-    }
-    return line->value_count > 0 ? line->values : "";
+    size_t size = 0;
+    for (int i = 0; i < line->value_count; i++)
+        size += strlen(line->values + size) + 1;
+    char *joined = size > 0 ? text_copy(lines, line->values, size - 1) : NULL;
+    for (size_t i = 0; joined != NULL && i + 1 < size; i++)
+        if (joined[i] == '\0')
+            joined[i] = between;
+    return joined != NULL ? joined : "";
+}
+
+size_t config_line_size(const char *text, const char **next)
+{
+    size_t size = strcspn(text, "\r\n");
+    *next = text + size + (strncmp(text + size, "\r\n", 2) == 0 ? 2 : text[size] != '\0');
+    return size;
+}
+
+const char *config_path(struct config_lines *lines, const char *path)
+{
+    if (lines->directory == NULL || path[0] == '/' || path[0] == '\0')
+        return path;
+    return config_text(lines, "%s/%s", lines->directory, path);
 }
 
 /* ---- a file, and those that it includes ---- */
 
-struct reader {
-    struct config_text **texts;
-    bool (*take)(void *context, const struct config_line *line, char *why, size_t why_size);
-    void *context;
-    char *why;
-    size_t why_size;
-};
-
-/* A file that is being read, and the line of another one that includes it. */
+/* A file that is being read. */
 struct source {
-    const char *path;
-    const struct source *from;
+    const struct source *from; /* the file that includes it, or NULL */
     struct stat status;
-    char place[PATH_MAX + 16]; /* "FILE:LINE", as far as it has been read; "" at first */
+    struct config_line at; /* has the origin and the place of the present line */
 };
 
-static bool source_read(const struct reader *reader, const char *path, const struct source *from);
-
-static bool include(const struct reader *reader, const char *pattern, const struct source *from)
+static void refuse_at(struct config_lines *lines, const struct source *source, const char *problem)
 {
-    if (strpbrk(pattern, "*?[") == NULL)
-        return source_read(reader, pattern, from);
+    line_add(lines, (struct config_line){.place = source != NULL ? source->at.place : NULL, .problem = problem});
+}
+
+static void source_read(struct config_lines *lines, const char *path, enum config_origin origin,
+                        const struct source *from);
+
+/* A missing folder has no files. One that cannot be read may have some, with a password in them. */
+static int glob_failed(const char *path, int error)
+{
+    (void)path;
+    return error != ENOENT && error != ENOTDIR;
+}
+
+/* The folder may be empty, but if it is missing, the pattern may be mistyped or meant for another working directory. */
+static void warn_if_folder_is_missing(struct config_lines *lines, const char *pattern, const struct source *from)
+{
+    size_t size = strcspn(pattern, "*?[");
+    while (size > 0 && pattern[size - 1] != '/')
+        size--;
+    const char *folder = config_text(lines, "%.*s", (int)size, pattern);
+    struct stat status;
+    if (size == 0 || stat(folder, &status) == 0)
+        return;
+    const char *hint = pattern[0] == '/' ? "" : " (a relative path begins at `dir` or at the working directory)";
+    line_add(lines,
+             (struct config_line){.place = from->at.place,
+                                  .warning = config_text(
+                                      lines, "include reads nothing, because there is no folder %s%s", folder, hint)});
+}
+
+static void include(struct config_lines *lines, const char *pattern, const struct source *from)
+{
+    lines->includes = true;
+    if (strpbrk(pattern, "*?[") == NULL) {
+        source_read(lines, pattern, CONFIG_INCLUDED, from);
+        return;
+    }
     glob_t found;
-    bool good = true;
-    if (glob(pattern, 0, NULL, &found) != 0)
-        return true; /* a folder for such files may be empty */
-    for (size_t i = 0; i < found.gl_pathc && good; i++)
-        good = source_read(reader, found.gl_pathv[i], from);
+    int status = glob(pattern, 0, glob_failed, &found);
+    if (status == GLOB_NOMATCH)
+        warn_if_folder_is_missing(lines, pattern, from);
+    else if (status != 0)
+        refuse_at(lines, from, config_text(lines, "cannot list the files %s: %s", pattern, strerror(errno)));
+    for (size_t i = 0; status == 0 && i < found.gl_pathc; i++)
+        source_read(lines, config_text(lines, "%s", found.gl_pathv[i]), CONFIG_INCLUDED, from);
     globfree(&found);
-    return good;
 }
 
-/* `at` is the line that is wrong, or NULL. */
-static bool refuse_line(const struct reader *reader, const struct source *at, const char *what, const char *cause)
+static void line_parse(struct config_lines *lines, char *text, const struct source *source)
 {
-    snprintf(reader->why, reader->why_size, "%s%s%s%s", at != NULL ? at->place : "", at != NULL ? ": " : "", what,
-             cause);
-    return false;
-}
-
-static bool line_take(const struct reader *reader, char *text, const struct source *source)
-{
+    if (strncmp(text, byte_order_mark, sizeof byte_order_mark - 1) == 0)
+        text += sizeof byte_order_mark - 1; /* in the middle too, where files were joined */
     int words = line_split(text);
     if (words < 0)
-        return refuse_line(reader, source, "a quote is not closed, or there is text right behind it, or \\x00 in it",
-                           "");
-    if (words == 0)
-        return true;
+        refuse_at(lines, source, "a quote is not closed, or there is text right behind it, or \\x00 in it");
+    if (words <= 0)
+        return;
     for (char *at = text; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
-    const struct config_line line = {text, text + strlen(text) + 1, words - 1, source->place};
-    if (strcmp(text, "include") == 0)
-        return words == 2 ? include(reader, line.values, source)
-                          : refuse_line(reader, source, "include takes the path of one file", "");
-    char sentence[1024];
-    return reader->take(reader->context, &line, sentence, sizeof sentence) || refuse_line(reader, source, sentence, "");
+    struct config_line line = source->at;
+    line.name = text[0] != '\0' ? text : "\"\"";
+    line.values = text + strlen(text) + 1;
+    line.value_count = words - 1;
+    line.value = config_line_join(lines, &line, ' ');
+    /* Redis changes its working directory at this line, so the paths of later includes depend on it. */
+    if (strcmp(text, "dir") == 0 && line.value[0] != '\0')
+        lines->directory = line.value = config_path(lines, line.value);
+    if (strcmp(text, "include") != 0)
+        line_add(lines, line);
+    else if (words == 2)
+        include(lines, config_path(lines, line.value), source);
+    else
+        refuse_at(lines, source, "include takes the path of one file");
 }
 
-/* Its bytes; NULL: errno says why not. */
-static char *source_load(struct source *source, struct config_text **texts)
+char *config_file_load(struct config_lines *lines, const char *path)
 {
-    FILE *file = fopen(source->path, "r");
+    FILE *file = fopen(path, "re");
     char *bytes = NULL, *kept = NULL;
     size_t capacity = 0;
     if (file == NULL)
         return NULL;
-    errno = 0;
     ssize_t size = getdelim(&bytes, &capacity, '\0', file); /* all of it: a text has no zeros */
-    if (size >= 0 || feof(file))
-        kept = config_text_add(texts, bytes != NULL ? bytes : "", size > 0 ? (size_t)size : 0);
-    if (kept != NULL && (fgetc(file) != EOF || fstat(fileno(file), &source->status) != 0)) {
+    if (size > 0 && bytes[size - 1] == '\0')
         errno = EILSEQ;
-        kept = NULL;
-    }
+    else if (feof(file) && !ferror(file))
+        kept = text_copy(lines, size > 0 ? bytes : "", size > 0 ? (size_t)size : 0);
+    int error = errno;
     free(bytes);
     fclose(file);
+    errno = error;
     return kept;
 }
 
-static bool source_read(const struct reader *reader, const char *path, const struct source *from)
+/* Returns the text, or NULL and the reason in `trouble`. */
+static char *source_load(struct config_lines *lines, struct source *source, const char **trouble)
 {
-    struct source source = {.path = path, .from = from};
-    char sentence[PATH_MAX + 100], *line = source_load(&source, reader->texts);
-    snprintf(sentence, sizeof sentence, "cannot read the configuration file %s: ", path);
-    if (line == NULL)
-        return refuse_line(reader, from, sentence, strerror(errno));
-    for (const struct source *at = from; at != NULL; at = at->from)
-        if (at->status.st_ino == source.status.st_ino && at->status.st_dev == source.status.st_dev)
-            return refuse_line(reader, from, sentence, "it is being read already, and would include itself");
-    if (strncmp(line, byte_order_mark, sizeof byte_order_mark - 1) == 0)
-        line += sizeof byte_order_mark - 1;
-    for (unsigned number = 1; line != NULL; number++) {
-        char *end = strchr(line, '\n');
-        if (end != NULL)
-            *end++ = '\0';
-        snprintf(source.place, sizeof source.place, "%s:%u", path, number);
-        if (!line_take(reader, line, &source))
-            return false;
-        line = end;
+    char *text = config_file_load(lines, source->at.path);
+    if (text == NULL || stat(source->at.path, &source->status) != 0) {
+        *trouble = errno == EILSEQ ? "it has zero bytes, as UTF-16 does; save it as UTF-8" : strerror(errno);
+        return NULL;
     }
-    return true;
+    *trouble = "it is being read already, and would include itself";
+    for (const struct source *at = source->from; at != NULL; at = at->from)
+        if (at->status.st_ino == source->status.st_ino && at->status.st_dev == source->status.st_dev)
+            return NULL;
+    return text;
 }
 
-bool config_file_read(const char *path, struct config_text **texts,
-                      bool (*take)(void *context, const struct config_line *line, char *why, size_t why_size),
-                      void *context, char *why, size_t why_size)
+static void source_read(struct config_lines *lines, const char *path, enum config_origin origin,
+                        const struct source *from)
 {
-    const struct reader reader = {texts, take, context, why, why_size};
-    return source_read(&reader, path, NULL);
-}
-
-/* ---- writing ---- */
-
-static bool needs_quotes(const char *value)
-{
-    for (const char *at = value; *at != '\0'; at++)
-        if (strchr(" \"'\\", *at) != NULL || iscntrl((unsigned char)*at))
-            return true;
-    return value[0] == '\0';
-}
-
-static void print_setting(FILE *out, const struct front_setting *setting)
-{
-    if (!needs_quotes(setting->value)) {
-        fprintf(out, "%s %s\n", setting->name, setting->value);
-        return;
+    struct source source = {.from = from, .at = {.origin = origin, .path = path}};
+    const char *trouble;
+    char *text = source_load(lines, &source, &trouble);
+    if (text == NULL)
+        refuse_at(lines, from, config_text(lines, "cannot read the configuration file %s: %s", path, trouble));
+    while (text != NULL && *text != '\0') {
+        const char *next;
+        text[config_line_size(text, &next)] = '\0';
+        source.at.place = config_text(lines, "%s:%u", path, ++source.at.number);
+        line_parse(lines, text, &source);
+        text += next - text;
     }
-    fprintf(out, "%s \"", setting->name);
-    for (const char *at = setting->value; *at != '\0'; at++) {
-        if (iscntrl((unsigned char)*at))
-            fprintf(out, "\\x%02x", (unsigned char)*at);
-        else
-            fprintf(out, "%s%c", *at == '"' || *at == '\\' ? "\\" : "", *at);
-    }
-    fputs("\"\n", out);
 }
 
-/* Does the line say something of that name? */
-static bool line_is(const char *line, const char *name)
+void config_file_read(struct config_lines *lines, const char *path, enum config_origin origin)
 {
-    line += strspn(line, " \t");
-    return strncasecmp(line, name, strlen(name)) == 0 && strchr(" \t\r\n", line[strlen(name)]) != NULL;
-}
-
-/* The line that gives this setting its value may call it by the option's clearer name. */
-static bool line_sets(const char *line, const char *name)
-{
-    for (const struct option *option = config_options; option->name != NULL; option++)
-        if (option->also != NULL && strcmp(option->also, name) == 0 && line_is(line, option->name))
-            return true;
-    return line_is(line, name);
-}
-
-/* False: not all of `in` could be read. */
-static bool copy_lines(FILE *in, FILE *out, const struct front_setting *changed, uint32_t count)
-{
-    char *line = NULL;
-    size_t capacity = 0;
-    bool ended = true;
-    uint64_t written = 0;
-    long included = -1; /* where the last `include` is: what it reads wins over what is before it */
-    while (getline(&line, &capacity, in) > 0)
-        included = line_is(line, "include") ? ftell(in) : included;
-    bool rewound = feof(in) && !ferror(in) && fseek(in, 0, SEEK_SET) == 0;
-    while (rewound && getline(&line, &capacity, in) > 0) {
-        uint32_t found = 0;
-        while (found < count && !line_sets(line, changed[found].name))
-            found++;
-        ended = found < count || line[strlen(line) - 1] == '\n';
-        if (found == count) {
-            fputs(line, out);
-        } else if ((written >> found & 1) == 0 && ftell(in) > included) {
-            print_setting(out, &changed[found]);
-            written |= UINT64_C(1) << found;
-        }
-    }
-    free(line);
-    if (!ended)
-        fputc('\n', out);
-    for (uint32_t i = 0; i < count; i++)
-        if ((written >> i & 1) == 0)
-            print_setting(out, &changed[i]);
-    return rewound && feof(in) && !ferror(in);
-}
-
-bool config_file_rewrite(void *path, const struct front_setting *changed, uint32_t count, char *why, size_t why_size)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *in = fopen(path, "re"), *out = in != NULL ? open_memstream(&text, &size) : NULL;
-    bool good = out != NULL && copy_lines(in, out, changed, count) && fflush(out) == 0 && !ferror(out) &&
-                durable_replace(path, span_of(text, size), 0600);
-    if (!good)
-        snprintf(why, why_size, "%s", strerror(errno));
-    if (out != NULL)
-        fclose(out);
-    if (in != NULL)
-        fclose(in);
-    free(text);
-    return good;
+    source_read(lines, path, origin, NULL);
 }

@@ -142,8 +142,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"log-size", 0, OPTION_BYTES, "SIZE", AT(log_bytes), 0, 1024 * GIB, .only = "server",
      .help = "that the log takes on the disk, for data that is not much larger, at least 16mb; 0: 256mb, or a quarter of "
              "the disk where that is less"},
-    {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, 512 * MIB, .help = "of one argument of a command"},
-    {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, 1024 * GIB, .only = "server",
+    {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, FRONT_VALUE_BYTES_MAX, .help = "of one argument of a command"},
+    {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, FRONT_MAXMEMORY_MAX, .only = "server",
      .help = "of data, after which keys are evicted or writes are refused with OOM; 0: no limit"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
      .help = "that the whole process may use, half of it for data, at least 64mb; 0: the limit of its container, or "
@@ -173,6 +173,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"disk-slow", 0, OPTION_TIME, "TIME", AT(disk_slow_ns), 0, 60 * NS_PER_S,
      .help = "average duration of a log write from which all go to a thread"},
     {"config", 0, OPTION_TEXT, "FILE", AT(config_file), .help = "file with these options, one `name value` a line"},
+    {"check-config", 0, OPTION_ON, NULL, AT(check_config),
+     .help = "checks the configuration, names all lines that cannot be taken or have no effect, and ends with status 0 "
+             "or 2; the file may follow in place of --config"},
     {0}};
 
 static struct option *add_front_option(const struct front_kind *kind, const struct front_option *declared,

@@ -9,9 +9,15 @@
 /* The program's files are no library, so the test is built from the file itself. */
 #include "cli/config.c"
 #include "cli/config_file.c"
+#include "cli/config_findings.c"
 #include "cli/config_options.c"
+#include "cli/config_redis.c"
+#include "cli/config_redis_data.c"
+#include "cli/config_redis_rest.c"
+#include "cli/config_rewrite.c"
 #include "cli/option.c"
 #include "cli/subcommand.c"
+#include "cli/words.c"
 
 #include <unistd.h>
 
@@ -70,6 +76,25 @@ static void units_are_read(void **state)
     assert_int_equal(host->segment_bytes, 64 << 20);
     assert_int_equal(host->memory_bytes_max, 5000);
     config_free(config);
+}
+
+static void times_and_sizes_may_have_fractions(void **state)
+{
+    (void)state;
+    struct config *config;
+    assert_int_equal(
+        read_flags(&config, "--heartbeat=2.5s", "--disk-slow=0.0015ms", "--maxmemory=1.5gb", "--request-timeout=0.25h"),
+        OK);
+    const struct host_options *host = config_host_options(config);
+    assert_int_equal(host->heartbeat_ns, 2500 * NS_PER_MS);
+    assert_int_equal(host->disk_slow_ns, 1500);
+    assert_int_equal(host->memory_bytes_max, 1536 << 20);
+    assert_int_equal(host->request_timeout_ns, 900 * NS_PER_S);
+    config_free(config);
+    static const char *const wrong[] = {"1.500", "2,5s", "2.s", "1.2.3s", "60.001s"};
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        expect_refusal("--heartbeat", wrong[i], wrong[i]);
+    expect_refusal("--id", "1.5", "a number");
 }
 
 static void mistakes_are_named(void **state)
@@ -251,12 +276,11 @@ static void odd_values_survive_a_rewrite(void **state)
     char path[] = "config-test-XXXXXX";
     close(mkstemp(path));
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
-        const struct front_setting changed = {"save", values[i]};
+        const struct front_setting changed = {"requirepass", values[i]};
         assert_true(config_file_rewrite(path, &changed, 1, why, sizeof why));
         struct config *config;
         assert_int_equal(read_flags(&config, "--config", path, NULL, NULL), OK);
-        assert_int_equal(config_host_options(config)->setting_count, 1);
-        assert_string_equal(config_host_options(config)->settings[0].value, values[i]);
+        assert_string_equal(config_host_options(config)->password, values[i]);
         config_free(config);
     }
     unlink(path);
@@ -346,6 +370,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_are_those_of_production),
         cmocka_unit_test(units_are_read),
+        cmocka_unit_test(times_and_sizes_may_have_fractions),
         cmocka_unit_test(mistakes_are_named),
         cmocka_unit_test(flags_win_over_environment_and_that_over_the_file),
         cmocka_unit_test(a_line_that_cannot_be_read_is_named),

@@ -25,21 +25,35 @@ static const struct unit units[][10] = {
                        {"e8", 100000000}, {"e9", 1000000000}},
     [OPTION_BYTES] = {{"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1024}, {"m", 1000000}, {"mb", MIB}, {"g", 1000000000},
                       {"gb", GIB}},
-    [OPTION_TIME] = {{"", NS_PER_MS}, {"us", NS_PER_US}, {"ms", NS_PER_MS}, {"s", NS_PER_S}, {"m", 60 * NS_PER_S}},
+    [OPTION_TIME] = {{"", NS_PER_MS}, {"us", NS_PER_US}, {"ms", NS_PER_MS}, {"s", NS_PER_S}, {"m", 60 * NS_PER_S},
+                     {"h", 3600 * NS_PER_S}},
     [OPTION_SECONDS] = {{"", NS_PER_S}, {"ms", NS_PER_MS}, {"s", NS_PER_S}, {"m", 60 * NS_PER_S},
                         {"h", 3600 * NS_PER_S}},
 };
 
-static bool number_parse(const char *text, const struct unit *unit, uint64_t *out)
+/* That fraction of a unit, rounded down. `digits` stand after the decimal point. */
+static uint64_t fraction_of(uint64_t unit, const char *digits, size_t count)
+{
+    uint64_t part = 0;
+    while (count-- > 0)
+        part = (part + unit * (uint64_t)(digits[count] - '0')) / 10;
+    return part;
+}
+
+/* Times and sizes may have a fraction if they have a unit: 1.500 alone could be meant as 1500. */
+static bool number_parse(const char *text, enum option_kind kind, uint64_t *out)
 {
     char *end;
     errno = 0;
     unsigned long long number = strtoull(text, &end, 10);
     if (!isdigit((unsigned char)text[0]) || errno != 0)
         return false;
-    for (; unit->name != NULL; unit++)
-        if (strcasecmp(unit->name, end) == 0)
-            return !__builtin_mul_overflow((uint64_t)number, unit->factor, out);
+    size_t decimals = kind != OPTION_NUMBER && *end == '.' ? strspn(end + 1, "0123456789") : 0;
+    const char *name = decimals > 0 ? end + 1 + decimals : end;
+    for (const struct unit *unit = units[kind]; unit->name != NULL; unit++)
+        if (strcasecmp(unit->name, name) == 0 && (decimals == 0 || (name[0] != '\0' && unit->factor > 1)))
+            return !__builtin_mul_overflow((uint64_t)number, unit->factor, out) &&
+                   !__builtin_add_overflow(*out, fraction_of(unit->factor, end + 1, decimals), out);
     return false;
 }
 
@@ -176,8 +190,8 @@ bool option_set(void *into, const struct option *option, const char *value, char
     case OPTION_OFF:
         return field_set(into, option, option->kind == OPTION_ON);
     case OPTION_YES_NO:
-        if (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0)
-            return field_set(into, option, value[0] == 'y');
+        if (strcasecmp(value, "yes") == 0 || strcasecmp(value, "no") == 0)
+            return field_set(into, option, strcasecmp(value, "yes") == 0);
         break;
     case OPTION_TEXT:
     case OPTION_LIST:
@@ -194,7 +208,7 @@ bool option_set(void *into, const struct option *option, const char *value, char
     case OPTION_BYTES:
     case OPTION_TIME:
     case OPTION_SECONDS:
-        if (number_parse(value, units[option->kind], &number) && number >= option->min && number <= option->max)
+        if (number_parse(value, option->kind, &number) && number >= option->min && number <= option->max)
             return field_set(into, option, number);
         break;
     case OPTION_OWN:

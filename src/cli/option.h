@@ -15,7 +15,7 @@ enum option_kind {
     OPTION_WORD,    /* the place of the word in `value`: "table|json" */
     OPTION_NUMBER,  /* 1e6 is a million */
     OPTION_BYTES,   /* 64mb */
-    OPTION_TIME,    /* int64_t nanoseconds: 50ms; a number alone are milliseconds */
+    OPTION_TIME,    /* int64_t nanoseconds: 50ms, 2.5s; a number alone are milliseconds */
     OPTION_SECONDS, /* the same, but a number alone are seconds */
     OPTION_OWN,     /* `take` reads it; without `value` it stands alone */
 };

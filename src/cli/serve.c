@@ -11,7 +11,9 @@
 #include "base/error.h"
 #include "cli/build.h"
 #include "cli/cli.h"
+#include "cli/config_check.h"
 #include "cli/members/join.h"
+#include "cli/pidfile.h"
 #include "cli/plugin.h"
 #include "cli/secrets.h"
 #include "cli/serve.h"
@@ -133,6 +135,8 @@ static void begin(struct serving *serving)
         fprintf(stderr, "lockstep %s: warning: SIGTERM cannot be handled, so it will end the node at once\n",
                 serving->command);
     config_show(serving->config, real_host_options(host));
+    config_started(serving->config, real_host_report(host));
+    pidfile_write(config_pidfile(serving->config), real_host_report(host));
     real_host_unpack(host);
     systemd_forget();
     if (serving->predecessor >= 0)
@@ -250,9 +254,14 @@ int serve(const struct subcommand *command, int argc, char **argv)
     hide_password(argc, argv, "--requirepass");
     hide_password(argc, argv, "--participant");
     struct config *config;
-    char why[1024];
+    static char why[64 << 10]; /* for all the problems of a file */
     if (config_read(&config, command, argc, argv, why, sizeof why) != OK)
         subcommand_refuse(command, "%s", why);
+    if (config_host_options(config)->check_config) {
+        int status = config_check(command->name, config);
+        config_free(config);
+        return status;
+    }
     /* A client or a reader of the log that goes away is an error of one write, not the end of the node. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow (ulimit -f) is one without room */
@@ -260,6 +269,7 @@ int serve(const struct subcommand *command, int argc, char **argv)
     if (!config_host_options(config)->core_dumps)
         secrets_forbid_dumps();
     int result = run_until_done(command->name, config);
+    pidfile_remove(config_pidfile(config));
     config_free(config);
     return result;
 }

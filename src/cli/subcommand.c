@@ -118,12 +118,12 @@ bool subcommand_parse(const struct subcommand *command, void *into, int argc, ch
 
 void subcommand_refuse(const struct subcommand *command, const char *format, ...)
 {
-    char why[2048];
     va_list arguments;
+    fprintf(stderr, "lockstep %s: ", command->name);
     va_start(arguments, format);
-    vsnprintf(why, sizeof why, format, arguments);
+    vfprintf(stderr, format, arguments);
     va_end(arguments);
-    fprintf(stderr, "lockstep %s: %s; see `lockstep help %s`\n", command->name, why, command->name);
+    fprintf(stderr, "; see `lockstep help %s`\n", command->name);
     exit(CLI_USAGE);
 }
 

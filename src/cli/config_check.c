@@ -1,0 +1,66 @@
+/* --check-config (config_check.h). The lines themselves have been checked by config_read. */
+#include "cli/config_check.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "cli/cli.h"
+
+/* Could this process write the file or directory, or create it? A node creates the parents of a directory too. */
+static bool can_write(const char *path, bool directory)
+{
+    struct stat status;
+    if (stat(path, &status) == 0) {
+        errno = directory ? ENOTDIR : EISDIR;
+        return S_ISDIR(status.st_mode) == directory && access(path, W_OK) == 0;
+    }
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    const char *parent = dirname(copy);
+    if (errno != ENOENT || strcmp(parent, path) == 0)
+        return false;
+    return directory ? can_write(parent, true) : access(parent, W_OK) == 0;
+}
+
+static bool check_writable(const char *command, const char *what, const char *path, bool directory)
+{
+    if (path == NULL || path[0] == '\0' || can_write(path, directory))
+        return true;
+    fprintf(stderr, "lockstep %s: the %s %s cannot be written: %s\n", command, what, path, strerror(errno));
+    return false;
+}
+
+static void print_note(void *context, enum report_level level, const char *sentence)
+{
+    (void)context;
+    printf("%s: %s\n", report_level_name(level), sentence);
+}
+
+int config_check(const char *command, const struct config *config)
+{
+    struct host_options options = *config_host_options(config);
+    struct report notes = {.write = print_note};
+    options.log = print_note;
+    config_report_notes(config, &notes);
+    bool good = check_writable(command, "data directory", options.data, true);
+    good = check_writable(command, "logfile", options.log_file, false) && good;
+    if (options.data == NULL) {
+        report(&notes, REPORT_WARNING, "no data directory is named, so the node needs --data when it starts");
+        options.data = "DATA";
+    }
+    char why[1024];
+    if (real_host_check(&options, why, sizeof why) != OK) {
+        fprintf(stderr, "lockstep %s: %s\n", command, why);
+        good = false;
+    }
+    if (good)
+        printf("%s: the configuration is valid\n",
+               options.config_file != NULL ? options.config_file : "flags and variables");
+    return good ? CLI_OK : CLI_USAGE;
+}
