@@ -298,6 +298,13 @@ def order_of_a_lua_table(words, answer):
     return type(answer)(sum(in_order(parts, 2), []) if b"name" in parts or b"length" in parts else parts)
 
 
+@rule("EVAL")
+def order_of_streams_in_a_lua_table(words, answer):
+    """The same holds for the map of streams that were read."""
+    is_map = words[3].startswith(b"XREAD") and answer and isinstance(answer[0], bytes)
+    return type(answer)(sum(in_order(answer, 2), [])) if is_map else answer
+
+
 @rule("GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO")
 def order_of_places(words, answer):
     """Unless one is asked for, it follows the cells that were searched."""

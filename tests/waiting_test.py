@@ -29,6 +29,13 @@ def push_once(cluster, node, key):
     until(f"{key} is pushed", lambda: cluster.ask(node, "RENAME", f"{key}:ready", key) in ("OK", "-ERR no such key"))
 
 
+def added(cluster, node, command):
+    """An idempotent XADD is safe to repeat; returns the ID."""
+    replies = []
+    until(f"{command} succeeds", lambda: replies.append(str(cluster.ask(node, *command))) or replies[-1][0].isdigit())
+    return replies[-1]
+
+
 def served_in_order_of_arrival(cluster):
     lines = [waiter(cluster, node, f"BLPOP own:{node} line 0", "ECHO behind") for node in (2, 3, 1, 3, 1, 2)]
     assert "blocked_clients:2\r" in cluster.ask(1, "INFO", "clients")
@@ -117,6 +124,27 @@ def dead_nodes_swallow_nothing(cluster):
         writable(cluster, NODES)
 
 
+def claims_and_iids_outlive_nodes(cluster):
+    """Each node dies in turn. Time alone wakes the client, for an entry that a consumer at the dead node had taken."""
+    for dies in NODES:
+        stays, other = [node for node in NODES if node != dies]
+        add = f"XADD tasks:{dies} IDMP shop order * task invoice".split()
+        group = f"XGROUP CREATE tasks:{dies} g 0 MKSTREAM".split()
+        until("the group exists", lambda: cluster.ask(dies, *group).startswith(("OK", "-BUSYGROUP")))
+        until("iids last", lambda: cluster.ask(dies, "XCFGSET", f"tasks:{dies}", "IDMP-DURATION", "86400") == "OK")
+        entry = added(cluster, dies, add)
+        take = f"XCLAIM tasks:{dies} g doomed 0 {entry} FORCE JUSTID LASTID {entry}".split()
+        until("the entry is taken", lambda: cluster.ask(dies, *take) == [entry])
+        line = Line(cluster, stays, f"XREADGROUP GROUP g heir BLOCK 0 CLAIM 500 STREAMS tasks:{dies} >")
+        until("the group knows the heir", lambda: "heir" in str(cluster.ask(other, "XINFO", "CONSUMERS", add[1], "g")))
+        cluster.kill(dies)
+        [[_, [[claimed, fields, idle_ms, deliveries]]]] = line.hear()
+        assert (claimed, fields, deliveries) == (entry, ["task", "invoice"], 1) and idle_ms >= 500
+        assert added(cluster, other, add) == entry
+        cluster.start(dies)
+        writable(cluster, NODES)
+
+
 def waiters_end_with_the_cluster(cluster):
     lines = [waiter(cluster, node, "BLPOP k 0") for node in NODES]
     assert cluster.ask(1, "RPUSH", "k:ready", "x") == 1
@@ -143,6 +171,7 @@ def run(cluster):
     no_group_takes_the_keys_of_a_waiter(cluster)
     each_element_goes_to_one_client(cluster)
     dead_nodes_swallow_nothing(cluster)
+    claims_and_iids_outlive_nodes(cluster)
     waiters_end_with_the_cluster(cluster)
 
 
