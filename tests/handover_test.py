@@ -305,6 +305,20 @@ class InCluster(Case):
         manager.forget()
         self.assert_closed(subscriber)
 
+    def test_connections_are_not_kept_for_ever_while_the_address_is_missing(self):
+        manager = Manager(self, self.arguments)
+        manager.start()
+        client = self.wire()
+        self.assertEqual(client.ask("PING"), "PONG")
+        manager.stop()
+        with socket.create_server(("127.0.0.1", self.port + 1)):  # as good as missing: the node cannot listen there
+            for _ in range(20):
+                self.assertTrue(manager.store)
+                manager.start("--listen", f"127.0.0.1:{self.port + 1}")
+                self.assertEqual(manager.process.returncode, 1)  # systemd does not retry after 2
+                manager.listen()
+        self.assert_closed(client)
+
     def under_load(self, protocol):
         cluster = self.cluster(protocol)
         cluster.start()

@@ -1,15 +1,20 @@
 /* Talking to systemd (systemd.h). Nobody else is told when that fails: it then says that the start timed out. */
+#define _GNU_SOURCE /* memfd_create */
 #include "cli/systemd.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <systemd/sd-daemon.h>
 
 #define STORED_NAME "clients"
-enum { STATUS_SIZE = 512, PATIENCE_US = 60000000, BARRIER_US = 5000000 };
+enum { STATUS_SIZE = 512, PATIENCE_US = 60000000, BARRIER_US = 5000000, FAILED_STARTS_MAX = 20 };
+
+/* What was in the store at this start. Each start that failed has left an empty file there. */
+static unsigned envelopes, failed_starts;
 
 bool systemd_is_there(void)
 {
@@ -64,8 +69,11 @@ void systemd_store(const struct parcel *parcel)
 void systemd_fetch(struct parcel *parcel)
 {
     for (int fd = SD_LISTEN_FDS_START, end = fd + sd_listen_fds(1); fd < end; fd++) {
-        if (sd_is_socket_unix(fd, SOCK_DGRAM, -1, NULL, 0) <= 0)
+        if (sd_is_socket_unix(fd, SOCK_DGRAM, -1, NULL, 0) <= 0) {
+            failed_starts += sd_is_socket(fd, AF_UNSPEC, 0, -1) == 0;
             continue;
+        }
+        envelopes++;
         (void)parcel_receive(parcel, fd, &(char){0}, 1, MSG_PEEK); /* it stays there, should this start fail */
         close(fd);
     }
@@ -73,5 +81,20 @@ void systemd_fetch(struct parcel *parcel)
 
 void systemd_forget(void)
 {
+    envelopes = 0;
     (void)sd_notify(0, "FDSTOREREMOVE=1\nFDNAME=" STORED_NAME);
+}
+
+void systemd_start_failed(void)
+{
+    if (envelopes == 0)
+        return;
+    int mark = failed_starts + 1 < FAILED_STARTS_MAX ? memfd_create("failed start", MFD_CLOEXEC) : -1;
+    if (mark >= 0) {
+        (void)sd_pid_notify_with_fds(0, 0, "FDSTORE=1\nFDNAME=" STORED_NAME, &mark, 1);
+        close(mark);
+    } else {
+        systemd_forget();
+    }
+    (void)sd_notify_barrier(0, BARRIER_US);
 }

@@ -23,5 +23,7 @@ void systemd_store(const struct parcel *parcel);
 void systemd_fetch(struct parcel *parcel);
 /* Until then a start that fails leaves them to the next; after it, a connection that this process closes is closed. */
 void systemd_forget(void);
+/* systemd never stops retrying, so after 20 failed starts this has it close the connections that it keeps. */
+void systemd_start_failed(void);
 
 #endif
