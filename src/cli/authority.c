@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <openssl/err.h>
 #include <openssl/ec.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -96,6 +97,18 @@ bool authority_has(const struct authority *authority, const char *name)
 }
 
 /* The one of the two that is not NULL. */
+/* A certificate that follows in the file, with the same key and a later end, takes the place of the first. */
+static void prefer_renewal(BIO *in, X509 **certificate)
+{
+    for (X509 *next; (next = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL;) {
+        bool renews = EVP_PKEY_eq(X509_get0_pubkey(next), X509_get0_pubkey(*certificate)) == 1 &&
+                      ASN1_TIME_compare(X509_get0_notAfter(next), X509_get0_notAfter(*certificate)) > 0;
+        X509_free(renews ? *certificate : next);
+        *certificate = renews ? next : *certificate;
+    }
+    ERR_clear_error(); /* the end of the file */
+}
+
 static bool load(struct authority *authority, const char *name, X509 **certificate, EVP_PKEY **key)
 {
     struct file file = file_of(name, key != NULL ? "key" : "crt");
@@ -105,6 +118,8 @@ static bool load(struct authority *authority, const char *name, X509 **certifica
     BIO *in = BIO_new_fd(fd, BIO_NOCLOSE);
     bool good = in != NULL && (key != NULL ? PEM_read_bio_PrivateKey(in, key, NULL, NULL) != NULL
                                            : PEM_read_bio_X509(in, certificate, NULL, NULL) != NULL);
+    if (good && key == NULL)
+        prefer_renewal(in, certificate);
     BIO_free(in);
     close(fd);
     return good || cannot(authority, "read", file, key != NULL ? "it is no key in PEM" : "it is no certificate in PEM");
