@@ -25,7 +25,21 @@ tests:
       - {series: 'lockstep_disk_free_bytes{instance="well"}', values: 10000-1x60}
       - {series: 'lockstep_requests_indeterminate_total{instance="sick"}', values: 0+1x60}
       - {series: 'lockstep_requests_indeterminate_total{instance="well"}', values: 0+0x57 9+0x3}
+      - {series: 'lockstep_request_duration_seconds_bucket{instance="sick",le="0.524288"}', values: 0+9x60}
+      - {series: 'lockstep_request_duration_seconds_bucket{instance="sick",le="+Inf"}', values: 0+9x60}
+      - {series: 'lockstep_request_duration_seconds_bucket{instance="well",le="0.004096"}', values: 0+9x60}
+      - {series: 'lockstep_request_duration_seconds_bucket{instance="well",le="+Inf"}', values: 0+9x60}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertstate="firing"})
         eval_time: 60m
-        exp_samples: [{labels: '{instance="sick"}', value: 8}]
+        exp_samples: [{labels: '{instance="sick"}', value: 9}]
+  # One node of the cluster that is well was down during the backup.
+  - interval: 1m
+    input_series:
+      - {series: 'lockstep_last_backup_timestamp_seconds{job="sick",instance="1"}', values: 60+0x1700}
+      - {series: 'lockstep_last_backup_timestamp_seconds{job="well",instance="1"}', values: 60+0x1700}
+      - {series: 'lockstep_last_backup_timestamp_seconds{job="well",instance="2"}', values: 86400+0x1700}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing"})
+        eval_time: 28h
+        exp_samples: [{labels: '{job="sick"}', value: 1}]

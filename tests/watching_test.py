@@ -55,7 +55,8 @@ def check_metrics(node):
         wanted = set(re.findall(r"lockstep_\w+", path.read_text()))
         assert wanted and wanted <= sampled, (path, wanted - sampled)
     empty = set(re.findall(r"^# TYPE (\w+) (?:gauge|counter)", text, re.M)) - sampled
-    assert empty == {"lockstep_peer_wrong_answers_total", "lockstep_tls_certificate_expires_in_seconds"}, empty
+    assert empty == {"lockstep_peer_wrong_answers_total", "lockstep_tls_certificate_expires_in_seconds",
+                     "lockstep_tls_reload_failed", "lockstep_last_backup_age_seconds"}, empty
 
 
 def check_with_promtool(folder, node):

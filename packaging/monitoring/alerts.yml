@@ -46,3 +46,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "clients of {{ $labels.instance }} do not learn what became of their writes: run lockstep doctor"
+      - alert: LockstepSlowClients
+        expr: histogram_quantile(0.99, rate(lockstep_request_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "one {{ $labels.kind }} in a hundred is slow at {{ $labels.instance }}: see SLOWLOG GET and lockstep doctor"
+      - alert: LockstepBackupIsOld
+        expr: time() - max by (job) (lockstep_last_backup_timestamp_seconds) > 26 * 3600
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "no backup of {{ $labels.job }} has been saved for more than a day: run lockstep backup save"

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/escape.h"
+
 static int64_t integer_of(const json_t *object, const char *name)
 {
     double value = json_number_value(json_object_get(object, name));
@@ -19,7 +21,7 @@ static uint64_t number_of(const json_t *object, const char *name)
 static void text_of(const json_t *object, const char *name, char *out, size_t size)
 {
     const char *text = json_string_value(json_object_get(object, name));
-    snprintf(out, size, "%s", text != NULL ? text : "");
+    (void)escape_text(out, size, span_string(text != NULL ? text : ""), "");
 }
 
 static void group_read(const json_t *object, struct group_view *out)

@@ -1,5 +1,6 @@
 /* A node or a gateway in the foreground (serve.h). */
 #include <signal.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -52,6 +53,21 @@ struct serving {
     char why[1024];
 };
 
+/* A message while there is no node, whose log would take it. Where that is JSON, this is too. */
+__attribute__((format(printf, 3, 4))) static void say(const struct serving *serving, enum report_level level,
+                                                      const char *format, ...)
+{
+    char text[sizeof serving->why + 256];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (serving->options.log_settings.format == LOG_FORMAT_JSON)
+        report(&(struct report){.settings.format = LOG_FORMAT_JSON}, level, "%s", text);
+    else
+        fprintf(stderr, "lockstep %s: %s\n", serving->command, text);
+}
+
 static void destroy(struct serving *serving)
 {
     watch_detach(&serving->watch);
@@ -77,8 +93,8 @@ static int create(struct serving *serving)
     int status = create_once(serving);
     if (status != ERROR_NO_SPACE || serving->predecessor >= 0)
         return status;
-    fprintf(stderr, "lockstep %s: there is no room on the disk of %s: %s. It starts as soon as there is some\n",
-            serving->command, serving->options.data, serving->why);
+    say(serving, REPORT_WARNING, "there is no room on the disk of %s: %s. It starts as soon as there is some",
+        serving->options.data, serving->why);
     parcel_close(&serving->parcel);
     systemd_forget();
     while (status == ERROR_NO_SPACE) {
@@ -132,8 +148,7 @@ static void begin(struct serving *serving)
 {
     struct real_host *host = serving->host;
     if (real_host_handle_signals(host) != 0)
-        fprintf(stderr, "lockstep %s: warning: SIGTERM cannot be handled, so it will end the node at once\n",
-                serving->command);
+        say(serving, REPORT_WARNING, "warning: SIGTERM cannot be handled, so it will end the node at once");
     config_show(serving->config, real_host_options(host));
     config_started(serving->config, real_host_report(host));
     pidfile_write(config_pidfile(serving->config), real_host_report(host));
@@ -176,8 +191,8 @@ static int run(struct serving *serving)
     if (status == OK)
         status = stands_by ? stand_by(serving) : create(serving);
     if (status != OK) {
-        fprintf(stderr, "lockstep %s: %s\n", serving->command,
-                serving->why[0] != '\0' ? serving->why : error_text(status));
+        say(serving, REPORT_ERROR, "%s", serving->why[0] != '\0' ? serving->why : error_text(status));
+        systemd_start_failed();
         /* A service manager is not to try a refused join again. */
         return status == ERROR_PERMISSION && serving->options.join != NULL ? CLI_USAGE : CLI_FAILED;
     }
@@ -196,8 +211,8 @@ static bool inherit(struct serving *serving)
     serving->predecessor = takeover_ask(&serving->options, serving->why, sizeof serving->why);
     if (serving->predecessor >= 0 || serving->predecessor == ERROR_NOT_FOUND)
         return true;
-    fprintf(stderr, "lockstep %s: cannot take over from the process that has %s: %s\n", serving->command,
-            serving->options.data, serving->why);
+    say(serving, REPORT_ERROR, "cannot take over from the process that has %s: %s", serving->options.data,
+        serving->why);
     return false;
 }
 

@@ -17,6 +17,7 @@ void connection_free(struct connection *connection)
     reserve_release_all(connection);
     front_multi_free(connection);
     listener_free(connection);
+    audit_forget(connection);
     errand_free(connection);
     buffer_free(&connection->withdrawn);
     heap_free(front->heap, connection->arrival);

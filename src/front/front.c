@@ -277,6 +277,8 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     access_begin_turn(&front->access, now_ns);
     front_look_at_memory(front);
     front_rates_turn(front);
+    if (front->audit.scripted != 0)
+        audit_claim(front, NULL, NULL);
     rights_turn(front);
     front_wait_turn(front);
     front_upkeep_turn(front);

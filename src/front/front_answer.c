@@ -96,7 +96,7 @@ static void count_transaction(struct front *front, const struct answer *answer)
          count--) {
         struct span result = span_of(results.data, resp_value_size(results));
         results = span_of(results.data + result.size, results.size - result.size);
-        front_count_command(front, inner.op, front_fate_of(result), 0);
+        front_count_nested(front, inner.op, front_fate_of(result));
         if (front_fate_of(result) != FATE_DONE)
             front_count_error(front, result);
     }
@@ -112,7 +112,8 @@ static bool command_of(struct connection *connection, const struct slot *slot, s
     return command_by_op(out->op) != NULL;
 }
 
-static void count_answer(struct connection *connection, const struct slot *slot, const struct answer *answer)
+static void count_answer(struct connection *connection, uint32_t sequence, const struct slot *slot,
+                         const struct answer *answer)
 {
     struct front *front = connection->front;
     enum front_fate fate = answer->kind == ANSWER_REFUSED         ? FATE_REJECTED
@@ -120,7 +121,12 @@ static void count_answer(struct connection *connection, const struct slot *slot,
                                                                   : front_fate_of(answer->bytes);
     if (fate == FATE_REJECTED && answer->kind != ANSWER_REFUSED && front_runs_script(command_by_op(slot->op)))
         fate = FATE_FAILED; /* it is a command inside that lacked memory */
-    int64_t end_ns = front_takes_long(front, slot->op) ? front_clock_ns(front, answer->now_ns) : answer->now_ns;
+    int64_t end_ns = answer->now_ns;
+    if (front_takes_long(front, slot->op)) {
+        end_ns = front_clock_ns(front, answer->now_ns);
+        if (connection->audited != NULL)
+            audit_answered(connection, sequence, answer);
+    }
     int64_t took_ns = end_ns - answer->taken_ns;
     front_count_command(front, slot->op, fate, took_ns);
     if (slot->meaning == MEANING_EXEC)
@@ -134,6 +140,17 @@ static void count_answer(struct connection *connection, const struct slot *slot,
     buffer_free(&room);
 }
 
+/* A script has just ended. This reply is its own, unless its request had timed out. */
+static void claim_script(struct connection *connection, uint64_t cookie, const struct answer *answer)
+{
+    uint32_t sequence;
+    uint16_t op = connection_find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence)->op : 0;
+    bool own = op == OP_EXEC || command_wraps(op) || front_runs_script(command_by_op(op));
+    connection->front->script_unclaimed = false;
+    rights_log_claim(connection);
+    audit_claim(connection->front, own ? connection : NULL, answer);
+}
+
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
@@ -144,8 +161,8 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     struct connection *connection = connection_of_cookie(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
-    if (front->rights.log_unclaimed)
-        rights_log_claim(connection);
+    if (front->script_unclaimed)
+        claim_script(connection, cookie, answer);
     uint32_t sequence;
     const struct slot *slot = connection_find_slot(connection, cookie, &sequence)
                                   ? connection_slot(connection, sequence)
@@ -156,7 +173,7 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
         if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes)) &&
             defer_hears(connection, sequence, answer))
             return;
-        count_answer(connection, slot, answer);
+        count_answer(connection, sequence, slot, answer);
     }
     if (connection->gone) {
         if (connection->pending == 0)

@@ -5,6 +5,7 @@
  *     BACKUP.STATE group index offset  a piece
  *     BACKUP.LOG group after last      deliveries; those behind them are kept for a while
  *     BACKUP.MARK round milliseconds   OK, whether that round comes about or not
+ *     BACKUP.MARK SAVED                OK; the host notes the time
  *
  * GONE: this node does not have that, and will not. TRYAGAIN: not yet. */
 #include "base/error.h"
@@ -54,6 +55,16 @@ static void mark(struct front *front, uint64_t round, uint64_t hold_ms, struct b
     front->access.handed_in = true;
 }
 
+static void saved(const struct front *front, struct buffer *reply)
+{
+    const struct front_host *host = &front->options.host;
+    char why[256];
+    if (host->backup_saved == NULL || host->backup_saved(host->context, why, sizeof why))
+        (void)reply_simple(reply, "OK");
+    else
+        front_print(reply, "-ERR %s\r\n", why);
+}
+
 static void piece(struct front_call *call, const uint64_t numbers[3], struct buffer *reply)
 {
     struct buffer bytes;
@@ -68,7 +79,9 @@ static void piece(struct front_call *call, const uint64_t numbers[3], struct buf
 void front_backup(struct front_call *call, struct buffer *reply)
 {
     uint64_t numbers[3] = {0};
-    for (uint32_t i = 1; i < call->words.count && i <= 3; i++) {
+    bool is_saved = call->spec->op == OP_BACKUP_MARK && call->words.count == 2 &&
+                    front_same(call_argument(call, 1), "saved");
+    for (uint32_t i = 1; !is_saved && i < call->words.count && i <= 3; i++) {
         if (!front_number(call_argument(call, i), &numbers[i - 1])) {
             (void)reply_error(reply, "ERR value is not an integer or out of range");
             return;
@@ -76,6 +89,10 @@ void front_backup(struct front_call *call, struct buffer *reply)
     }
     if (route_is_gateway(&call->front->access))
         (void)reply_error(reply, "ERR a gateway holds no data; ask the nodes");
+    else if (is_saved)
+        saved(call->front, reply);
+    else if (call->spec->op == OP_BACKUP_MARK && call->words.count != 3)
+        (void)reply_error(reply, "ERR wrong number of arguments for 'backup.mark' command");
     else if (call->spec->op == OP_BACKUP_MARK)
         mark(call->front, numbers[0], numbers[1], reply);
     else if (numbers[0] > UINT32_MAX)

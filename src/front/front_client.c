@@ -106,9 +106,10 @@ void front_client_describe(const struct connection *connection, struct buffer *o
         resp_parser_kept(&connection->parser), connection->parser.rest.capacity - connection->parser.rest.size,
         transaction == NULL ? (size_t)0 : transaction->queued.size, connection->output.capacity,
         connection->output.size - connection->output_sent);
-    front_print(out, "tot-mem=%zu events=r cmd=%s user=%s redir=%lld resp=%d lib-name=%s lib-ver=%s",
-                connection_memory(connection), last == NULL ? "NULL" : last->name,
-                (const char *)connection_user(connection).data, (long long)listener_redirect(connection),
+    front_print(out, "tot-mem=%zu events=r cmd=%s user=", connection_memory(connection),
+                last == NULL ? "NULL" : last->name);
+    front_print_escaped(out, connection_user(connection), " ");
+    front_print(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s", (long long)listener_redirect(connection),
                 connection->resp3 ? 3 : 2, text_or_empty(connection->library_name),
                 text_or_empty(connection->library_version));
     front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu", (unsigned long long)connection->bytes_in,

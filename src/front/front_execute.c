@@ -214,7 +214,20 @@ static enum front_outcome execute_any(struct front_call *call)
         return front_refuse_value(call);
     }
     int64_t paused_ns = front_paused_until_ns(call);
-    return paused_ns != 0 ? front_postpone(connection, paused_ns) : front_dispatch(call);
+    if (paused_ns != 0)
+        return front_postpone(connection, paused_ns);
+    audit_describe(call);
+    return front_dispatch(call);
+}
+
+/* Any command that does not go straight to its group. `resumed`: it has an errand under way. */
+static enum front_outcome execute_audited(struct front_call *call, bool resumed)
+{
+    struct audit_attempt attempt = audit_attempt_begin(call->connection);
+    enum front_outcome outcome = resumed ? errand_go_on(call) : execute_any(call);
+    if (call->connection->audited != NULL)
+        audit_attempt_end(call, attempt, outcome == FRONT_DONE);
+    return outcome;
 }
 
 static enum front_outcome refuse_unsupported(struct front_call *call)
@@ -268,7 +281,7 @@ static enum front_outcome front_dispatch(struct front_call *call)
         return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
         return submit(call);
-    if (listen_would_overtake(call))
+    if (listen_would_overtake(call) || audit_would_overtake(call))
         return front_stall(call->connection, STALL_BARRIER);
     front_control *control = front->control_of(call->spec->op);
     if (control != NULL)
@@ -341,7 +354,7 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     int64_t begun_ns = timed ? front_clock_ns(front, 0) : 0;
     uint32_t pending = connection->pending;
     uint64_t errors = front->errors;
-    enum front_outcome outcome = usual ? submit(&call) : resumed ? errand_go_on(&call) : execute_any(&call);
+    enum front_outcome outcome = usual ? submit(&call) : execute_audited(&call, resumed);
     connection->commands += outcome == FRONT_DONE;
     if (outcome == FRONT_DONE && command->count > LIGHT_WORDS)
         connection->heavy_words += command->count - LIGHT_WORDS;

@@ -30,6 +30,14 @@ static struct front_process process_of(const struct front *front)
     return process;
 }
 
+/* A field whose value somebody else has chosen. */
+static void print_text(struct buffer *out, const char *name, const char *text)
+{
+    front_print(out, "%s:", name);
+    front_print_escaped(out, span_string(text), "");
+    front_print(out, "\r\n");
+}
+
 static void section_server(struct front *front, struct buffer *out)
 {
     int64_t uptime_s = (front->now_ns - front->started_ns) / NS_PER_S;
@@ -41,13 +49,14 @@ static void section_server(struct front *front, struct buffer *out)
                 front->options.process_id, node_id(front->node), (unsigned long long)node_incarnation(front->node),
                 (unsigned long long)front->options.seed, front->options.tcp_port,
                 (long long)(front->wall_ns / NS_PER_US));
-    front_print(out, "uptime_in_seconds:%lld\r\nuptime_in_days:%lld\r\nhz:10\r\nconfig_file:%s\r\n",
-                (long long)uptime_s, (long long)(uptime_s / 86400), text_or(front->options.config_file, ""));
+    front_print(out, "uptime_in_seconds:%lld\r\nuptime_in_days:%lld\r\nhz:10\r\n", (long long)uptime_s,
+                (long long)(uptime_s / 86400));
+    print_text(out, "config_file", text_or(front->options.config_file, ""));
     struct front_process process = process_of(front);
     if (process.system != NULL)
         front_print(out, "os:%s\r\n", process.system);
     if (process.executable != NULL)
-        front_print(out, "executable:%s\r\n", process.executable);
+        print_text(out, "executable", process.executable);
 }
 
 static void section_clients(struct front *front, struct buffer *out)
@@ -278,10 +287,9 @@ static void print_group(const struct node_group_status *status, uint32_t group, 
 static void section_lockstep(struct front *front, struct buffer *out)
 {
     const struct node_counters *counters = node_counters(front->node);
-    front_print(out,
-                "# Lockstep\r\nnode:%u\r\ncluster:%s\r\nincarnation:%llu\r\nlast_fsync_us:%lld\r\n"
-                "max_fsync_us:%lld\r\nclock_error_ms:%lld\r\n",
-                node_id(front->node), text_or(front->options.cluster_name, ""),
+    front_print(out, "# Lockstep\r\nnode:%u\r\n", node_id(front->node));
+    print_text(out, "cluster", text_or(front->options.cluster_name, ""));
+    front_print(out, "incarnation:%llu\r\nlast_fsync_us:%lld\r\nmax_fsync_us:%lld\r\nclock_error_ms:%lld\r\n",
                 (unsigned long long)node_incarnation(front->node), (long long)(counters->last_sync_ns / NS_PER_US),
                 (long long)(counters->max_sync_ns / NS_PER_US),
                 (long long)(node_clock_error_ns(front->node, node_id(front->node)) / NS_PER_MS));

@@ -192,6 +192,39 @@ static void reply_histogram(struct buffer *reply, const uint64_t *histogram)
     }
 }
 
+/* A blocking command waits on purpose, so it is in no sum. Nested commands were counted in the first bucket. */
+static void print_sum(const struct front *front, bool writes, struct buffer *out)
+{
+    enum { FIRST = 5, LAST = 25 }; /* the first bound is 32 us, the last 16.8 s, and the last bucket has none */
+    uint64_t buckets[LAST + 1] = {0};
+    int64_t sum_ns = 0;
+    for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;) {
+        const struct command_figures *figures = &front->commands[spec->op];
+        bool updates = spec->kind == COMMAND_UPDATE || spec->op == OP_EXEC || spec->op == OP_TX_COMMIT;
+        if (figures->histogram == NULL || (spec->flags & CMD_BLOCKING) != 0 ||
+            !(writes ? updates : spec->kind == COMMAND_READ))
+            continue;
+        for (int bucket = 0; bucket < LATENCY_BUCKETS; bucket++)
+            buckets[bucket < FIRST ? FIRST : bucket < LAST ? bucket : LAST] += figures->histogram[bucket];
+        buckets[FIRST] -= figures->nested < figures->histogram[0] ? figures->nested : figures->histogram[0];
+        sum_ns += figures->time_ns;
+    }
+    front_print(out, "{\"first_us\":%d,\"sum_us\":%lld,\"buckets\":[", 1 << FIRST, (long long)(sum_ns / NS_PER_US));
+    for (int bucket = FIRST; bucket <= LAST; bucket++)
+        front_print(out, "%s%llu", bucket > FIRST ? "," : "", (unsigned long long)buckets[bucket]);
+    front_print(out, "]}");
+}
+
+/* It adds up what LATENCY HISTOGRAM counts anyway, so a command pays nothing for it. */
+void front_latency_print(const struct front *front, struct buffer *out)
+{
+    front_print(out, ",\"latency\":{\"read\":");
+    print_sum(front, false, out);
+    front_print(out, ",\"write\":");
+    print_sum(front, true, out);
+    front_print(out, "}");
+}
+
 void front_latency_histogram(struct front_call *call, struct buffer *reply)
 {
     struct buffer *pairs = &call->front->text;

@@ -211,7 +211,8 @@ static void execute_local(struct connection *connection, const struct command *c
     else
         (void)reply_error(reply, "ERR this command is not supported");
     struct span value = span_of(reply->data + begin, reply->size - begin);
-    front_count_command(front, command->op, front_fate_of(value), 0);
+    front_count_nested(front, command->op, front_fate_of(value));
+    audit_executed_locally(&call, front_fate_of(value) != FATE_DONE);
     listen_show_own(&call);
     if (front_fate_of(value) != FATE_DONE)
         front_count_error(front, value);

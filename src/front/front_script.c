@@ -10,7 +10,9 @@ bool front_runs_script(const struct command_spec *spec)
 
 static void count_command(void *front, uint16_t op, bool executed, bool failed)
 {
-    front_count_command(front, op, !executed ? FATE_REJECTED : failed ? FATE_FAILED : FATE_DONE, 0);
+    front_count_nested(front, op, !executed ? FATE_REJECTED : failed ? FATE_FAILED : FATE_DONE);
+    if (executed && !failed)
+        audit_scripted(front, op);
 }
 
 static void count_error(void *front, struct span beginning)

@@ -37,6 +37,12 @@ void front_count_command(struct front *front, uint16_t op, enum front_fate fate,
     front_latency_count(front, op, took_ns);
 }
 
+void front_count_nested(struct front *front, uint16_t op, enum front_fate fate)
+{
+    front_count_command(front, op, fate, 0);
+    front->commands[op].nested += fate != FATE_REJECTED;
+}
+
 enum front_fate front_fate_of(struct span value)
 {
     static const char no_memory[] = "-OOM";
@@ -66,6 +72,7 @@ void front_print_commands(const struct front *front, struct buffer *out)
 void front_count_error(struct front *front, struct span error)
 {
     front->errors++;
+    front->audit.uncertain = audit_is_uncertain(error);
     size_t size = 0;
     while (size + 1 < error.size && error.data[size + 1] > ' ')
         size++;
@@ -85,9 +92,11 @@ void front_count_error(struct front *front, struct span error)
 
 void front_print_errors(const struct front *front, struct buffer *out)
 {
-    for (uint32_t i = 0; i < ERROR_WORDS_MAX && front->error_words[i].count > 0; i++)
-        front_print(out, "errorstat_%s:count=%llu\r\n", front->error_words[i].word,
-                    (unsigned long long)front->error_words[i].count);
+    for (uint32_t i = 0; i < ERROR_WORDS_MAX && front->error_words[i].count > 0; i++) {
+        front_print(out, "errorstat_"); /* a script can make up the word */
+        front_print_escaped(out, span_string(front->error_words[i].word), ":,=");
+        front_print(out, ":count=%llu\r\n", (unsigned long long)front->error_words[i].count);
+    }
 }
 
 /* ---- rates ---- */
@@ -203,7 +212,7 @@ void front_memory_look(struct front *front)
 void front_stats_init(struct front *front)
 {
     for (const struct command_spec *spec = NULL; (spec = command_following(spec)) != NULL;)
-        if (strncmp(spec->complexity, "O(1)", 4) != 0)
+        if (strncmp(spec->complexity, "O(1)", 4) != 0 || audit_covers(spec->op) || command_wraps(spec->op))
             front->takes_long[spec->op / 64] |= UINT64_C(1) << spec->op % 64;
     front->memory_at_start = heap_used(front->heap);
     front_stats_reset(front);

@@ -311,6 +311,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     peers_json(call, out);
     node_counters_json(node_counters(front->node), out);
     front_counters_json(&front->counters, out);
+    front_latency_print(front, out);
     if (front->options.host.figures != NULL)
         front->options.host.figures(front->options.host.context, out);
     front_print(out, "}");

@@ -29,6 +29,16 @@ void front_print(struct buffer *out, const char *format, ...)
     out->size += (size_t)size;
 }
 
+void front_print_escaped(struct buffer *out, struct span text, const char *also)
+{
+    while (text.size > 0) {
+        char piece[256];
+        size_t taken = escape_text(piece, sizeof piece, text, also);
+        (void)buffer_append(out, piece, strlen(piece));
+        text = span_of(text.data + taken, text.size - taken);
+    }
+}
+
 void front_print_json(struct buffer *out, struct span text)
 {
     (void)buffer_append(out, "\"", 1);
@@ -39,8 +49,8 @@ void front_print_json(struct buffer *out, struct span text)
             (void)buffer_append(out, "\xef\xbf\xbd", 3);
         else if (c == '"' || c == '\\')
             front_print(out, "\\%c", c);
-        else if (c < ' ')
-            front_print(out, "\\u%04x", c);
+        else if (c < ' ' || c == 0x7f || (c == 0xc2 && text.data[1] < 0xa0)) /* these control terminals */
+            front_print(out, "\\u%04x", text.data[size - 1]);
         else
             (void)buffer_append(out, text.data, size);
         size_t step = size == 0 ? 1 : size;

@@ -13,6 +13,9 @@ __attribute__((format(printf, 2, 3)))
 #endif
 void front_print(struct buffer *out, const char *format, ...);
 
+/* Appends a text that somebody else has chosen, escaped as escape_text does it (base/escape.h). */
+void front_print_escaped(struct buffer *out, struct span text, const char *also);
+
 /* Appends a JSON string in quotes. Bytes that are not UTF-8 text become U+FFFD. */
 void front_print_json(struct buffer *out, struct span text);
 

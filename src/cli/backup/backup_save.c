@@ -13,7 +13,10 @@
 
 enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
 
+enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
+
 struct saving {
+    uint64_t tell_ns;
     const struct backup_wish *wish;
     const char *path;
     struct donors donors;
@@ -252,6 +255,10 @@ static bool pass(struct saving *saving, bool exact)
     if (waits)
         return false;
     backup_commit(&saving->writer, now_ns);
+    if (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns)) {
+        donors_tell_saved(&saving->donors, offers->list);
+        saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
+    }
     donors_let_go(&saving->donors);
     return true;
 }

@@ -338,3 +338,14 @@ void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold
         moving_fail("%s", donors->why);
     keep_only(&tally, 0);
 }
+
+void donors_tell_saved(struct donors *donors, const struct offer *first)
+{
+    static const char *const words[] = {"BACKUP.MARK", "SAVED", NULL};
+    for (EACH(i, first->hosts)) {
+        struct cluster_link *link = &donors->list[i].link;
+        struct resp_value answer;
+        if (link->client != NULL && cluster_ask(link, words, &answer) == CLUSTER_OK)
+            resp_value_free(&answer);
+    }
+}

@@ -51,6 +51,8 @@ int donors_fetch(struct donors *donors, const struct offer *offer, const char *c
 /* All hosts are to keep what follows that index, since any may be needed next. */
 void donors_keep(struct donors *donors, const struct offer *offer, uint64_t after);
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms);
+/* Tells the nodes that a backup has been saved. Those of an older release refuse that, which does no harm. */
+void donors_tell_saved(struct donors *donors, const struct offer *first);
 /* A node that was removed stays for the connections that it had, so those are ended. */
 void donors_let_go(struct donors *donors);
 

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "base/durations.h"
+#include "base/escape.h"
 #include "cli/watch/findings.h"
 
+enum { LABEL_SIZE = 1024 };
 enum scope { NODE, GROUP, PEER, FAMILY };
 enum unit { PLAIN, MS, US, TRUTH, DURATIONS };
 
@@ -57,9 +59,13 @@ static const struct metric {
     {"checkpoints_failed_total", NODE, PLAIN, "counters.checkpoints_failed", .help = "Checkpoints given up"},
     {"checkpoints_adopted_total", NODE, PLAIN, "counters.adoptions", .help = "Checkpoints taken from other nodes"},
 
+    {"last_backup_timestamp_seconds", NODE, MS, "last_backup.time_ms", .help = "When the last backup was saved; 0: never"},
+    {"last_backup_age_seconds", NODE, MS, "last_backup.age_ms", .help = "Time since the last backup was saved"},
+
     {"commands_total", FAMILY, PLAIN, "info", "Commands answered", "cmdstat_", "command", "calls"},
     {"commands_failed_total", FAMILY, PLAIN, "info", "Commands that failed", "cmdstat_", "command", "failed_calls"},
     {"command_seconds_total", FAMILY, US, "info", "Time that clients waited", "cmdstat_", "command", "usec"},
+    {"request_duration_seconds", FAMILY, DURATIONS, "latency", "Time that clients waited for a reply", "", "kind", NULL},
     {"error_replies_total", NODE, PLAIN, "info.total_error_replies", .help = "Answers that were errors"},
     {"requests_refused_total", NODE, PLAIN, "counters.refused", .help = "Requests that certainly were not executed"},
     {"requests_indeterminate_total", NODE, PLAIN, "counters.indeterminate", .help = "Requests of unknown outcome"},
@@ -92,6 +98,7 @@ static const struct metric {
     {"log_lines_dropped_total", NODE, PLAIN, "log_lines_dropped", .help = "Lines that standard error did not take"},
     {"tls_certificate_expires_in_seconds", NODE, PLAIN, "info.tls_certificate_expires_in_seconds",
      .help = "Time until the node's certificate expires"},
+    {"tls_reload_failed", NODE, PLAIN, "info.tls_reload_failed", .help = "Whether changed certificates were refused"},
     /* clang-format on */
 };
 
@@ -103,10 +110,12 @@ static void write_sample(FILE *out, const char *name, const char *suffix, const 
     fprintf(out, "lockstep_%s%s", name, suffix);
     for (const char *const *label = labels; *label != NULL; label += 2) {
         fprintf(out, "%c%s=\"", label == labels ? '{' : ',', label[0]);
-        for (const char *at = label[1]; *at != '\0'; at++) {
-            if (strchr("\\\"\n", *at) != NULL)
+        char text[LABEL_SIZE];
+        (void)escape_text(text, sizeof text, span_string(label[1]), "");
+        for (const char *at = text; *at != '\0'; at++) {
+            if (*at == '\\' || *at == '"')
                 putc('\\', out);
-            putc(*at == '\n' ? 'n' : *at, out);
+            putc(*at, out);
         }
         fputs(label[2] == NULL ? "\"}" : "\"", out);
     }
@@ -121,11 +130,13 @@ static void write_head(FILE *out, const char *name, const char *type, const char
 /* With one label at most. */
 static void write_histogram(FILE *out, const char *name, const char *const *labels, const json_t *durations)
 {
-    double count = 0;
-    for (unsigned i = 0; i < DURATIONS_BUCKETS; i++) {
+    double count = 0, first_us = figure(durations, "first_us");
+    double first_s = isnan(first_us) ? DURATIONS_FIRST_NS / 1e9 : first_us / 1e6;
+    size_t buckets = json_array_size(figure_at(durations, "buckets"));
+    for (size_t i = 0; i < buckets; i++) {
         char bound[32] = "+Inf";
-        if (i < DURATIONS_BUCKETS - 1)
-            snprintf(bound, sizeof bound, "%g", DURATIONS_FIRST_NS / 1e9 * (1u << i));
+        if (i < buckets - 1)
+            snprintf(bound, sizeof bound, "%.9g", first_s * (double)(UINT64_C(1) << i));
         count += json_number_value(json_array_get(figure_at(durations, "buckets"), i));
         write_sample(out, name, "_bucket", LABELS("le", bound, labels[0], labels[1]), count);
     }

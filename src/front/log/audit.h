@@ -45,15 +45,21 @@ struct audit {
 /* Are commands with this op recorded? */
 bool audit_covers(uint16_t op);
 
-/* Around each attempt to execute a command. The first returns what the second needs; `done`: it has not stalled. */
+/* Must this command wait for the replies before it? A script is put down to the user that its connection has when it
+ * ends, so a login must not overtake one. Nor may a change of loglevel hide the changes before it. */
+bool audit_would_overtake(const struct front_call *call);
+/* The connection may give this command, which is about to be executed or collected. */
+void audit_describe(const struct front_call *call);
+/* Around each attempt to execute a command. `done`: it has not stalled. */
 struct audit_attempt {
     uint64_t errors;
     uint32_t pending;
 };
-void audit_describe(const struct front_call *call);
 struct audit_attempt audit_attempt_begin(const struct connection *connection);
 void audit_attempt_end(const struct front_call *call, struct audit_attempt attempt, bool done);
 
+/* Does that error, which begins with its "-", leave open whether the command was executed? */
+bool audit_is_uncertain(struct span error);
 /* The node has answered the request in that slot for good. */
 void audit_answered(struct connection *connection, uint32_t sequence, const struct answer *answer);
 /* The front has executed one of its own commands in a transaction. */
@@ -61,7 +67,7 @@ void audit_executed_locally(const struct front_call *call, bool failed);
 
 /* A script of one of this front's clients has executed a command. The next reply is that of the script. */
 void audit_scripted(struct front *front, uint16_t op);
-/* Puts that down to the connection. With NULL, the turn has ended without such a reply. */
+/* Puts that down to the connection. With NULL, no client waits for the script any more. */
 void audit_claim(struct front *front, const struct connection *connection, const struct answer *answer);
 
 void audit_failed_login(const struct connection *connection, struct span user);

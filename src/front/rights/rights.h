@@ -51,7 +51,6 @@ struct rights {
 
     struct denial_entry *log; /* the youngest first */
     uint64_t log_count_max, log_next_id;
-    bool log_unclaimed; /* a script was denied something, and the next answer shows whose it is */
 };
 
 /* ---- rights_users.c ---- */

@@ -56,7 +56,6 @@ void rights_log_claim(const struct connection *connection)
     struct rights *rights = &connection->front->rights;
     for (struct denial_entry *entry = rights->log; entry != NULL && entry->unclaimed; entry = entry->older)
         claim(entry, connection);
-    rights->log_unclaimed = false;
 }
 
 void rights_log(struct front *front, const struct connection *connection, struct span user, enum denial_kind kind,
@@ -87,7 +86,7 @@ void rights_log(struct front *front, const struct connection *connection, struct
     if (connection != NULL || front->listening.reader != NULL)
         claim(entry, connection != NULL ? connection : front->listening.reader);
     else
-        entry->unclaimed = rights->log_unclaimed = true;
+        entry->unclaimed = front->script_unclaimed = true;
     rights_log_trim(front, rights->log_count_max);
 }
 

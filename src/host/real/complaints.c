@@ -204,6 +204,8 @@ void host_complain(struct real_host *host)
         return;
     host->complain_at_ns = now_ns + LOOK_MS * NS_PER_MS;
     host_tls_watch(host, now_ns);
+    groups_log_turn(&host->groups_log, &host->report, host->node, now_ns);
+    clients_log_turn(&host->clients_log, &host->report, now_ns);
     waits(host, now_ns);
     tell_level(host);
     http(host, now_ns);

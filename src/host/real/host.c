@@ -239,6 +239,12 @@ static void front_ignored(void *context, const char *parameter)
     report(&host->report, REPORT_NOTICE, "the parameter %s of Redis was set; it changes nothing here", parameter);
 }
 
+static void front_audit(void *context, const struct audit_record *record)
+{
+    struct real_host *host = context;
+    clients_log_record(&host->clients_log, &host->report, record, clock_monotone_ns());
+}
+
 /* As process_clients_max, for what the other fronts leave to RESP. */
 static uint32_t resp_clients_max(const struct real_host *host, uint32_t wanted, uint64_t *limit)
 {
@@ -302,6 +308,8 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.outside = &host->participants.door;
     front.host.users = &host_users_door;
     front.host.log_settings = &host->report.settings;
+    front.host.audit = front_audit;
+    front.host.backup_saved = host_backup_saved;
     front.acl_file = options->acl_file != NULL && options->acl_file[0] != '\0' ? options->acl_file : NULL;
     front.users_patience_ns = options->request_timeout_ns;
     front.seed = host_draw_seed();
@@ -485,6 +493,7 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     if (options->release != NULL)
         report(&host->report, REPORT_NOTICE, "this is %s", options->release);
     host_tell_findings(host);
+    host_backup_recall(host);
     host_follow_rosters(host);
     uint64_t damaged = node_wal_counters(host->node)->damaged_records;
     if (damaged > 0 && nodes > 1)
@@ -507,6 +516,8 @@ void real_host_destroy(struct real_host *host)
     if (host->disk != NULL)
         real_disk_stop(host->disk);
     host_fronts_destroy(host);
+    clients_log_turn(&host->clients_log, &host->report, INT64_MAX);
+    groups_log_summarise(&host->groups_log, &host->report, INT64_MAX);
     if (host->node != NULL)
         node_destroy(host->node);
     if (host->disk != NULL)

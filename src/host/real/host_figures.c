@@ -47,6 +47,15 @@ static void print_tls(struct real_host *host, struct buffer *out)
     front_print(out, "}");
 }
 
+static void print_backup(const struct real_host *host, struct buffer *out)
+{
+    int64_t age_ns = clock_wall_ns() - host->backup_wall_ns;
+    front_print(out, ",\"last_backup\":{\"time_ms\":%" PRId64, host->backup_wall_ns / NS_PER_MS);
+    if (host->backup_wall_ns != 0)
+        front_print(out, ",\"age_ms\":%" PRId64, age_ns > 0 ? age_ns / NS_PER_MS : 0);
+    front_print(out, "}");
+}
+
 void host_print_figures(void *context, struct buffer *out)
 {
     struct real_host *host = context;
@@ -54,6 +63,8 @@ void host_print_figures(void *context, struct buffer *out)
     print_disk(host, out);
     print_way(host, out);
     print_tls(host, out);
+    if (!options->gateway)
+        print_backup(host, out);
     front_print(out,
                 ",\"log_lines_dropped\":%" PRIu64 ",\"settings\":{\"heartbeat_us\":%" PRId64
                 ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s}",

@@ -319,10 +319,10 @@ static void tell_progress(void *context, const char *what, uint64_t done_bytes, 
 static void tell_script_line(void *context, struct span line)
 {
     struct real_host *host = context;
-    char text[400] = {0};
+    char text[512] = {0};
     for (size_t i = 0; i < line.size && i < sizeof text - 1; i++)
-        text[i] = (char)(line.data[i] < ' ' ? ' ' : line.data[i]); /* it must not forge another line */
-    report(&host->report, REPORT_NOTICE, "node %" PRIu32 ": a script says: %s", host->options.id, text);
+        text[i] = (char)(line.data[i] < ' ' ? ' ' : line.data[i]);
+    report(&host->report, REPORT_NOTICE, "node %" PRIu32 ": %s", host->options.id, text);
 }
 
 static void fill_node_options(struct real_host *host, uint64_t identity)

@@ -77,13 +77,15 @@ static void choose_pages(struct real_host *host)
 
 /* ---- the log ---- */
 
-static void tell_members(struct real_host *host, const char *name, const struct roster *roster)
+static void tell_members(struct real_host *host, const struct group_spec *spec, const struct roster *roster)
 {
     uint32_t members[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_MEMBER, members);
     char list[ROSTER_MEMBERS_MAX * 12];
     members_print(members, count, list, sizeof list);
-    report(&host->report, REPORT_NOTICE, "group %s has the members %s and k = %u, from index %llu on", name, list,
-           roster->k, (unsigned long long)roster->index);
+    report_event(&host->report, groups_log_count(&host->groups_log, NEWS_MEMBERS, spec->group, clock_monotone_ns()),
+                 REPORT_FIELDS({"event", .text = "members"}, {"group", .text = spec->name}, {"members", .text = list}),
+                 "group %s has the members %s and k = %u, from index %llu on", spec->name, list, roster->k,
+                 (unsigned long long)roster->index);
 }
 
 /* A restored roster has no addresses. */
@@ -100,8 +102,8 @@ static void tell_seat(struct real_host *host, const struct group_spec *spec, uin
 {
     uint32_t id = host->options.id;
     if ((flags & SEAT_LEAVES) != 0)
-        report(&host->report, REPORT_NOTICE, "node %u leaves group %s once its present clients have gone", id,
-               spec->name);
+        report(&host->report, groups_log_count(&host->groups_log, NEWS_LEAVING, spec->group, clock_monotone_ns()),
+               "node %u leaves group %s once its present clients have gone", id, spec->name);
     else if (flags == 0 && spec->group == 0)
         report(&host->report, REPORT_NOTICE,
                "node %u is admitted, and has no vote yet. Next: `lockstep member add %u -a %s`, or `lockstep member "
@@ -120,7 +122,7 @@ static struct roster_told tell(struct real_host *host, const struct group_spec *
                               .planned = roster_list(roster, SEAT_PLANNED, NULL) > 0,
                               .version = roster->version};
     if (now.instance != before.instance)
-        tell_members(host, spec->name, roster);
+        tell_members(host, spec, roster);
     if (now.seated && (!before.seated || now.flags != before.flags))
         tell_seat(host, spec, now.flags);
     return now;

@@ -180,7 +180,11 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
     peer->last_heard_ns = node->now_ns;
     size_t size = client_address.size < sizeof(peer->client_address) ? client_address.size
                                                                      : sizeof(peer->client_address) - 1;
-    if (size > 0) memcpy(peer->client_address, client_address.data, size);
+    /* It is passed on in lines of INFO and CLUSTER NODES, and in errors. No address has other characters. */
+    for (size_t i = 0; i < size; i++) {
+        uint8_t byte = client_address.data[i];
+        peer->client_address[i] = (char)(byte > ' ' && byte <= '~' && byte != ',' ? byte : '?');
+    }
     peer->client_address[size] = 0;
     parts_on_peer(node, peer, PEER_ON_CONNECTION);
     if (peer->kind != PEER_KIND_STRANGER)

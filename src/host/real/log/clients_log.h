@@ -22,10 +22,11 @@ struct clients_log {
     int64_t period_end_ns;
     struct client_source logins[CLIENTS_LOG_SOURCES];
     uint32_t login_count;
-    uint64_t other_logins;        /* of sources for which there was no place */
+    uint64_t other_logins; /* of sources for which there was no place */
+    struct client_source last_other;
     struct client_source changer; /* of the last change */
     char command[AUDIT_COMMAND_SIZE];
-    uint64_t change_hash;
+    enum audit_kind kind;
 };
 
 void clients_log_record(struct clients_log *log, struct report *report, const struct audit_record *record,

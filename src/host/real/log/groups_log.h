@@ -16,6 +16,7 @@ enum group_news {
     NEWS_QUORUM_LOST,
     NEWS_QUORUM_REGAINED,
     NEWS_MEMBERS,
+    NEWS_LEAVING,
     NEWS_KINDS
 };
 
@@ -24,6 +25,7 @@ struct group_told {
     uint32_t group, leader; /* leader 0: none since the start */
     uint64_t term;
     int64_t leaderless_ns, short_ns; /* since when it has had no leader, and too few members; 0: it has them */
+    int64_t able_ns;                 /* since when it has had enough members to elect a leader */
     bool election, no_leader, quorum_lost;
 };
 

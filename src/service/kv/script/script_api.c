@@ -1,4 +1,5 @@
 /* The table `redis`, also named `server`. */
+#include "contract/text.h"
 #include "service/kv/script/script.h"
 
 enum { LOG_DEBUG, LOG_VERBOSE, LOG_NOTICE, LOG_WARNING };
@@ -79,7 +80,7 @@ static int api_setresp(lua_State *lua)
 /* All members make the line and pay for it; the one that was asked writes it. */
 static int api_log(lua_State *lua)
 {
-    enum { STEPS_PER_LINE = 2000 };
+    enum { LINE_SIZE_MAX = 415, STEPS_PER_LINE = 2000 };
     if (lua_gettop(lua) < 2)
         return raise_error(lua, "ERR server.log() requires two arguments or more.");
     if (!lua_isnumber(lua, 1))
@@ -97,8 +98,13 @@ static int api_log(lua_State *lua)
         script_put(script_span(lua, i));
     }
     const struct kv *kv = script->call->kv;
-    if (kv->asked_here && kv->log != NULL && kv->log->write != NULL)
-        kv->log->write(kv->log->context, buffer_span(&script->job.scratch));
+    if (!kv->asked_here || kv->log == NULL || kv->log->write == NULL)
+        return 0;
+    char bytes[LINE_SIZE_MAX];
+    struct text line = text_begin(bytes, sizeof bytes);
+    text_add(&line, "a script says: ");
+    text_add_bytes(&line, (const char *)script->job.scratch.data, script->job.scratch.size);
+    kv->log->write(kv->log->context, span_of(bytes, line.length));
     return 0;
 }
 

@@ -10,9 +10,35 @@ static void count_error(const struct script *script)
         tally->error(tally->context, span_string(script->error));
 }
 
+/* Every flush is logged with its client, also where `asked_here` does not hold. A script that has waited for a
+ * transaction is this node's own. A gateway cannot see what a script does, so the members that answer it log that. */
+static void note_flush(const struct kv *kv, uint16_t op)
+{
+    const char *name = op == OP_FLUSHALL  ? "FLUSHALL"
+                       : op == OP_FLUSHDB ? "FLUSHDB"
+                       : op == OP_SWAPDB  ? "SWAPDB"
+                                          : NULL;
+    if (name == NULL || !kv->answer.awaited)
+        return;
+    if (kv->audit.origin == kv->spec->self) {
+        if (kv->tally != NULL && kv->tally->command != NULL)
+            kv->tally->command(kv->tally->context, op, true, false);
+    } else if (kv->log != NULL && kv->log->write != NULL && spec_member_place(kv->spec, kv->audit.origin) < 0) {
+        char bytes[80];
+        struct text line = text_begin(bytes, sizeof bytes);
+        text_add(&line, "a client of gateway ");
+        text_add_u64(&line, kv->audit.origin);
+        text_add(&line, " ran in a script: ");
+        text_add(&line, name);
+        kv->log->write(kv->log->context, span_of(bytes, line.length));
+    }
+}
+
 void script_tally(struct script *script, const struct command_spec *spec, bool executed, struct span error)
 {
     const struct kv *kv = script->call->kv;
+    if (!kv->asked_here && executed && error.size == 0)
+        note_flush(kv, spec->op);
     if (!kv->asked_here || kv->tally == NULL || kv->tally->command == NULL)
         return;
     if (spec != NULL)

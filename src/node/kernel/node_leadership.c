@@ -1,0 +1,25 @@
+/* A node's view of a group's leader and quorum (node_leadership.h). */
+#include "node/node_leadership.h"
+
+#include "node/kernel/node_internal.h"
+
+bool node_leadership(const struct node *node, uint32_t group, struct node_leadership *out)
+{
+    const struct member *member = node_member_of(node, group);
+    if (member == NULL || node->arriving || member_quorum(member) == 0 ||
+        spec_member_place(member->spec, member->spec->self) < 0)
+        return false;
+    const struct group_spec *spec = member->spec;
+    struct member_status status;
+    member_status(member, &status);
+    *out = (struct node_leadership){.spec = spec, .term = status.term, .quorum = member_quorum(member)};
+    for (uint32_t place = 0; place < spec->member_count; place++) {
+        bool heard = member_hears_node(member, spec->members[place]);
+        out->reached += heard;
+        if (!heard && place < 64)
+            out->unreached |= UINT64_C(1) << place;
+        if (heard && spec->members[place] == member->orderer)
+            out->leader = member->orderer;
+    }
+    return true;
+}
