@@ -330,6 +330,25 @@ static void test_segments_are_kept_for_reuse(void **state)
     }
 }
 
+static void test_spares_give_way_to_a_large_record(void **state)
+{
+    (void)state;
+    wal_close(f.wal);
+    f.options.bytes_max = 24 * SEGMENT;
+    assert_int_equal(log_open(), OK);
+    for (int i = 0; i < 15 * 20; i++)
+        assert_int_equal(put(GROUP, SMALL), 1);
+    wal_release(f.wal, GROUP, last(GROUP) + 1);
+    f.disk.capacity = disk_testing_bytes(&f.disk) + 8 * SEGMENT;
+    /* Most of this room is in spares, and the record needs a segment of 1 MiB. */
+    assert_true(wal_room(f.wal) > 18 * SEGMENT);
+    assert_int_equal(put(GROUP, SEGMENT + 1), 1);
+    uint64_t stored = last(GROUP);
+    assert_int_equal(wal_stored_position(f.wal, GROUP), stored);
+    log_reopen();
+    assert_int_equal(last(GROUP), stored);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -345,6 +364,7 @@ int main(void)
         TEST(test_completions_without_room_too),
         TEST(test_a_log_that_takes_too_much_names_where_to_cut),
         TEST(test_segments_are_kept_for_reuse),
+        TEST(test_spares_give_way_to_a_large_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

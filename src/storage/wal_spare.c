@@ -261,11 +261,31 @@ static int overtaken_rename(struct wal *wal)
     return OK;
 }
 
-/* The same, with account kept of a full disk. */
+/* Spares count as room for the log, but a record that needs a larger segment cannot use them. If the disk has room for
+ * that segment only without some of them, they are removed. Nothing else could become durable before it anyway. */
+static int spares_give_way(struct wal *wal, uint64_t size)
+{
+    uint64_t needed = size + (wal->awaited ? 0 : wal->leave_bytes), segment = wal->options.segment_bytes;
+    uint64_t room = wal->spare_count > 0 ? wal->disk->room(wal->disk) : needed;
+    if (room >= needed || needed - room > wal->spare_count * segment)
+        return OK;
+    int result = OK;
+    for (; result == OK && room < needed; room += segment) {
+        struct wal_spare spare = wal->spares[--wal->spare_count];
+        wal->disk->close(wal->disk, spare.handle);
+        result = remove_submit(wal, "log", spare.number, false);
+    }
+    return result;
+}
+
+/* Like allocate_now, with account kept of a full disk. */
 static int make_now(struct wal *wal, uint64_t size, uint32_t number, uint32_t *handle)
 {
+    int result = spares_give_way(wal, size);
+    if (result != OK)
+        return result;
     bool left = wal->leave_bytes > 0 && !wal->awaited && wal_disk_room(wal) < size; /* a checkpoint needs it more */
-    int result = left ? ERROR_NO_SPACE : busy_as_full(allocate_now(wal, size, number, handle));
+    result = left ? ERROR_NO_SPACE : busy_as_full(allocate_now(wal, size, number, handle));
     if (result == ERROR_NO_SPACE) {
         wal->disk_full = true;
         wal->counters.allocations_refused++;

@@ -73,7 +73,8 @@ uint64_t pbft_store(struct pbft *self, uint16_t type, const void *body, struct e
     invariant(position > self->last_position, "positions rise");
     self->last_position = position;
     if (type == PBFT_RECORD_REQUEST) {
-        size_t size = ((const struct pbft_record_request *)body)->bundle.size;
+        /* A record that leaves too little of its segment for the next one takes up to twice its size. */
+        size_t size = 2 * ((const struct pbft_record_request *)body)->bundle.size;
         self->room_bytes -= size < self->room_bytes ? size : self->room_bytes;
     }
     return position;
