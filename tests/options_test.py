@@ -83,6 +83,7 @@ VERDICTS = {
     "participant": Verdict(safe="books"),
     "core-dumps": Verdict(safe="yes"),
     "request-timeout": Verdict("30s", safe="10s"),
+    "outage": Verdict("wait", safe="fail"),
     "heartbeat": Verdict("40ms", safe="5ms"),
     "election-timeout": Verdict("1s", safe="10s"),
     "detector": Verdict(safe="phi-accrual"),

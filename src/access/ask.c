@@ -166,6 +166,12 @@ uint64_t ask_served_cookie(const struct access *access, uint64_t cookie)
     return place != NULL ? place->open->ask.cookie : 0;
 }
 
+uint64_t ask_waiter_cookie(const struct access *access, uint64_t cookie)
+{
+    const struct ask_place *place = place_of(&access->asks, cookie);
+    return place != NULL ? place->open->ask.waiter : 0;
+}
+
 /* ---- those that wait ---- */
 
 /* A deferred command is handed in even after its deadline, since then the group answers it with the error that names

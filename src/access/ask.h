@@ -25,6 +25,7 @@ struct ask {
     void *context;
     uint64_t note;
     uint64_t cookie; /* of the front's own request that this ask serves, or 0; see ask_served_cookie */
+    uint64_t waiter; /* the cookie of the client's request that waits for this ask, or 0; see ask_waiter_cookie */
 };
 
 /* Hands the command in as soon as the group has the level and its window has room, which usually is at once. A command
@@ -62,6 +63,8 @@ static inline bool ask_has_cookie(uint64_t cookie)
 void ask_answered(struct access *access, uint64_t cookie, const struct answer *answer);
 /* The field `cookie` of the ask that the node knows by this cookie, so that a front can tell whose notices it hears. */
 uint64_t ask_served_cookie(const struct access *access, uint64_t cookie);
+/* Its field `waiter`, so that a front can tell whether it waits through an outage. */
+uint64_t ask_waiter_cookie(const struct access *access, uint64_t cookie);
 /* After the node's turn: hands in the asks that can go now, and ends those whose deadline has passed. */
 void ask_turn(struct access *access);
 void ask_free_all(struct access *access);

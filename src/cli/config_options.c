@@ -129,6 +129,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"request-timeout", 0, OPTION_TIME, "TIME", AT(request_timeout_ns), NS_PER_MS, 3600 * NS_PER_S,
      .help = "without progress after which an unanswered command gets the error INDETERMINATE: it may or may not have "
              "been executed, or may yet be"},
+    {"outage", 0, OPTION_WORD, "fail|wait", AT(outage_waits),
+     .help = "what commands do while no majority can be reached: fail within the request timeout, or wait until their "
+             "client disconnects. Blocking commands and subscriptions always wait"},
     {"heartbeat", 0, OPTION_TIME, "TIME", AT(heartbeat_ns), NS_PER_MS, 60 * NS_PER_S,
      .help = "between two signs of life of the leader"},
     {"election-timeout", 0, OPTION_TIME, "TIME", AT(election_timeout_ns), 2 * NS_PER_MS, 600 * NS_PER_S,

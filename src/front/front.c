@@ -96,6 +96,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
                                      .number = options->number,
                                      .answer = front_answer,
                                      .ordered = front_ordered,
+                                     .waits = outage_request_waits,
                                      .tied = front_tied,
                                      .tally = front_script_tally(front),
                                      .topics = &topic_door,

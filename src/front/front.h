@@ -106,6 +106,7 @@ struct front_options {
     uint32_t pipeline_max;         /* unanswered requests of one connection; over it it is not read */
     uint32_t tcp_port;             /* for INFO */
     uint32_t process_id;
+    bool outage_waits;             /* all commands wait through an outage, not only those that block or subscribe */
     bool lab;                      /* GROUP.CREATE takes protocols of lab maturity */
     const char *config_file;
     const char *acl_file; /* NULL: none; needs host.users */

@@ -25,6 +25,7 @@ enum parameter {
     PARAMETER_PASSWORD,
     PARAMETER_MAXMEMORY,
     PARAMETER_SCOPE,
+    PARAMETER_OUTAGE,
     PARAMETER_CHANNELS,
     PARAMETER_CLIENTS_MEMORY,
     PARAMETER_RATE_MAX,
@@ -52,6 +53,7 @@ static const struct own_parameter {
     {"latency-monitor-threshold", PARAMETER_LATENCY},
     {"maxmemory", PARAMETER_MAXMEMORY},
     {"database-scope", PARAMETER_SCOPE},
+    {"outage", PARAMETER_OUTAGE},
     {"requirepass", PARAMETER_PASSWORD},
     {"acl-pubsub-default", PARAMETER_CHANNELS},
     {"maxmemory-clients", PARAMETER_CLIENTS_MEMORY},
@@ -77,6 +79,9 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     switch (own_parameters[place].kind) {
     case PARAMETER_SCOPE:
         front_print(out, "%s", front_covers_all_groups(front) ? "all-groups" : "default-group");
+        return;
+    case PARAMETER_OUTAGE:
+        front_print(out, "%s", options->outage_waits ? "wait" : "fail");
         return;
     case PARAMETER_SAVE:
         front_print(out, "%s", front->save);
@@ -350,6 +355,12 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         ok = front_same(value, "all-groups") || front_same(value, "default-group");
         if (ok && commit)
             front->scope = front_same(value, "all-groups") ? SCOPE_ALL_GROUPS : SCOPE_DEFAULT_GROUP;
+        return ok;
+    case PARAMETER_OUTAGE:
+        snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: fail, wait");
+        ok = front_same(value, "fail") || front_same(value, "wait");
+        if (ok && commit)
+            front->options.outage_waits = front_same(value, "wait");
         return ok;
     case PARAMETER_SAVE:
         if (value.size >= sizeof front->save || !are_save_points(value)) {

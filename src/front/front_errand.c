@@ -76,7 +76,8 @@ static bool part_send(struct connection *connection, struct errand_part *part)
                             .timeout_ns = errand->patience_ns,
                             .done = part_done,
                             .context = front,
-                            .cookie = connection_cookie(connection, part->sequence)};
+                            .cookie = connection_cookie(connection, part->sequence),
+                            .waiter = connection_cookie(connection, part->sequence)};
     if (!ok || !ask_begin(&front->access, &ask))
         return false;
     connection_slot(connection, part->sequence)->silent = true;

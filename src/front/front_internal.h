@@ -428,6 +428,10 @@ static inline void front_answer_for_node(struct front *front, uint64_t cookie, c
 }
 /* A read that has become an update: those behind it on its connection go the same way. */
 void front_ordered(void *context, uint64_t cookie);
+/* front_outage.c: does a command that is not submitted yet, or a request that is with the node, wait through an outage?
+ */
+bool outage_call_waits(const struct front_call *call);
+bool outage_request_waits(void *context, uint64_t cookie);
 /* connection.c: the connection and the slot that wait under a cookie, or NULL. */
 struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence);
 /* In a cookie, between the place and these bits. */

@@ -78,6 +78,9 @@ struct node_door {
     /* The read with that cookie has become an update: to keep an order, what is asked behind it must be one too. May be
      * NULL. */
     void (*ordered)(void *context, uint64_t cookie);
+    /* Asked when the request with that cookie is overdue, and again from time to time: does its client wait until the
+     * group is back? May be NULL, which means no. */
+    bool (*waits)(void *context, uint64_t cookie);
     /* May be NULL where no request is tied. */
     void (*tied)(void *context, uint64_t connection, enum tie_news news, struct span bytes);
     /* Of a delivery in any group here, which node `origin` asked for: under `cookie` if through this door, else that is

@@ -17,6 +17,8 @@
 #define ABLATION_DAMAGED_END_CUT "node:damaged-end-cut"
 /* A connection that may have missed a push stays open. */
 #define ABLATION_MISSED_PUSH_IGNORED "speech:missed-push-ignored"
+/* Requests that have failed stay in their batch, and are submitted with one that waits through the outage. */
+#define ABLATION_FAILED_KEPT "node:failed-requests-kept"
 /* Expensive commands do not make a checkpoint due. */
 #define SAFEGUARD_WORK_CHECKPOINT "work:all-replayed"
 /* A node dies in the same entry at each start. */
@@ -31,6 +33,6 @@
 #define KERNEL_RULES                                                                                                   \
     ABLATION_ACK_BEFORE_SYNC, ABLATION_SESSIONS_NOT_KEPT, ABLATION_LOG_NOT_CUT, ABLATION_OWN_CLOCK,                    \
         ABLATION_DAMAGED_END_CUT, ABLATION_MISSED_PUSH_IGNORED, SAFEGUARD_WORK_CHECKPOINT, SAFEGUARD_LAST_RESORT,      \
-        SAFEGUARD_REPEATS_PACED, SAFEGUARD_WINDOWS_BOUNDED, SAFEGUARD_WAVE_PATIENCE
+        SAFEGUARD_REPEATS_PACED, SAFEGUARD_WINDOWS_BOUNDED, SAFEGUARD_WAVE_PATIENCE, ABLATION_FAILED_KEPT
 
 #endif

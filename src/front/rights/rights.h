@@ -77,6 +77,8 @@ bool rights_heard(struct front *front, struct span answer);
 bool rights_look_here(struct front *front);
 /* Has the connection's present command wait until the cluster was asked anew. True: it has stalled. */
 bool rights_await(struct connection *connection, int64_t patience_ns);
+/* Stalls a command that waits through an outage for a while longer. Returns true. */
+bool rights_await_cluster(struct connection *connection);
 bool rights_cluster_answers(const struct front *front);
 /* Has this node no idea who the users are? */
 bool rights_unknown(const struct front *front);

@@ -67,7 +67,8 @@ bool rights_waits(struct front_call *call)
     struct front *front = call->front;
     int64_t patience_ns = front->options.users_patience_ns;
     if (!can_be_judged(call))
-        return rights_await(call->connection, patience_ns);
+        return rights_await(call->connection, patience_ns) ||
+               (outage_call_waits(call) && rights_await_cluster(call->connection));
     if (patience_ns == 0 || !reads_users(call) || front->rights.asking.failed)
         return false;
     /* Shorter, since an operator must get in where the cluster does not answer. */

@@ -171,6 +171,17 @@ static void ask(struct front *front)
     buffer_free(&command);
 }
 
+/* The command is tried again at that time, or after the next answer. */
+static bool stall_until(struct connection *connection, int64_t until_ns)
+{
+    struct users_asking *asking = &connection->front->rights.asking;
+    if (until_ns < asking->wake_ns)
+        asking->wake_ns = until_ns;
+    connection_list_add(connection, LIST_USERS);
+    front_stall(connection, STALL_USERS);
+    return true;
+}
+
 bool rights_await(struct connection *connection, int64_t patience_ns)
 {
     struct front *front = connection->front;
@@ -189,11 +200,12 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
         asking->failed |= patience_ns >= front->options.users_patience_ns;
         return false;
     }
-    if (login->until_ns < asking->wake_ns)
-        asking->wake_ns = login->until_ns;
-    connection_list_add(connection, LIST_USERS);
-    front_stall(connection, STALL_USERS);
-    return true;
+    return stall_until(connection, login->until_ns);
+}
+
+bool rights_await_cluster(struct connection *connection)
+{
+    return stall_until(connection, connection->front->now_ns + POLL_NS);
 }
 
 /* ---- each turn ---- */

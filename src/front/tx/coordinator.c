@@ -415,7 +415,11 @@ static bool encode(const struct coordinator *coordinator, const struct move *mov
 static const char *hand_in_move(struct coordinator *coordinator, uint32_t group, struct buffer *step)
 {
     front_set_room(step->data, slot_of(coordinator)->room);
-    const struct ask ask = {.group = group, .command = buffer_span(step), .done = hear_of_move, .context = coordinator};
+    const struct ask ask = {.group = group,
+                            .command = buffer_span(step),
+                            .done = hear_of_move,
+                            .context = coordinator,
+                            .waiter = coordinator->cookie};
     return ask_once(&coordinator->front->access, &ask, &coordinator->patience);
 }
 

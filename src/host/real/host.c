@@ -278,6 +278,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     struct front_options front;
     front_options_default(&front);
     front.clients_max = clients_max(host);
+    front.outage_waits = options->outage_waits;
     /* Whose first group is of lab maturity has chosen to study. */
     front.lab = options->lab || host->spec.protocol->maturity == MATURITY_LAB;
     front.value_bytes_max = options->value_bytes_max;

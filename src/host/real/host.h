@@ -97,6 +97,7 @@ struct host_options {
     int64_t disk_slow_ns;
     int64_t poll_ns; /* of a vigil (vigil.h); 0: none are kept */
     uint32_t clients_max;
+    bool outage_waits;
     uint32_t threads;      /* for clients' sockets, parsing and groups, the loop's among them */
     uint32_t http_port;    /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
     const char *http_host; /* NULL: that of `listen`; borrowed */

@@ -144,6 +144,17 @@ static int64_t deadline_of_first(const struct casting *self)
     return since_ns + node_request_timeout_ns(self->companion.node);
 }
 
+static bool is_awaited(const struct node *node, const struct post *post)
+{
+    for (size_t at = 0; at < post->askers.size; at += sizeof(struct post_asker)) {
+        struct post_asker asker;
+        memcpy(&asker, post->askers.data + at, sizeof asker);
+        if (node_client_waits(node, asker.cookie))
+            return true;
+    }
+    return false;
+}
+
 /* The member may deliver it, and so free it, in the very step. */
 static bool hand_in_next(struct casting *self)
 {
@@ -173,7 +184,10 @@ void posts_turn(struct casting *self)
         ;
     while (self->first != NULL && deadline_of_first(self) <= now_ns) {
         bool taken = self->first != self->waiting;
-        answer(self, NULL, taken ? ANSWER_INDETERMINATE : ANSWER_REFUSED, taken ? unknown_fate : no_view);
+        if (is_awaited(self->companion.node, self->first))
+            self->first->taken_ns = now_ns;
+        else
+            answer(self, NULL, taken ? ANSWER_INDETERMINATE : ANSWER_REFUSED, taken ? unknown_fate : no_view);
     }
 }
 

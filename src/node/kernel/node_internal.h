@@ -120,6 +120,17 @@ void lane_given_back(struct member *member, struct lane *lane, uint64_t first, u
  * alone did, a read behind it on the same connection could see an older state than it. */
 void lane_order_reads(struct member *member, uint64_t first, uint32_t count);
 struct outgoing *lane_find(struct lane *lane, uint64_t number);
+static inline struct outgoing *lane_bundle(struct lane *lane, uint64_t place)
+{
+    return &lane->bundles[place & lane->bundles_mask];
+}
+/* The cookie under which a front waits for that request. */
+uint64_t lane_cookie(const struct member *member, const struct lane *lane, uint64_t number);
+/* Are all requests answered that were in the lane when its next_number was `end`? Numbers can be taken back. */
+static inline bool lane_has_passed(const struct lane *lane, uint64_t end)
+{
+    return lane->first_incomplete >= end || lane->first_incomplete == lane->next_number;
+}
 /* All commands of this node's bundle are about to be executed from the log, and answered. If the lane's copy of them is
  * large it is freed now, before they take memory as data. */
 void lane_forget_bytes(struct member *member, const struct bundle *bundle);
@@ -140,6 +151,14 @@ void member_submit_tick(struct member *member);
 void lane_free(struct member *member, struct lane *lane);
 struct buffer node_buffer_take(struct node *node);
 void node_buffer_give(struct node *node, struct buffer *buffer);
+
+/* node_overdue.c */
+extern const char lane_no_leader_read[];
+/* Fails the requests that are overdue, unless they are patient; and when that is due next, for a lane with requests. */
+void lane_expire(struct member *member, struct lane *lane);
+int64_t lane_expiry_ns(const struct member *member, const struct lane *lane);
+/* Does the client behind that cookie wait through an outage? */
+bool node_client_waits(const struct node *node, uint64_t cookie);
 
 /* node_peer.c */
 static inline bool peer_is_node(const struct peer *peer)

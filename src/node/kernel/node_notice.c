@@ -15,9 +15,7 @@ static uint64_t asked_cookie(const struct member *member, const struct lane *lan
     const struct pending *pending = &lane->ring[member->asked_number & lane->mask];
     if (!lane_waiting(lane, member->asked_number) || pending->cookie == NODE_COOKIE_OWN)
         return 0;
-    if (pending->tied)
-        FOR_PARTS_WITH(tie_cookie, return part->tie_cookie(member, pending->cookie));
-    return pending->cookie;
+    return lane_cookie(member, lane, member->asked_number);
 }
 
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)

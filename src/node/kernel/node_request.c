@@ -3,11 +3,7 @@
  *
  * Updates may be handed in as often as we like: sessions see to it that they execute once. The order sent is kept
  * because the session skips a number whose predecessor is missing, and what was skipped is handed in again in order.
- *
- * What the answer at a deadline may say follows from one bit: was the bundle ever with the member, and not given back?
- * If not, it certainly has not happened; then it is also refused as soon as it is known that nobody can order it. Most
- * clients wait for three to five seconds and then send a command once more, so the answer must come before that. But
- * whose earlier requests are being answered only has to wait for its turn. */
+ * node_overdue.c deals with the requests that the group does not answer in time. */
 #include <string.h>
 
 #include "base/array.h"
@@ -23,16 +19,8 @@ enum { TRANSIT_NS_A_MIB = 20 * NS_PER_MS }; /* to be sent, stored, sent on and s
 enum { LEAVING_TRANSITS_MAX = 8 };          /* after that a slow receiver no longer puts off the next try */
 enum { TICK_DOUBLINGS_MAX = 4 };            /* member.tick_doublings is one more once a full bundle was proposed */
 
-static const char no_leader[] = "CLUSTERDOWN no leader: nobody orders requests now; it has not been executed";
-static const char no_quorum[] =
-    "CLUSTERDOWN too few nodes can be reached, so nobody orders requests; it has not been executed";
-static const char too_few[] =
-    "CLUSTERDOWN too few nodes of the cluster can be reached for an answer; it has not been executed";
-static const char no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time";
 static const char too_many_reads[] =
     "BUSY the read needs a place in the order, and too many commands wait for one; it has not been executed";
-static const char unknown_fate[] =
-    "INDETERMINATE no answer in time: the command may have been executed, or may yet be; read before trying again";
 static const char reply_lost[] =
     "INDETERMINATE the command was executed once, but its answer is lost (this node was filled from a peer)";
 
@@ -64,7 +52,7 @@ bool lane_init(struct member *member, bool read)
     lane->ring = heap_alloc_zero(node->heap, RING_FIRST * sizeof(struct pending));
     lane->bundles = heap_alloc_zero(node->heap, RING_FIRST * sizeof(struct outgoing));
     buffer_init(&lane->building, node->heap);
-    lane->retry_at_ns = lane->again_at_ns = INT64_MAX;
+    lane->retry_at_ns = lane->again_at_ns = lane->review_ns = INT64_MAX;
     return lane->ring != NULL && lane->bundles != NULL;
 }
 
@@ -77,11 +65,6 @@ void lane_free(struct member *member, struct lane *lane)
     buffer_free(&lane->building);
     heap_free(member->node->heap, lane->ring);
     heap_free(member->node->heap, lane->bundles);
-}
-
-static struct outgoing *bundle_at(struct lane *lane, uint64_t place)
-{
-    return &lane->bundles[place & lane->bundles_mask];
 }
 
 /* Twice a ring that is full from `first` on, each entry at its new place. */
@@ -198,7 +181,7 @@ void lane_close_bundle(struct member *member, struct lane *lane)
     if (lane->bundles_tail - lane->bundles_head > lane->bundles_mask)
         lane->bundles = ring_doubled(member->node->heap, lane->bundles, &lane->bundles_mask, lane->bundles_head,
                                      sizeof *lane->bundles);
-    struct outgoing *outgoing = bundle_at(lane, lane->bundles_tail++);
+    struct outgoing *outgoing = lane_bundle(lane, lane->bundles_tail++);
     *outgoing = (struct outgoing){
         .bytes = lane->building, .first = lane->building_first, .count = lane->building_count};
     buffer_init(&lane->building, member->node->heap);
@@ -317,8 +300,9 @@ void lane_hand_in(struct member *member, struct lane *lane)
             lane->hand_in = true;
             break;
         }
-        struct outgoing *outgoing = bundle_at(lane, lane->bundles_looked++);
-        if (!outgoing->with_member && has_unanswered(lane, outgoing)) hand_in_one(member, lane, outgoing);
+        struct outgoing *outgoing = lane_bundle(lane, lane->bundles_looked++);
+        if (!outgoing->with_member && (outgoing->ticks == outgoing->count || has_unanswered(lane, outgoing)))
+            hand_in_one(member, lane, outgoing);
     }
     if (lane->retry_at_ns == INT64_MAX && lane->bundles_head != lane->bundles_tail) {
         lane->retry_delay_ns = member_patience_ns(member);
@@ -334,14 +318,14 @@ void lane_orderer_changed(struct lane *lane)
     lane->bundles_looked = lane->bundles_head;
     if (lane->read) return;
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
-        bundle_at(lane, place)->with_member = false;
+        lane_bundle(lane, place)->with_member = false;
 }
 
 bool member_postpones_updates(struct member *member)
 {
     struct lane *lane = &member->lanes[0];
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
-        struct outgoing *outgoing = bundle_at(lane, place);
+        struct outgoing *outgoing = lane_bundle(lane, place);
         if (outgoing->handed == 0 || outgoing->bytes.size < BULK_BYTES || member->spec->served_by != NULL)
             continue;
         outgoing->with_member = true; /* also if a try became due while there was no leader */
@@ -357,7 +341,7 @@ void member_requests_take_back(struct member *member)
     for (struct lane *lane = member->lanes; lane < member->lanes + 2; lane++) {
         lane_orderer_changed(lane);
         for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
-            bundle_at(lane, place)->with_member = false;
+            lane_bundle(lane, place)->with_member = false;
     }
 }
 
@@ -366,7 +350,7 @@ void lane_given_back(struct member *member, struct lane *lane, uint64_t first, u
 {
     lane->again_at_ns = member->node->now_ns + AGAIN_DELAY_MS * NS_PER_MS;
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
-        struct outgoing *outgoing = bundle_at(lane, place);
+        struct outgoing *outgoing = lane_bundle(lane, place);
         if (outgoing->first + outgoing->count <= first || outgoing->first >= first + count) continue;
         if (!outgoing->with_member) continue;
         outgoing->with_member = false;
@@ -379,7 +363,7 @@ struct outgoing *lane_find(struct lane *lane, uint64_t number)
     uint64_t low = lane->bundles_head, high = lane->bundles_tail;
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
-        struct outgoing *outgoing = bundle_at(lane, middle);
+        struct outgoing *outgoing = lane_bundle(lane, middle);
         if (number < outgoing->first) high = middle;
         else if (number >= outgoing->first + outgoing->count) low = middle + 1;
         else return outgoing;
@@ -392,13 +376,21 @@ bool lane_waiting(const struct lane *lane, uint64_t number)
     return number >= lane->first_incomplete && number < lane->next_number && lane->ring[number & lane->mask].waiting;
 }
 
+uint64_t lane_cookie(const struct member *member, const struct lane *lane, uint64_t number)
+{
+    const struct pending *pending = &lane->ring[number & lane->mask];
+    if (pending->tied)
+        FOR_PARTS_WITH(tie_cookie, return part->tie_cookie(member, pending->cookie));
+    return pending->cookie;
+}
+
 /* The last try was answered at once, but only in part: who orders is there, and has dropped what it had no room for.
  * With a whole timeout for each such part, new requests could come faster than the old ones get through. */
 static bool is_taken_in_part(const struct member *member, struct lane *lane)
 {
     int64_t now_ns = member->node->now_ns;
     return lane->answered_ns == now_ns && now_ns - lane->retried_ns <= member->spec->tuning.heartbeat_ns &&
-           bundle_at(lane, lane->bundles_head)->handed > 1;
+           lane_bundle(lane, lane->bundles_head)->handed > 1;
 }
 
 /* Numbers that are answered leave the window, and bundles without unanswered numbers go. */
@@ -407,7 +399,7 @@ static void advance(struct member *member, struct lane *lane)
     while (lane->first_incomplete < lane->next_number && !lane->ring[lane->first_incomplete & lane->mask].waiting)
         lane->first_incomplete++;
     while (lane->bundles_head != lane->bundles_tail) {
-        struct outgoing *outgoing = bundle_at(lane, lane->bundles_head);
+        struct outgoing *outgoing = lane_bundle(lane, lane->bundles_head);
         if (outgoing->first + outgoing->count > lane->first_incomplete) break;
         node_buffer_give(member->node, &outgoing->bytes);
         lane->bundles_head++;
@@ -495,7 +487,7 @@ void lane_order_reads(struct member *member, uint64_t first, uint32_t count)
     if (!some_waiting(lane, first, count)) return;
     lane_close_bundle(member, lane);
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
-        const struct outgoing *outgoing = bundle_at(lane, place);
+        const struct outgoing *outgoing = lane_bundle(lane, place);
         struct span rest = {outgoing->bytes.data + BUNDLE_HEADER_SIZE, outgoing->bytes.size - BUNDLE_HEADER_SIZE};
         struct command command;
         /* The last one that is unanswered frees the bundle, though answered ones may lie behind it. */
@@ -588,62 +580,6 @@ bool node_answered_command(struct node *node, struct command *out)
     return false;
 }
 
-/* From when on it is known that too few members can be reached to order anything: those that are gone have had the time
- * in which a node comes back that was only started again. INT64_MAX: they can, as far as is known. */
-static int64_t cut_off_ns(const struct member *member)
-{
-    uint32_t quorum = member_quorum(member), there = 1;
-    int64_t latest_ns = 0;
-    if (!member->started || member->orderer != 0 || quorum == 0)
-        return INT64_MAX;
-    for (uint32_t i = 0; i < member->spec->member_count; i++) {
-        const struct peer *peer = node_peer_of(member->node, member->spec->members[i]);
-        if (peer == NULL)
-            continue;
-        there += peer->connected;
-        if (!peer->connected && peer->lost_ns > latest_ns)
-            latest_ns = peer->lost_ns;
-    }
-    return there < quorum ? latest_ns + member_patience_ns(member) : INT64_MAX;
-}
-
-static int64_t deadline_of_first(const struct member *member, const struct lane *lane)
-{
-    int64_t deadline_ns = lane->ring[lane->first_incomplete & lane->mask].deadline_ns;
-    int64_t patient_ns = lane->answered_ns + node_request_timeout_ns(member->node);
-    return deadline_ns > patient_ns ? deadline_ns : patient_ns;
-}
-
-/* All that were never with the member. */
-static void refuse_lane(struct member *member, struct lane *lane)
-{
-    for (uint64_t number = lane->first_incomplete; number < lane->next_number; number++) {
-        const struct outgoing *outgoing = lane_waiting(lane, number) ? lane_find(lane, number) : NULL;
-        if (outgoing == NULL || outgoing->handed > 0)
-            continue;
-        const struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(no_quorum)};
-        lane_answer(member, lane, number, &answer);
-    }
-}
-
-static void expire_lane(struct member *member, struct lane *lane)
-{
-    if (lane->first_incomplete < lane->next_number && cut_off_ns(member) <= member->node->now_ns)
-        refuse_lane(member, lane);
-    while (lane->first_incomplete < lane->next_number) {
-        uint64_t number = lane->first_incomplete;
-        if (deadline_of_first(member, lane) > member->node->now_ns)
-            break;
-        const struct outgoing *outgoing = lane_find(lane, number);
-        bool may_have_happened = !lane->read && outgoing != NULL && outgoing->handed > 0;
-        bool client = member->spec->served_by != NULL;
-        const char *text = may_have_happened ? unknown_fate : client ? too_few : lane->read ? no_leader_read : no_leader;
-        struct answer answer = {.kind = may_have_happened ? ANSWER_INDETERMINATE : ANSWER_REFUSED,
-                                .bytes = span_string(text)};
-        lane_answer(member, lane, number, &answer);
-    }
-}
-
 static void retry_lane(struct member *member, struct lane *lane)
 {
     if (lane->again_at_ns <= member->node->now_ns) {
@@ -657,7 +593,7 @@ static void retry_lane(struct member *member, struct lane *lane)
     if (lane->retry_at_ns > member->node->now_ns) return;
     if (!lane->read)
         for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
-            bundle_at(lane, place)->with_member = false;
+            lane_bundle(lane, place)->with_member = false;
     lane->hand_in = true;
     lane->bundles_looked = lane->bundles_head;
     lane->retried_ns = member->node->now_ns;
@@ -672,14 +608,14 @@ void member_requests_expire(struct member *member)
         struct lane *lane = &member->lanes[read];
         if (bundle_complete(member, lane))
             lane_close_bundle(member, lane);
-        expire_lane(member, lane);
+        lane_expire(member, lane);
         retry_lane(member, lane);
     }
     uint32_t kept = 0;
     for (uint32_t i = 0; i < member->count_requests; i++) {
         struct count_request *count = &member->counts[i];
         if (count->deadline_ns <= member->node->now_ns) {
-            struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(no_leader_read)};
+            struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(lane_no_leader_read)};
             node_answer(member->node, count->cookie, &answer);
         } else {
             member->counts[kept++] = *count;
@@ -694,10 +630,7 @@ int64_t member_requests_next_ns(const struct member *member)
     for (int read = 0; read < 2; read++) {
         const struct lane *lane = &member->lanes[read];
         if (lane->first_incomplete == lane->next_number) continue;
-        int64_t deadline = deadline_of_first(member, lane), cut_off = cut_off_ns(member);
-        if (deadline < next) next = deadline;
-        if (cut_off > member->node->now_ns && cut_off < next)
-            next = cut_off;
+        next = earlier_ns(next, lane_expiry_ns(member, lane));
         if (lane->retry_at_ns < next) next = lane->retry_at_ns;
         if (lane->again_at_ns < next) next = lane->again_at_ns;
         int64_t gathered_ns = gathers_until_ns(member, lane);

@@ -53,7 +53,8 @@ struct pending {
     int64_t deadline_ns;
     int64_t taken_ns; /* the turn that it came in with */
     bool waiting;
-    bool tied; /* the cookie is the number of a connection (node_tie.c) */
+    bool tied;    /* the cookie is the number of a connection (node_tie.c) */
+    bool patient; /* it is overdue, but its client waits (node_overdue.c) */
 };
 
 /* A bundle that was laid out and has unanswered numbers. */
@@ -62,6 +63,7 @@ struct outgoing {
     uint64_t first;
     uint32_t count;
     uint32_t handed; /* how often it was handed to the member and not given back */
+    uint32_t ticks;  /* failed commands that were replaced; a bundle of nothing else is handed in to fill the gap */
     bool with_member;
 };
 
@@ -89,10 +91,12 @@ struct lane {
     int64_t again_at_ns;     /* hand in what the member gave back */
     int64_t retry_at_ns;     /* updates: hand in again what got no answer by then */
     int64_t retry_delay_ns;
-    int64_t retried_ns;  /* when all were last handed in again for want of an answer */
-    int64_t answered_ns; /* when the group answered one of them last */
-    uint64_t crowd;      /* requests that were open just before that */
-    int64_t took_ns;     /* by the first one that was answered then */
+    int64_t retried_ns;    /* when all were last handed in again for want of an answer */
+    int64_t answered_ns;   /* when the group answered one of them last */
+    uint64_t crowd;        /* requests that were open just before that */
+    int64_t took_ns;       /* by the first one that was answered then */
+    int64_t review_ns;     /* when to ask again which requests are patient; INT64_MAX: none is */
+    uint64_t failed_count; /* failed requests that keep their place in the window behind a patient one */
 };
 
 struct count_request {

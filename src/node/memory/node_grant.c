@@ -78,7 +78,7 @@ static uint64_t data_of(const struct member *member)
 
 static bool is_proposing(const struct member *member)
 {
-    return member->lanes[0].first_incomplete < grant_of(member)->next_number;
+    return !lane_has_passed(&member->lanes[0], grant_of(member)->next_number);
 }
 
 static uint64_t granted(const struct member *member)

@@ -55,7 +55,7 @@ enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 int64_t member_upkeep_next_ns(const struct member *member)
 {
     const struct upkeep *upkeep = upkeep_of(member);
-    if (!(upkeep->evicting || member->has_reports) || member->lanes[0].first_incomplete < upkeep->next_number ||
+    if (!(upkeep->evicting || member->has_reports) || !lane_has_passed(&member->lanes[0], upkeep->next_number) ||
         member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return INT64_MAX;
     return upkeep->proposed_ns + (upkeep->evicting ? EVICT_EVERY_MS : REPORT_EVERY_MS) * NS_PER_MS;

@@ -254,6 +254,8 @@ void member_ties_expire(struct member *member)
         struct row *tie = &speech_of(member)->ties.rows[i];
         if (tie->index == 0 || (int64_t)tie->index > member->node->now_ns || (tie->flags & (TIE_HELD | TIE_AGAIN)) == 0)
             continue;
+        if (node_client_waits(member->node, tie->value))
+            continue;
         end(member, tie);
         finish_held(member, tie, ANSWER_INDETERMINATE, span_string(overdue));
     }

@@ -1,0 +1,116 @@
+#!/usr/bin/python3
+# test: long --protocol raft
+# test: long --protocol paxos
+# test: long --protocol pbft
+"""What waits while a cluster has no majority, and what fails.
+
+usage: outage_test.py [--protocol NAME]
+"""
+import argparse
+import socket
+import tempfile
+
+from support.cluster import Cluster
+from support.resp import Client, ask
+from support.waiting import until
+
+FAILURES = ("-CLUSTERDOWN", "-INDETERMINATE")
+
+
+def sent(node, *commands):
+    client = Client(node.port, timeout_s=90)
+    client.send(*commands)
+    return client
+
+
+def pass_deadlines(node):
+    """Returns when all that was sent to the node before is overdue. A client that has stopped sending never waits."""
+    for _ in range(3):
+        client = sent(node, "INCR failed")
+        client.socket.shutdown(socket.SHUT_WR)
+        reply = client.hear()
+        assert reply.startswith(FAILURES), reply
+        client.close()
+
+
+def blocked_commands_and_subscribers_wait(cluster, node, others):
+    earlier, listener = sent(node, "BLPOP earlier 0"), sent(node, "SUBSCRIBE news")
+    assert listener.hear() == ["subscribe", "news", 1]
+    until("a client is blocked", lambda: "blocked_clients:1" in ask(node.port, "INFO", "clients"))
+    for other in others:
+        other.stop()
+    in_flight = sent(node, "BLPOP in-flight 0")
+    pass_deadlines(node)
+    later, joiner = sent(node, "BLPOP later 0"), sent(node, "SUBSCRIBE news")
+    stream = sent(node, "XREAD BLOCK 1 STREAMS stream $")
+    failing = sent(node, "SET refused 1")
+    pass_deadlines(node)
+    refusal = failing.hear()
+    assert refusal.startswith(FAILURES), refusal
+    for other in others:
+        other.resume()
+    cluster.wait_ready("after the outage")
+    assert joiner.hear() == ["subscribe", "news", 1]
+    assert stream.hear() is None
+    assert ask(node.port, "CONFIG", "SET", "outage", "wait") == "OK"  # so that a busy machine fails no push
+    for key, client in ("earlier", earlier), ("in-flight", in_flight), ("later", later):
+        assert sent(node, f"RPUSH {key} job").hear() == 1
+        assert client.hear() == [key, "job"]
+    sent(node, "PUBLISH news hello").hear()
+    assert listener.hear() == joiner.hear() == ["message", "news", "hello"]
+    if refusal.startswith("-CLUSTERDOWN"):
+        assert sent(node, "GET refused").hear() is None
+    for client in earlier, in_flight, later, listener, joiner:
+        client.close()
+
+
+def all_commands_wait(cluster, node, others):
+    assert ask(node.port, "CONFIG", "GET", "outage") == ["outage", "wait"]
+    for other in others:
+        other.kill()
+    pipeline = sent(node, "INCR count", "INCR count", "GET count")
+    pass_deadlines(node)
+    expected = {("GET nothing",): [None], ("INCR far:count",): [1], ("KEYS nothing",): [[]],
+                ("MULTI", "INCR a", "INCR far:a", "EXEC"): ["OK", "QUEUED", "QUEUED", [1, 1]],
+                (("EVAL", "return redis.call('INCR', KEYS[1])", "1", "script"),): [1]}
+    clients = {commands: sent(node, *commands) for commands in expected}
+    pass_deadlines(node)
+    assert ask(node.port, "PING") == "PONG"
+    for other in others:
+        other.start()
+    assert [pipeline.hear() for _ in range(3)] == [1, 2, "2"]
+    for commands, replies in expected.items():
+        heard = [clients[commands].hear() for _ in commands]
+        # A transaction whose groups come back far apart in time gives up its locks.
+        assert heard == replies or (commands[0] == "MULTI" and heard[-1].startswith("-ABORTED")), (commands, heard)
+    cluster.wait_whole("after the outage")
+
+
+def commands_wait_at_a_node_that_has_just_started(cluster, node, others):
+    cluster.end()
+    node.more = ["--outage", "wait"]
+    node.start()
+    until("the node answers", node.status)
+    client = sent(node, "INCR count")
+    pass_deadlines(node)
+    for other in others:
+        other.start()
+    assert client.hear() == 3
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("--protocol", default="raft")
+    protocol = parser.parse_args().protocol
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, protocol, "--request-timeout", "400ms") as cluster:
+        node, others = cluster.nodes[0], cluster.nodes[1:]
+        create = ("GROUP.CREATE", "far", "PROTOCOL", protocol, "PREFIX", "far:")
+        until("a second group exists", lambda: ask(node.port, *create) and "far" in str(ask(node.port, "GROUP.LIST")))
+        until("it serves", lambda: ask(node.port, "SET", "far:works", "1") == "OK")
+        blocked_commands_and_subscribers_wait(cluster, node, others)
+        all_commands_wait(cluster, node, others)
+        commands_wait_at_a_node_that_has_just_started(cluster, node, others)
+
+
+if __name__ == "__main__":
+    main()
