@@ -1,7 +1,7 @@
 /* What `lockstep backup save` asks of a node (node/backup/node_backup.h).
  *
  *     BACKUP.OFFER group               origin; node, liars, checkpoint, index, time, last round, its end if whole,
- *                                      changes of rosters
+ *                                      changes of rosters, level
  *     BACKUP.STATE group index offset  a piece
  *     BACKUP.LOG group after last      deliveries; those behind them are kept for a while
  *     BACKUP.MARK round milliseconds   OK, whether that round comes about or not
@@ -37,7 +37,8 @@ static void offer(struct node *node, uint32_t group, struct buffer *reply)
         return;
     }
     const uint64_t numbers[] = {node_id(node),          found.liars,        found.checkpoint_index, found.index,
-                                (uint64_t)found.now_ns, found.marker.round, marker_is_whole(&found.marker) ? found.marker.end : 0, node_roster_changes(node)};
+                                (uint64_t)found.now_ns, found.marker.round, marker_is_whole(&found.marker) ? found.marker.end : 0, node_roster_changes(node),
+                                found.level};
     (void)reply_array(reply, 1 + sizeof numbers / sizeof *numbers);
     (void)reply_bulk(reply, origin_encode(&found.origin, origin));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
@@ -49,7 +50,8 @@ static void mark(struct front *front, uint64_t round, uint64_t hold_ms, struct b
     if (hold_ms == 0 || hold_ms > MARKER_HOLD_MS_MAX)
         (void)reply_error(reply, "ERR a marker holds writes for 1 to 1000 milliseconds");
     else if (!node_marker_ask(front->node, round, (uint32_t)hold_ms))
-        (void)reply_error(reply, "ERR a backup of several groups needs level 4; finish the upgrade first");
+        (void)reply_error(reply,
+                          "ERR markers need level 4; use this node's build of `lockstep backup`, which does without");
     else
         (void)reply_simple(reply, "OK");
     front->access.handed_in = true;

@@ -28,6 +28,7 @@ struct saving {
     uint64_t round_min;  /* the first that begins after this save and its checkpoints; 0: not known */
     uint64_t version;    /* of the directory then */
     uint64_t mark_ns;    /* a later round is asked for no earlier */
+    int64_t cut_ns;      /* without markers: the time up to which this save reaches; 0: not chosen yet */
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
     uint64_t pointless;  /* saves in a row that found the last round no point */
 };
@@ -107,6 +108,7 @@ static bool copy_state(struct saving *saving, const struct offer *offer)
 {
     uint8_t head[STATE_PIECE_HEAD_SIZE];
     saving->round_min = 0;
+    saving->cut_ns = 0;
     bool crowded = directory_is_crowded(&saving->offers.directory);
     if (saving->writer.place.group_count >= (crowded ? ARCHIVE_GROUPS_MAX : ARCHIVE_GROUPS_FEW))
         return begin_anew(saving, offer,
@@ -203,6 +205,26 @@ static bool has_point(struct saving *saving)
     return false;
 }
 
+/* Below LEVEL_OPERATED there are no markers, and a point over several groups is a time (points.h). One pass chooses it.
+ * A later pass, in which all groups have come so far, gets all that they have ordered until then. */
+static bool has_reached_cut(struct saving *saving)
+{
+    const struct offers *offers = &saving->offers;
+    const struct offer *slowest = offers->list, *fastest = offers->list;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        slowest = offer->now_ns < slowest->now_ns ? offer : slowest;
+        fastest = offer->now_ns > fastest->now_ns ? offer : fastest;
+    }
+    if (saving->cut_ns != 0 && slowest->now_ns > saving->cut_ns)
+        return true;
+    if (saving->cut_ns == 0)
+        saving->cut_ns = fastest->now_ns;
+    snprintf(saving->donors.why, sizeof saving->donors.why,
+             "the clock of group %s is behind that of group %s. Set the nodes' clocks right", slowest->origin.name,
+             fastest->origin.name);
+    return false;
+}
+
 static void open_archive(struct saving *saving)
 {
     const struct directory *directory = &saving->offers.directory;
@@ -244,8 +266,10 @@ static bool pass(struct saving *saving, bool exact)
     struct offers *offers = &saving->offers;
     if (!donors_look(&saving->donors, offers) || !prepare(saving))
         return false;
-    bool marked = offers->count > 1 && (exact || saving->writer.place.saved_ns == 0);
-    bool waits = marked && !has_point(saving); /* meanwhile the nodes are relieved of what they keep */
+    bool timed = offers->count > 1 && offers->list[0].lacks_markers;
+    bool marked = offers->count > 1 && !timed && (exact || saving->writer.place.saved_ns == 0);
+    /* While it waits, the nodes are relieved of what they keep. */
+    bool waits = timed ? !has_reached_cut(saving) : marked && !has_point(saving);
     int64_t now_ns = saving->writer.place.saved_ns;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
         if (!copy_deliveries(saving, offer, marked && !waits ? offer->whole_end : offer->index))
@@ -254,7 +278,7 @@ static bool pass(struct saving *saving, bool exact)
     }
     if (waits)
         return false;
-    backup_commit(&saving->writer, now_ns);
+    backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
     if (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns)) {
         donors_tell_saved(&saving->donors, offers->list);
         saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
@@ -266,6 +290,7 @@ static bool pass(struct saving *saving, bool exact)
 static void save(struct saving *saving, bool exact)
 {
     saving->round_min = saving->failing_ns = 0;
+    saving->cut_ns = 0;
     bool told = false;
     while (!pass(saving, exact)) {
         if (saving->failing_ns == 0)
@@ -294,7 +319,8 @@ static void tell_saved(const struct saving *saving)
 /* A follower goes on saving without points, but none of that can be restored until there is one. */
 static void watch_points(struct saving *saving)
 {
-    const struct offer *late = saving->offers.count > 1 ? late_group(&saving->offers) : NULL;
+    const struct offers *offers = &saving->offers;
+    const struct offer *late = offers->count > 1 && !offers->list[0].lacks_markers ? late_group(offers) : NULL;
     if (late == NULL && saving->pointless >= POINTLESS_SAVES)
         fputs("lockstep backup: there are points again\n", stderr);
     saving->pointless = late != NULL ? saving->pointless + 1 : 0;

@@ -6,6 +6,7 @@
 
 #include "admin/node_view.h"
 #include "cli/moving/remote.h"
+#include "contract/level.h"
 #include "protocol/registry.h"
 
 enum { TIMEOUT_MS = 3000, REST_S = 5, NUMBERS_MAX = 3 };
@@ -19,7 +20,8 @@ enum offer_field {
     AT_ROUND,
     AT_WHOLE_END,
     AT_CHANGES,
-    AT_COUNT
+    AT_COUNT,
+    AT_LEVEL = AT_COUNT /* older builds do not send it */
 };
 
 /* Answers to one question, by donor. */
@@ -187,6 +189,14 @@ static uint64_t whole_end(const struct tally *tally, const struct offer *offer)
     return 0;
 }
 
+static bool lacks_markers(const struct tally *tally, uint32_t witnesses)
+{
+    uint32_t able = 0;
+    for (EACH(i, tally->from))
+        able += tally->answers[i].count <= AT_LEVEL || number_of(tally, i, AT_LEVEL) >= LEVEL_OPERATED;
+    return able < witnesses;
+}
+
 /* ---- looking ---- */
 
 /* A node that is known under two addresses counts once. */
@@ -217,6 +227,7 @@ static bool believe_offer(struct donors *donors, struct tally *tally, const char
     offer->now_ns = (int64_t)reached(tally, AT_TIME, offer->witnesses);
     offer->round = reached(tally, AT_ROUND, offer->witnesses);
     offer->whole_end = whole_end(tally, offer);
+    offer->lacks_markers = lacks_markers(tally, offer->witnesses);
     bool enough = count_of(tally->from) >= needed;
     if (enough && !origin_decode(bytes_of(&tally->answers[next_of(tally->from, 0)]), &offer->origin))
         moving_fail("this build does not know the level, protocol or service of group %s; use the cluster's", name);
@@ -274,6 +285,20 @@ static bool look_at_first(struct donors *donors, struct offers *out)
     return believed;
 }
 
+/* A member that has answered a read has executed all that its group had acknowledged. With markers this is not needed.
+ * Nodes that are no members refuse the read, so the answers do not matter. */
+static void catch_up(struct donors *donors, uint64_t asked, const struct directory_group *group)
+{
+    char key[sizeof group->prefix + 1];
+    snprintf(key, sizeof key, "%.*s", (int)group->prefix_size, (const char *)group->prefix);
+    for (EACH(i, asked)) {
+        struct cluster_link *link = &donors->list[i].link;
+        struct resp_value answer;
+        if (link->client != NULL && cluster_ask(link, (const char *[]){"EXISTS", key, NULL}, &answer) == CLUSTER_OK)
+            resp_value_free(&answer);
+    }
+}
+
 bool donors_look(struct donors *donors, struct offers *out)
 {
     out->count = 1;
@@ -285,6 +310,8 @@ bool donors_look(struct donors *donors, struct offers *out)
         if (!group_has_stream(group))
             continue;
         struct offer *offer = &out->list[out->count++];
+        if (out->list[0].lacks_markers)
+            catch_up(donors, out->list[0].hosts, group);
         gather_offers(donors, out->list[0].hosts, group->number, &tally);
         bool raised = reached(&tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
         uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1)

@@ -32,6 +32,7 @@ struct offer {
     uint64_t checkpoint, index, round;
     uint64_t whole_end; /* of that round; 0: it is not whole */
     int64_t now_ns;
+    bool lacks_markers; /* its level is too low for them */
 };
 
 struct offers {

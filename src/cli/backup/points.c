@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/heap_system.h"
 #include "base/time.h"
+#include "contract/level.h"
 #include "host/real/host_internal.h"
 
 static const int64_t STALE_NS_MAX = MARKER_INTERVAL_MS * NS_PER_MS; /* behind a round that is no point */
@@ -67,17 +68,19 @@ static bool next_delivery(struct reading *reading, struct stream_delivery *out)
 {
     struct archive_record record;
     while (reading->deliveries.size == 0 && archive_next(&reading->records, &record))
-        if (record.group == reading->group)
+        if (record.kind == ARCHIVE_SAVED ? reading->revival != NULL : record.group == reading->group)
             take_record(reading, &record);
     return stream_next(&reading->deliveries, out);
 }
 
 /* ---- candidates ---- */
 
-/* A round of markers; or a stretch in which the first group is alone, with its last point. */
+/* A round of markers. Or a stretch, with its last point, in which the first group is alone, or in which the same groups
+ * exist and have no markers. */
 struct candidate {
     uint64_t round; /* of a stretch: the one before */
-    bool alone;
+    bool alone, timed;
+    uint64_t version; /* of the directory, in a timed stretch */
     uint32_t missing; /* groups in which it is not known to be whole */
     int64_t from_ns;
     struct point point;
@@ -98,6 +101,50 @@ static struct candidate *add_candidate(struct candidates *all, uint64_t round, i
     return new;
 }
 
+static void list_groups(struct candidate *candidate, const struct directory *directory)
+{
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (group_has_stream(&directory->groups[i]))
+            candidate->point.groups[candidate->point.count++].group = directory->groups[i].number;
+    candidate->missing = candidate->point.count;
+}
+
+/* Begins and ends timed stretches by the first group's state. One that has not ended reaches up to `end_ns`. */
+static void note_stretch(struct candidates *all, const struct revival_status *status, int64_t time_ns, int64_t end_ns)
+{
+    const struct directory *directory = status->directory;
+    struct candidate *last = all->count > 0 ? &all->list[all->count - 1] : NULL;
+    bool timed = status->level < LEVEL_OPERATED && directory_needs_markers(directory);
+    if (last != NULL && last->timed && last->point.time_ns == end_ns) {
+        if (timed && last->version == directory->version)
+            return;
+        last->point.time_ns = time_ns - 1;
+    }
+    if (!timed)
+        return;
+    last = add_candidate(all, 0, time_ns, directory->count);
+    last->timed = true;
+    last->version = directory->version;
+    last->point.time_ns = end_ns;
+    list_groups(last, directory);
+    last->missing--; /* the first group */
+}
+
+/* A group's state at `index` holds from `time_ns` on. `first` says that the backup has no earlier one. */
+static void note_timed(struct candidates *all, uint32_t group, uint64_t index, int64_t time_ns, bool first)
+{
+    for (struct candidate *stretch = all->list; stretch < all->list + all->count && stretch->round == 0; stretch++) {
+        for (uint32_t i = 0; stretch->timed && time_ns <= stretch->point.time_ns && i < stretch->point.count; i++) {
+            if (stretch->point.groups[i].group != group)
+                continue;
+            stretch->point.groups[i].index = index;
+            stretch->missing -= first;
+            if (first && time_ns > stretch->from_ns)
+                stretch->from_ns = time_ns;
+        }
+    }
+}
+
 static void note_first(struct candidates *all, const struct revival_status *status, int64_t time_ns)
 {
     const struct directory *directory = status->directory;
@@ -111,10 +158,7 @@ static void note_first(struct candidates *all, const struct revival_status *stat
         last->point.groups[0].index = status->index;
     } else if (open && (last == NULL || last->round != status->marker.round)) {
         last = add_candidate(all, status->marker.round, status->marker.time_ns, directory->count);
-        for (uint32_t i = 0; i < directory->count; i++)
-            if (group_has_stream(&directory->groups[i]))
-                last->point.groups[last->point.count++].group = directory->groups[i].number;
-        last->missing = last->point.count;
+        list_groups(last, directory);
     }
 }
 
@@ -148,9 +192,13 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
     uint32_t at = 0;
     int64_t time_ns = more && (reading.saved_ns == 0 || delivery.time_ns < reading.saved_ns) ? delivery.time_ns
                                                                                              : reading.saved_ns;
+    int64_t end_ns = until_ns < chapter->saved_ns ? until_ns : chapter->saved_ns;
     for (;; more = next_delivery(&reading, &delivery)) {
+        if (group == 0 && time_ns <= end_ns && time_ns > 0)
+            note_stretch(all, &status, time_ns, end_ns);
         if (group == 0 && time_ns <= until_ns && time_ns > 0)
             note_first(all, &status, time_ns);
+        note_timed(all, group, status.index, status.index > 0 ? time_ns : 0, group != 0 && status.index == base);
         if (!more || (delivery.time_ns > until_ns && status.marker.phase != MARKER_OPEN))
             return reading.revival;
         require(&reading, revival_apply(reading.revival, &delivery));
@@ -177,12 +225,13 @@ static void choose(const struct candidates *all, int64_t saved_ns, int64_t until
 {
     for (uint32_t i = 0; i < all->count; i++) {
         const struct candidate *candidate = &all->list[i];
-        if (candidate->missing > 0 || candidate->point.time_ns > until_ns)
+        if (candidate->missing > 0 || candidate->point.time_ns > until_ns ||
+            candidate->point.time_ns < candidate->from_ns)
             continue;
         int64_t to_ns = i + 1 < all->count ? candidate[1].from_ns + STALE_NS_MAX : saved_ns;
         to_ns = to_ns < saved_ns ? to_ns : saved_ns;
         out->last = candidate->point;
-        add_period(out, candidate->alone ? candidate->from_ns : out->last.time_ns,
+        add_period(out, candidate->alone || candidate->timed ? candidate->from_ns : out->last.time_ns,
                    to_ns > out->last.time_ns ? to_ns : out->last.time_ns);
     }
 }

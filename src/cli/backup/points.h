@@ -1,7 +1,10 @@
 /* The points of a backup: the states of all groups that it can restore. They are found by executing it.
  *
  * While the first group is alone, each of its deliveries ends in one; else each round of markers that is whole in all
- * groups (node/backup/marker_internal.h). The point for a time is the last that holds nothing later. */
+ * groups (node/backup/marker_internal.h). The point for a time is the last that holds nothing later.
+ *
+ * Below LEVEL_OPERATED several groups have no markers, and no transactions that span them. There every time is a point,
+ * at which each group has executed the deliveries up to that time. */
 #ifndef LOCKSTEP_CLI_BACKUP_POINTS_H
 #define LOCKSTEP_CLI_BACKUP_POINTS_H
 

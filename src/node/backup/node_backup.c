@@ -30,6 +30,7 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                             .protocol = spec->protocol,
                                             .service = spec->service},
                                  .liars = spec_proven(spec) ? spec->k : 0,
+                                 .level = member_level(member),
                                  .checkpoint_index = member->checkpoint_index,
                                  .index = member->state_index,
                                  .now_ns = member_time_ns(member),

@@ -58,6 +58,7 @@ bool origin_decode(struct span bytes, struct group_origin *out);
 struct backup_offer {
     struct group_origin origin;
     uint32_t liars;            /* that the present members mask */
+    uint32_t level;            /* of the group */
     uint64_t checkpoint_index; /* 0: the stream begins with the empty state */
     uint64_t index;            /* of the last delivery */
     int64_t now_ns;            /* the group's time */

@@ -166,8 +166,9 @@ struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *
 struct revival_status revival_status(const struct revival *revival)
 {
     const struct member *member = revival->member;
-    return (struct revival_status){&revival->base.origin, kv_groups_directory(member->service, member->service_self),
-                                   marking_of(member)->last, member->state_index, member->state_time_ns};
+    return (struct revival_status){&revival->base.origin,    kv_groups_directory(member->service, member->service_self),
+                                   marking_of(member)->last, member->state_index,
+                                   member->state_time_ns,    member->sessions.level};
 }
 
 uint64_t revival_items(const struct revival *revival)

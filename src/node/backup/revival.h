@@ -41,6 +41,7 @@ struct revival_status {
     struct marker marker;
     uint64_t index;
     int64_t time_ns; /* of the last delivery; 0: there was none */
+    uint32_t level;
 };
 struct revival_status revival_status(const struct revival *revival);
 uint64_t revival_items(const struct revival *revival);
