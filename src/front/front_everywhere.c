@@ -42,8 +42,25 @@ bool front_covers_all_groups(const struct front *front)
                                           : front->scope == SCOPE_ALL_GROUPS;
 }
 
+/* With ALLGROUPS behind its other options, which come in pairs, SCAN covers all groups whatever the scope is. */
+static bool scans_all_groups(const struct front_call *call)
+{
+    return call->spec->op == OP_SCAN && call->words.count % 2 == 1 &&
+           command_word_is(call_argument(call, call->words.count - 1), "allgroups");
+}
+
+/* The words that the groups get. */
+static struct resp_command words_for_groups(const struct front_call *call)
+{
+    struct resp_command words = call->words;
+    words.count -= scans_all_groups(call);
+    return words;
+}
+
 bool front_goes_everywhere(const struct front_call *call)
 {
+    if (scans_all_groups(call))
+        return true;
     if ((call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 && call->spec->op < OP_TYPES_FIRST &&
         !front_covers_all_groups(call->front))
         return false;
@@ -66,11 +83,12 @@ static enum front_outcome answer(struct front_call *call, const struct buffer *v
 static enum front_outcome ask_all(struct front_call *call, front_control *then)
 {
     struct buffer *command = &call->connection->errand->command;
+    struct resp_command words = words_for_groups(call);
     buffer_clear(command);
     if (call->spec->op == OP_CONFIG_SET)
         (void)front_config_encode(call, command);
     else
-        (void)front_encode(command, call->spec->op, front_flags(call->connection), &call->words, 1);
+        (void)front_encode(command, call->spec->op, front_flags(call->connection), &words, 1);
     return errand_ask(call, call->spec->kind == COMMAND_READ, then);
 }
 
@@ -173,9 +191,10 @@ static enum front_outcome scan_further(struct front_call *call)
     if (least == 0 || !buffer_reserve(command, sizeof digits))
         return scan_answer(call);
     buffer_clear(command);
-    size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), call->words.count - 1);
+    uint32_t count = words_for_groups(call).count;
+    size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), count - 1);
     (void)command_argument(command, span_of(digits, number_print_u64(digits, least)));
-    for (uint32_t i = 2; i < call->words.count; i++)
+    for (uint32_t i = 2; i < count; i++)
         (void)command_argument(command, call_argument(call, i));
     command_end(command, at);
     return errand_ask(call, true, scan_answer);
