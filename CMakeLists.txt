@@ -151,6 +151,9 @@ endif()
 
 if(LOCKSTEP_FUZZ)
   lockstep_fuzz_targets(DIR fuzz DEPENDS lab host_world host_real host_replay)
+  foreach(reader aof rdb_file requests rewrite unsupported) # of the program, which is no library
+    target_sources(import_fuzz PRIVATE src/cli/moving/${reader}.c)
+  endforeach()
   foreach(front IN LISTS fronts)
     lockstep_fuzz_targets(DIR src/${front} DEPENDS ${front})
   endforeach()

@@ -5,7 +5,8 @@
  * moves time, ticks, or takes a step of a checkpoint. At the end the service is checkpointed and restored into another
  * one, which must have the same digest. 'T': the same with commands of all families as lines of text, but for scripts,
  * which are slow by right. 'V': such lines at a service that has a voice; those of transactions are among them, and
- * "hear" brings the answer to a call. Else: what follows is a checkpoint. */
+ * "hear" brings the answer to a call. 'R': u8 version and the body of a payload, which is restored, dumped and restored
+ * again. Else: what follows is a checkpoint. */
 #include <stdlib.h>
 
 #include "base/heap_system.h"
@@ -13,9 +14,11 @@
 #include "base/time.h"
 #include "contract/command.h"
 #include "contract/reply.h"
+#include "contract/reply_read.h"
 #include "contract/speech.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/dump/rdb.h"
 #include "service/kv/kv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -230,6 +233,35 @@ static void commands(struct fuzz *fuzz, struct span rest, bool text)
     invariant(fuzz->service->digest(twin) == fuzz->service->digest(fuzz->kv), "FUZZ restored state is the same");
 }
 
+/* False if it is refused for anything but memory. */
+static bool restore_key(struct fuzz *fuzz, const char *key, struct span payload)
+{
+    buffer_clear(&fuzz->command);
+    size_t at = command_begin(&fuzz->command, OP_RESTORE, 0, 3);
+    command_argument(&fuzz->command, span_string(key));
+    command_argument(&fuzz->command, span_string("0"));
+    command_argument(&fuzz->command, payload);
+    command_end(&fuzz->command, at);
+    deliver(fuzz, false);
+    return fuzz->reply.data[0] == '+' || memcmp(fuzz->reply.data, "-OOM", 4) == 0;
+}
+
+static void payload(struct fuzz *fuzz, struct span rest)
+{
+    struct rdb_writer writer = {.out = &fuzz->checkpoint};
+    unsigned version = take(&rest);
+    rdb_write_bytes(&writer, rest);
+    rdb_write_trailer(&writer, 0, version);
+    (void)restore_key(fuzz, "k", buffer_span(&fuzz->checkpoint));
+    line_step(fuzz, span_string("DUMP k"));
+    struct span dumped = resp_bulk(buffer_span(&fuzz->reply));
+    invariant(dumped.size == 0 || restore_key(fuzz, "copy", dumped), "FUZZ what is dumped can be restored");
+    commands(fuzz,
+             span_string("XINFO STREAM k FULL\nXADD k IDMP p i * f v\nXREADGROUP GROUP g c CLAIM 0 STREAMS k >\n"
+                         "XAUTOCLAIM k g c 0 0\nHGETALL k"),
+             true);
+}
+
 static void restore(struct fuzz *fuzz, struct span rest)
 {
     fuzz->service->restore_begin(fuzz->kv);
@@ -261,6 +293,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz.voice = data[0] == 'V' ? &voice : NULL;
     if (data[0] == 'C' || data[0] == 'G' || data[0] == 'T' || data[0] == 'V')
         commands(&fuzz, rest, data[0] == 'T' || data[0] == 'V');
+    else if (data[0] == 'R')
+        payload(&fuzz, rest);
     else
         restore(&fuzz, rest);
     heap_check(fuzz.heap);

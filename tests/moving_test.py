@@ -27,6 +27,8 @@ LATER_MS = 4_000_000_000_000
 READS = {b"string": "GET {}", b"list": "LRANGE {} 0 -1", b"set": "SMEMBERS {}", b"hash": "HGETALL {}",
          b"zset": "ZRANGE {} 0 -1 WITHSCORES", b"stream": "XINFO STREAM {} FULL COUNT 0"}
 OF_THE_SERVER = {b"radix-tree-keys", b"radix-tree-nodes", b"active-time"}
+OF_REDIS_8 = [b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added", b"iids-duplicates",
+              b"nacked-count"]
 
 
 class Client(redis.Redis):
@@ -53,9 +55,9 @@ def without(answer, names):
     return [without(each, names) for at, each in enumerate(answer) if at not in dropped]
 
 
-def contents(client, ignored=()):
+def contents(client, ignored=(), databases=16):
     found = {}
-    for db in reversed(range(16)):
+    for db in reversed(range(databases)):
         client("SELECT", db)
         for key in client("KEYS *"):
             kind = client("TYPE", key)
@@ -94,13 +96,13 @@ def fill(client):
 
 
 class Redis:
-    def __init__(self, folder, *options):
+    def __init__(self, folder, *options, program=None):
         self.port = free_ports(1)
         self.url = f"redis://127.0.0.1:{self.port}"
         self.process = subprocess.Popen(
-            [os.environ.get("LOCKSTEP_REDIS", "redis-server"), "--port", str(self.port), "--bind", "127.0.0.1", "--dir",
-             folder, "--save", "", "--sanitize-dump-payload", "yes", "--repl-diskless-sync-delay", "0", "--databases",
-             "20", *options], stdout=subprocess.DEVNULL)
+            [program or os.environ.get("LOCKSTEP_REDIS", "redis-server"), "--port", str(self.port), "--bind",
+             "127.0.0.1", "--dir", folder, "--save", "", "--sanitize-dump-payload", "yes", "--repl-diskless-sync-delay",
+             "0", "--databases", "20", *options], stdout=subprocess.DEVNULL)
         self.client = Client(self.port)
 
     def serves(self):
@@ -156,7 +158,9 @@ class Spoiler(threading.Thread):
             client.sendall(answers)
 
 
-class Moving(unittest.TestCase):
+class WithCluster(unittest.TestCase):
+    """The tests of a class share three nodes, which are empty when a test begins."""
+
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), "raft", "--request-timeout", "30s")
@@ -169,11 +173,9 @@ class Moving(unittest.TestCase):
         self.port = self.cluster.ports[0]
         self.ours = Client(self.port)
         self.ours.lines(["FLUSHALL", "FUNCTION FLUSH", "CONFIG SET proto-max-bulk-len 64mb maxmemory 0"])
-        self.redis = self.start_redis()
-        self.theirs = self.redis.client
 
-    def start_redis(self, *options):
-        server = Redis(self.folder, *options)
+    def start_redis(self, *options, program=None):
+        server = Redis(self.folder, *options, program=program)
         self.addCleanup(server.end)
         until("Redis serves", server.serves)
         return server
@@ -188,6 +190,7 @@ class Moving(unittest.TestCase):
         output = process.communicate(given, timeout=120)[0].decode()
         self.assertEqual(process.returncode, status, output)
         self.assertIn(saying, output)
+        return output
 
     def follow(self, *arguments, url=None, **environment):
         process = self.start("import", "--from", url or self.redis.url, *arguments, **environment)
@@ -208,6 +211,16 @@ class Moving(unittest.TestCase):
     def same(self, one, other, *ignored):
         these, those = contents(one, ignored), contents(other, ignored)
         self.assertEqual([key for key in these | those if these.get(key) != those.get(key)], [])
+
+
+class Moving(WithCluster):
+    def setUp(self):
+        super().setUp()
+        self.redis = self.start_redis()
+        self.theirs = self.redis.client
+
+    def same(self, one, other, *ignored):
+        super().same(one, other, *ignored, *OF_REDIS_8)
 
     def test_payloads_go_both_ways(self):
         fill(self.theirs)
@@ -264,6 +277,15 @@ class Moving(unittest.TestCase):
             self.file.write_bytes(data)
             self.ends(self.start("import", self.file, "--replace"), 1, saying)
         self.assertEqual(self.ours("KEYS *"), [b"mine"])
+
+    def test_an_export_without_room_leaves_no_file(self):
+        self.ours("SET large", random.Random(1).randbytes(100_000))
+        self.file.write_bytes(b"yesterday")
+        result = subprocess.run(["prlimit", "--fsize=50000", PROGRAM, "export", self.file, "-p", str(self.port)],
+                                capture_output=True, text=True)
+        self.assertEqual(result.returncode, 1, result.stderr)
+        self.assertIn(f"there is no room for {self.file}", result.stderr)
+        self.assertEqual((os.listdir(self.folder), self.file.read_bytes()), (["dump.rdb"], b"yesterday"))
 
     def test_keys_of_other_groups_are_not_left_out(self):
         self.ours("GROUP.CREATE orders PROTOCOL raft PREFIX order:")

@@ -32,12 +32,13 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import threading
 import time
 import unittest.mock
 
 import redis
 
-from gateway_cluster import Process, Up, connect, refused, status, works
+from gateway_cluster import Process, Up, connect, status, works
 from support.program import PROGRAM, SOURCE
 from support.resp import Client
 from support.waiting import until
@@ -345,6 +346,11 @@ def has_types(port: int) -> bool:
             return False
 
 
+def exported(root: str) -> str:
+    command = [PROGRAM, "export", "-p", str(PORT), "--for", "valkey", os.path.join(root, "dump.rdb")]
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
 def opens_whole(root: str, protocol: str, version: int) -> None:
     """The cluster comes up with all values, takes new ones, and has both after a restart."""
     types = version >= 2
@@ -377,7 +383,8 @@ def opens_whole(root: str, protocol: str, version: int) -> None:
         keys = {**STORED, **more, "works": b""}
         with connect(PORT + (version >= 5)) as client:  # one that is in all groups
             assert client.dbsize() == sum(types or not key.startswith("order:") for key in keys)
-            assert types or "database-scope" in refused("export", "-p", str(PORT), os.path.join(root, "half.rdb"))
+            if not types:
+                assert f"keys: {len(keys) + 2 * (len(TYPED) - 2)}\n" in exported(root)
             client.config_set("database-scope", "all-groups")
             assert client.dbsize() == len(keys)
         cluster.stop()
@@ -419,8 +426,54 @@ def stays_at_its_level(root: str, _protocol: str, _version: int) -> None:
         cluster.kill()
 
 
+def count_in_both_groups(stop: threading.Event, acknowledged: list[int]) -> None:
+    """`first` is always written before `order:second`, so it is never behind, and at most one ahead."""
+    client = Client(PORT)
+    while not stop.is_set():
+        for key in "first", "order:second":
+            until(f"{key} is written", lambda k=key: client(f"SET {k} {acknowledged[0] + 1}") == "OK")
+        acknowledged[0] += 1
+
+
+def is_saved_before_the_level_rises(root: str, protocol: str, _version: int) -> None:
+    """At level 1 there are neither markers for a backup nor DUMP for an export."""
+    backup, stop, acknowledged = os.path.join(root, "held.backup"), threading.Event(), [0]
+    writer = threading.Thread(target=count_in_both_groups, args=(stop, acknowledged))
+    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
+        cluster = Up(root, PORT)
+    try:
+        compare_all(protocol, {}, False)
+        assert f"keys: {len(STORED) + 1}\n" in exported(root)
+        writer.start()
+        for wanted in 5, 10:
+            until("both groups are written to", lambda count=wanted: acknowledged[0] >= count)
+            before = acknowledged[0]
+            subprocess.run([PROGRAM, "backup", "save", backup, "-p", str(PORT)], check=True)
+        assert not has_types(PORT)
+    finally:
+        stop.set()
+        if writer.is_alive():
+            writer.join()
+        cluster.kill()
+    shutil.rmtree(os.path.join(root, "data"))
+    subprocess.run([PROGRAM, "restore", backup, "--data", os.path.join(root, "data"), "--nodes", "1"], check=True)
+    cluster = Up(root, PORT, "--nodes", "1")
+    try:
+        compare(PORT, STORED)
+        first, second = map(int, Client(PORT)("GET first", "GET order:second"))
+        assert second >= before and first - second in (0, 1), (first, second, before)
+        assert Client(PORT)("GROUP.DROP orders") == "OK"
+        subprocess.run([PROGRAM, "import", os.path.join(root, "dump.rdb"), "--replace", "-p", str(PORT)], check=True)
+        compare(PORT, STORED)
+        assert Client(PORT)("EXPIRETIME later") == FAR_AHEAD
+    finally:
+        cluster.kill()
+
+
 def check(archive: str, protocol: str, version: int) -> None:
-    for part in [opens_whole, opens_alone] + [stays_at_its_level] * (version == 4):
+    held = [stays_at_its_level] * (version == 4)
+    held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
+    for part in [opens_whole, opens_alone, *held]:
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")

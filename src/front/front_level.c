@@ -6,6 +6,7 @@
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
+#include "service/kv/dump/rdb.h"
 
 static bool needs_types(const struct front_call *call)
 {
@@ -168,6 +169,18 @@ static bool names_option(const struct new_option *option, struct span arguments)
     return false;
 }
 
+static bool has_new_payload(const struct command *command)
+{
+    struct span arguments = command->arguments;
+    struct rdb_reader reader;
+    if (command->op != OP_RESTORE && command->op != OP_FUNCTION_RESTORE)
+        return false;
+    for (struct span argument; argument_next(&arguments, &argument);)
+        if (rdb_open_payload(argument, &reader) && rdb_version_is_of_redis_8(reader.version))
+            return true;
+    return false;
+}
+
 static bool failed_for_new_option(const struct command *command, struct span error)
 {
     for (size_t i = 0; i < sizeof new_options / sizeof new_options[0]; i++) {
@@ -190,6 +203,8 @@ struct span front_explain_error(struct connection *connection, uint16_t op, stru
         return error;
     while (command_unwrap(&command, &command))
         ;
+    if (span_equal(error, span_string("-" RDB_ERROR_PAYLOAD "\r\n")) && has_new_payload(&command))
+        return span_string("-" NEEDS_REDIS_8 "\r\n");
     if (!failed_for_new_option(&command, error) || node_birth_level(front->node) >= LEVEL_REDIS_8 ||
         known_group_has_level(&front->access, connection->caller.group, LEVEL_REDIS_8))
         return error;

@@ -69,20 +69,42 @@ void batch_select(struct batch *batch, int64_t db)
     batch->db = db;
 }
 
+void batch_refuse_size(const struct batch *batch, struct span key, size_t size)
+{
+    if (size > (size_t)batch->word_size_max)
+        moving_fail("a write to %s has %zu bytes in one piece, and the cluster takes %" PRId64
+                    "; raise its --max-value-size",
+                    moving_quoted(key), size, batch->word_size_max);
+}
+
+void batch_refuse_oversized(const struct batch *batch, const struct request_words *words)
+{
+    if (words->count > WORDS_MAX)
+        moving_fail("a write to %s has more than %d arguments", moving_quoted(words->at[1]), WORDS_MAX);
+    for (size_t i = 1; i < words->count; i++)
+        batch_refuse_size(batch, words->at[1], words->at[i].size);
+}
+
 /* The node would close the connection, which looks like a failure that passes. */
 static void refuse_oversized(const struct batch *batch)
 {
     struct request_words words = {.memory.heap = moving_heap()};
-    for (struct span rest = buffer_span(&batch->writes.bytes); request_take(&rest, &words);) {
-        if (words.count > WORDS_MAX)
-            moving_fail("a write to %s has more than %d arguments", moving_quoted(words.at[1]), WORDS_MAX);
-        for (size_t i = 1; i < words.count; i++)
-            if (words.at[i].size > (size_t)batch->word_size_max)
-                moving_fail("a write to %s has %zu bytes in one piece, and the cluster takes %" PRId64
-                            "; raise its --max-value-size",
-                            moving_quoted(words.at[1]), words.at[i].size, batch->word_size_max);
-    }
+    for (struct span rest = buffer_span(&batch->writes.bytes); request_take(&rest, &words);)
+        batch_refuse_oversized(batch, &words);
     buffer_free(&words.memory);
+}
+
+void batch_allow_error(struct batch *batch)
+{
+    moving_append(&batch->errors_allowed, span_of(&batch->writes.count, sizeof batch->writes.count));
+}
+
+static void pass_over_allowed_errors(const struct batch *batch, struct resp_value *results)
+{
+    const size_t *places = (const void *)batch->errors_allowed.data;
+    for (size_t i = 0; i < batch->errors_allowed.size / sizeof *places; i++)
+        if (resp_value_is_error(&results[places[i]]) && strncmp(results[places[i]].text, "ERR ", 4) == 0)
+            results[places[i]].type = '+';
 }
 
 /* True when it is known to have happened. The mark is away meanwhile, so that no SWAPDB takes it along. */
@@ -103,8 +125,10 @@ static bool try_commit(struct batch *batch, int64_t number)
     refuse_any_error(&answers);
     const struct resp_value *results = answer_at(&answers, answers.count - 1);
     bool happened = results->count > count;
-    if (happened)
+    if (happened) {
+        pass_over_allowed_errors(batch, results->items + 1);
         remote_refuse_errors(&batch->writes, answer_at(results, 1), count);
+    }
     resp_value_free(&answers);
     return happened;
 }
@@ -134,6 +158,7 @@ void batch_commit(struct batch *batch)
         moving_say("a transaction was executed once, but its answers are lost and cannot be checked for errors");
     batch->number = number;
     requests_clear(&batch->writes);
+    batch->errors_allowed.size = 0;
 }
 
 void batch_divide(struct batch *batch)

@@ -17,6 +17,7 @@ struct batch {
     int64_t number;         /* in the mark; 0: there is none */
 
     int64_t db, word_size_max;
+    struct buffer errors_allowed; /* the places of such commands among the writes, each a size_t */
 };
 
 /* Writes nothing. */
@@ -24,6 +25,11 @@ void batch_open(struct batch *batch, struct remote *remote);
 /* Sets the mark; with `flush`, in a cluster that it has emptied. */
 void batch_begin(struct batch *batch, bool flush);
 void batch_select(struct batch *batch, int64_t db);
+/* The next command that is added may get an ERR. */
+void batch_allow_error(struct batch *batch);
+/* Fail if the cluster does not take that command, or an argument of that size in a write to that key. */
+void batch_refuse_oversized(const struct batch *batch, const struct request_words *words);
+void batch_refuse_size(const struct batch *batch, struct span key, size_t size);
 /* Between two commands: commits if enough has gathered. */
 void batch_divide(struct batch *batch);
 void batch_commit(struct batch *batch);

@@ -10,15 +10,16 @@
 
 #include "cli/cli.h"
 #include "cli/moving/batch.h"
+#include "cli/moving/export_value.h"
 #include "host/real/durable.h"
-#include "service/kv/dump/rdb.h"
 #include "service/kv/kv.h"
 
 enum { SCAN_COUNT = 200 };
 
 struct exporting {
     struct remote remote;
-    bool for_valkey;
+    enum export_target target;
+    bool only_strings; /* the cluster is below LEVEL_TYPES, and has no DUMP */
     const char *path;
     FILE *file;
     struct rdb_writer writer;
@@ -42,6 +43,9 @@ static void end_by_signal(int number)
 
 static void require_written(const struct exporting *exporting, bool written)
 {
+    if (!written && (errno == ENOSPC || errno == EDQUOT || errno == EFBIG))
+        moving_fail("there is no room for %s: %s. Free some space, or name a file on another disk", exporting->path,
+                    strerror(errno));
     if (!written)
         moving_fail("cannot write %s: %s", exporting->path, strerror(errno));
 }
@@ -55,8 +59,10 @@ static void open_draft(struct exporting *exporting)
     int descriptor = mkstemp(draft);
     require_written(exporting, descriptor >= 0);
     atexit(remove_draft);
-    signal(SIGINT, end_by_signal);
-    signal(SIGTERM, end_by_signal);
+    moving_leaves("no file was made or changed");
+    for (const int *number = (const int[]){SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE, 0}; *number != 0; number++)
+        if (signal(*number, end_by_signal) == SIG_IGN) /* as under nohup */
+            signal(*number, SIG_IGN);
     mode_t mask = umask(0);
     umask(mask);
     (void)fchmod(descriptor, 0666 & ~mask);
@@ -69,6 +75,7 @@ static void close_draft(struct exporting *exporting)
     require_written(exporting, fflush(exporting->file) == 0 && fsync(fileno(exporting->file)) == 0 &&
                                    fclose(exporting->file) == 0 && rename(draft, exporting->path) == 0);
     draft[0] = '\0';
+    moving_leaves(NULL);
     require_written(exporting, durable_sync_name(exporting->path));
 }
 
@@ -81,61 +88,72 @@ static void drain(struct exporting *exporting)
     buffer_clear(out);
 }
 
-static struct rdb_reader body_of(const struct resp_value *payload)
+/* Below LEVEL_TYPES a cluster has strings in database 0, and nothing else. Only it can tell, since a gateway does not
+ * know its level. */
+static bool has_only_strings(struct remote *remote)
 {
-    struct rdb_reader reader;
-    if (!rdb_open_payload(answer_text(payload), &reader))
-        moving_fail("the cluster has sent a payload that is damaged, or newer than this program");
-    return reader;
+    struct resp_value answers;
+    for (uint64_t since_ns = 0;; remote_pause(remote, &since_ns)) {
+        requests_add(&remote->requests, "FUNCTION DUMP");
+        if (remote_try(remote, &answers))
+            break;
+    }
+    const struct resp_value *answer = answer_at(&answers, 0);
+    bool refused = resp_value_is_error(answer) && (strstr(answer->text, "strings in database 0 only") != NULL ||
+                                                   strstr(answer->text, "ERR unknown command") != NULL);
+    resp_value_free(&answers);
+    return refused;
+}
+
+/* In a cluster that began with the first release, a plain SCAN leaves out the groups with a prefix. */
+static bool scan_misses_groups(struct remote *remote)
+{
+    requests_add(&remote->requests, "CONFIG GET database-scope");
+    requests_add(&remote->requests, "GROUP.LIST");
+    struct resp_value answers = remote_ask(remote);
+    const struct resp_value *scope = answer_at(&answers, 0);
+    bool covers = scope->count == 2 && span_equal(answer_text(&scope->items[1]), span_string("all-groups"));
+    bool misses = !covers && answer_at(&answers, 1)->count > 1;
+    resp_value_free(&answers);
+    return misses;
 }
 
 static void write_functions(struct exporting *exporting)
 {
     requests_add(&exporting->remote.requests, "FUNCTION DUMP");
     struct resp_value answers = remote_ask(&exporting->remote);
-    rdb_write_bytes(&exporting->writer, body_of(answer_at(&answers, 0)).rest);
+    rdb_write_bytes(&exporting->writer, export_body(answer_text(answer_at(&answers, 0))).rest);
     resp_value_free(&answers);
 }
 
-/* With the answers of DUMP and PEXPIRETIME. */
-static void write_key(struct exporting *exporting, struct span key, const struct resp_value *payload,
-                      int64_t deadline_ms)
+/* With the answers of DUMP or GET, and of PEXPIRETIME. */
+static void write_key(struct exporting *exporting, struct span key, const struct resp_value *value, int64_t deadline_ms)
 {
     enum { GONE = -2 };
     struct rdb_writer *writer = &exporting->writer;
-    if (payload->type == '_' || deadline_ms == GONE)
+    if (value->type == '_' || deadline_ms == GONE)
         return;
-    struct rdb_reader body = body_of(payload);
     if (span_equal(key, span_string(BATCH_MARK)))
         moving_fail("the cluster has the key " BATCH_MARK ": an import is running, or has not finished");
-    if (body.version == RDB_VERSION_VALKEY && !exporting->for_valkey)
-        moving_fail("fields of %s expire, which Redis 7.0 cannot load; HPERSIST them, or say --for valkey",
-                    moving_quoted(key));
     if (deadline_ms >= 0) {
         rdb_write_unsigned(writer, RDB_DEADLINE_MS, 1);
         rdb_write_unsigned(writer, (uint64_t)deadline_ms, 8);
     }
-    rdb_write_bytes(writer, rdb_read_bytes(&body, 1));
-    rdb_write_string(writer, key);
-    rdb_write_bytes(writer, body.rest);
+    if (exporting->only_strings) {
+        rdb_write_unsigned(writer, RDB_STRING, 1);
+        rdb_write_string(writer, key);
+        rdb_write_string(writer, answer_text(value));
+    } else {
+        export_value(writer, exporting->target, key, answer_text(value));
+    }
     drain(exporting);
     exporting->keys++;
-}
-
-static void refuse_half(struct remote *remote)
-{
-    requests_add(&remote->requests, "CONFIG GET database-scope");
-    struct resp_value answers = remote_ask(remote);
-    if (!span_equal(answer_text(answer_at(answer_at(&answers, 0), 1)), span_string("all-groups")))
-        remote_refuse_prefixes(remote, "SCAN leaves them out: CONFIG SET database-scope all-groups at each node");
-    resp_value_free(&answers);
 }
 
 static void write_database(struct exporting *exporting, int64_t db)
 {
     struct remote *remote = &exporting->remote;
-    refuse_half(remote);
-    struct remote_scan scan = {.db = db, .count = SCAN_COUNT};
+    struct remote_scan scan = {.db = db, .count = SCAN_COUNT, .all_groups = scan_misses_groups(remote)};
     const struct resp_value *keys = remote_scan(remote, &scan);
     if (keys == NULL)
         return;
@@ -144,7 +162,8 @@ static void write_database(struct exporting *exporting, int64_t db)
     for (; keys != NULL; keys = remote_scan(remote, &scan)) {
         requests_add(&remote->requests, "SELECT %d", db);
         for (size_t i = 0; i < keys->count; i++) {
-            requests_add(&remote->requests, "DUMP %b", answer_text(&keys->items[i]));
+            requests_add(&remote->requests, exporting->only_strings ? "GET %b" : "DUMP %b",
+                         answer_text(&keys->items[i]));
             requests_add(&remote->requests, "PEXPIRETIME %b", answer_text(&keys->items[i]));
         }
         struct resp_value answers = remote_ask(remote);
@@ -159,6 +178,8 @@ static void write_database(struct exporting *exporting, int64_t db)
 
 static int run(int argc, char **argv)
 {
+    static const char *const heads[] = {
+        [FOR_REDIS] = "REDIS0010", [FOR_VALKEY] = "VALKEY080", [FOR_REDIS_8] = "REDIS0014"};
     struct buffer bytes;
     struct exporting exporting = {.remote = REMOTE_USUAL, .writer.out = &bytes};
     if (subcommand_read(&cli_export, &exporting, argc, argv) != 1)
@@ -168,9 +189,11 @@ static int run(int argc, char **argv)
     buffer_init(&bytes, moving_heap());
     remote_open(&exporting.remote);
     open_draft(&exporting);
-    rdb_write_bytes(&exporting.writer, span_string(exporting.for_valkey ? "VALKEY080" : "REDIS0010"));
-    write_functions(&exporting);
-    for (int64_t db = 0; db < KV_DATABASES; db++)
+    exporting.only_strings = has_only_strings(&exporting.remote);
+    rdb_write_bytes(&exporting.writer, span_string(heads[exporting.target]));
+    if (!exporting.only_strings)
+        write_functions(&exporting);
+    for (int64_t db = 0; db < (exporting.only_strings ? 1 : KV_DATABASES); db++)
         write_database(&exporting, db);
     rdb_write_unsigned(&exporting.writer, RDB_END, 1);
     drain(&exporting);
@@ -183,8 +206,9 @@ static int run(int argc, char **argv)
 }
 
 static const struct option options[] = {
-    {"for", 0, OPTION_WORD, "redis|valkey", OPTION_AT(struct exporting, for_valkey),
-     .help = "Redis 7.0 and all later ones, or Valkey 9, whose files hold deadlines of fields"},
+    {"for", 0, OPTION_WORD, "redis|valkey|redis8", OPTION_AT(struct exporting, target),
+     .help = "Redis 7.0 and all later ones; Valkey 9, whose files also hold deadlines of fields; or Redis 8.8, whose "
+             "files hold everything"},
     REMOTE_OPTIONS(struct exporting),
     {0}};
 

@@ -1,53 +1,85 @@
-/* The steps of `lockstep import`. */
+/* The steps of `lockstep import`.
+ *
+ * An import has one or more *shards*: the masters of a Redis Cluster, or the paths on the command line. Each gives a
+ * snapshot, or commands, or first the one and then the other. All that is in files is checked before anything is
+ * written. */
 #ifndef LOCKSTEP_CLI_MOVING_IMPORT_H
 #define LOCKSTEP_CLI_MOVING_IMPORT_H
 
-#include "base/number.h"
+#include "cli/moving/aof.h"
 #include "cli/moving/batch.h"
 #include "cli/moving/rdb_file.h"
 #include "cli/moving/source.h"
 
 struct import {
     struct batch batch;
-    bool keys_held, fields_held; /* some deadline of such is */
+    struct unsupported unsupported;
+    bool replace;
+    uint32_t level;              /* of the cluster; 0: not known */
+    bool keys_held, fields_held; /* some deadline of such is held (rewrite.h) */
+
+    int64_t keys[KV_DATABASES], key_count, libraries; /* in the snapshots that have been checked */
+    int64_t copied;
 };
+
+struct shard {
+    struct import *import;
+    struct slots slots; /* of its keys */
+    bool alone;         /* there is no other shard, so its slots do not matter */
+    unsigned version;   /* of its snapshot; 0: it has none */
+    int64_t db;         /* that its next command is for */
+    int64_t writes;     /* that have been repeated */
+};
+
+/* --- import_snapshot.c --- */
+
+/* Reads a snapshot to its end, counts it, and adds its keys to the shard's slots. It writes nothing. */
+void import_check_snapshot(struct shard *shard, struct rdb_file *file);
+/* Refuses what is unsupported. From then on the cluster is written to. */
+void import_begin_writing(struct import *import);
+/* Writes a snapshot that has been checked, and closes it. */
+void import_copy_snapshot(struct shard *shard, struct rdb_file *file);
+/* Compares the cluster with all snapshots. */
+void import_end_snapshots(struct import *import);
+/* Fails unless the cluster has so many keys. With `exact` false it may have fewer. */
+void import_compare_counts(struct import *import, const int64_t keys[KV_DATABASES], bool exact);
 
 /* --- import_value.c --- */
 
+/* Notes a key or library that is unsupported, and then returns false. Fails if a limit of the cluster hinders it. */
+bool import_check_record(struct import *import, const struct rdb_record *record);
 /* Writes a key in place of what it held. */
 void import_value(struct import *import, const struct rdb_record *record);
 
-/* --- import_deadline.c ---
- *
- * The cluster is behind the source. If keys expired there by its own clock, it would lose one whose deadline the source
- * has extended in time. So all deadlines are *held*: put off by five centuries, until the import ends. What expires
- * meanwhile the source deletes, as on any replica; and counts can be compared exactly. */
+/* --- import_command.c --- */
 
-/* Of a deadline, or of a time to live. */
-int64_t import_held_ms(int64_t ms);
-/* Holds the time in a command, if it has one; the new word lies in `digits`. */
-void import_hold(struct import *import, struct request_words *words, char digits[NUMBER_INTEGER_SIZE_MAX]);
+/* False for the commands of a source that change no data, such as PING and SELECT. */
+bool import_is_write(const struct request_words *words);
+/* Follows SELECT, and adds the keys of a write to the shard's slots. Notes a write that is unsupported, and then
+ * returns false. It writes nothing. */
+bool import_check_command(struct shard *shard, const struct request_words *words);
+/* Checks a command and repeats it in the cluster. */
+void import_command(struct shard *shard, struct request_words *words);
+
+/* --- import_deadline.c --- */
+
+/* Gives keys and fields their true deadlines. */
 void import_release(struct import *import);
+
+/* --- import_files.c --- */
+
+void import_files(struct import *import, char *const *paths, uint32_t count);
 
 /* --- import_follow.c --- */
 
-struct following {
-    struct import *import;
-    struct source *source;
-    int64_t db;
-    struct source_state at_switch;
-
-    struct buffer bytes; /* of the source's writes, from `taken` on not yet looked at */
-    size_t taken;
-    int64_t offset, writes;
-    struct request_words words;
-};
-
 /* From now on a line of standard input, or SIGUSR1, asks for the switch. */
 void import_await_switch(void);
-/* Repeats the source's writes up to the switch. False when the source is lost before. */
-bool import_follow(struct following *following);
-/* How many writes of clients the source has taken since; -1 when it does not say. */
-int64_t import_late_writes(struct following *following);
+/* Copies a running Redis, or the whole Redis Cluster that it belongs to, and repeats its writes up to the switch. */
+void import_follow(struct import *import, const struct source *named);
+
+/* --- import.c --- */
+
+/* Releases the deadlines and ends the last transaction. */
+void import_finish(struct import *import);
 
 #endif

@@ -1,13 +1,34 @@
-/* Repeats the writes of a running Redis in the cluster (import.h). A transaction of the source, which is also how a
- * script's effects come, lies inside one of the cluster. */
+/* Copies a running Redis, and repeats its writes in the cluster (import.h). A transaction of the source, which is also
+ * how a script's effects come, lies inside one of the cluster.
+ *
+ * The masters of a Redis Cluster are followed side by side. Their writes have no common order, and need none as long as
+ * each slot stays with its master. So the import stops if one moves. */
 #include <poll.h>
 #include <signal.h>
-#include <time.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "cli/moving/import.h"
 
 enum { IDLE_MS = 5 };
+
+struct following {
+    struct shard shard;
+    struct source *source;
+    struct rdb_file snapshot;
+    char name[SOURCE_ADDRESS_SIZE + 32]; /* of the snapshot */
+
+    struct buffer bytes; /* of the source's writes, from `taken` on not yet repeated */
+    size_t taken;
+    struct aof_scan scan;
+    struct request_words words;
+    int64_t offset, until; /* the first is that of `taken`, the second that of the switch */
+    struct source_state at_switch;
+};
+
+struct followings {
+    struct following *first, *end;
+};
 
 static _Atomic bool switch_asked;
 
@@ -32,159 +53,154 @@ static bool is_switch_asked(void)
     return switch_asked;
 }
 
-/* The next command among the bytes that are here, unless it lies behind that offset. */
+/* --- copying --- */
+
+static void refuse_moved_slots(const struct following *following)
+{
+    if (!following->shard.alone &&
+        memcmp(&following->shard.slots, &following->source->slots, sizeof(struct slots)) != 0)
+        moving_fail("%s has a key of a slot that was not its own when the import began. " SOURCE_SLOTS_MOVE,
+                    source_address(following->source));
+}
+
+static void copy_snapshots(struct import *import, struct followings all)
+{
+    for (struct following *each = all.first; each < all.end; each++)
+        source_open(each->source);
+    for (struct following *each = all.first; each < all.end; each++) {
+        snprintf(each->name, sizeof each->name, "the snapshot of %s", source_address(each->source));
+        rdb_file_open(&each->snapshot, each->name, moving_map(each->name, source_snapshot(each->source)));
+        import_check_snapshot(&each->shard, &each->snapshot);
+        refuse_moved_slots(each);
+    }
+    import_begin_writing(import);
+    for (struct following *each = all.first; each < all.end; each++) {
+        import_copy_snapshot(&each->shard, &each->snapshot);
+        moving_unmap(each->snapshot.bytes);
+        each->shard.db = each->snapshot.stream_db;
+        each->offset = each->source->first_offset;
+    }
+    import_end_snapshots(import);
+}
+
+/* --- following --- */
+
+/* Reads more of a source's writes. False if there are none now. */
+static bool refill(struct following *following)
+{
+    struct aof_scan *scan = &following->scan;
+    enum request_status status;
+    if (following->taken > 0) {
+        buffer_consume(&following->bytes, following->taken);
+        scan->scanned -= following->taken;
+        scan->settled -= following->taken;
+        following->taken = 0;
+    }
+    if (!source_read(following->source, &following->bytes))
+        return false;
+    while ((status = aof_scan_next(scan, buffer_span(&following->bytes))) == REQUEST_WHOLE)
+        continue;
+    if (status == REQUEST_INVALID)
+        moving_fail("%s sends something that is no command", source_address(following->source));
+    return true;
+}
+
+/* Takes the next command, unless it lies behind that offset or in a transaction that has not arrived whole. */
 static bool take_command(struct following *following, int64_t until)
 {
-    size_t size = following->bytes.size - following->taken;
+    size_t size = following->scan.settled - following->taken;
     if (size == 0 || following->offset >= until)
         return false;
     struct span rest = span_of(following->bytes.data + following->taken, size);
-    if (!request_take(&rest, &following->words))
-        return false;
+    bool taken = aof_take(&rest, &following->words);
     following->taken += size - rest.size;
     following->offset += (int64_t)(size - rest.size);
-    return true;
+    return taken;
 }
 
-/* Reads more bytes, or waits a moment. False when none will come. */
-static bool refill(struct following *following)
-{
-    bool lost = following->source->lost;
-    buffer_consume(&following->bytes, following->taken);
-    following->taken = 0;
-    if (source_read(following->source, &following->bytes))
-        return true;
-    poll(NULL, 0, IDLE_MS);
-    return !lost;
-}
-
-static bool is_write(const struct request_words *words)
-{
-    static const char *const others[] = {"PING", "REPLCONF", "SELECT", "MULTI", "EXEC", "PUBLISH", "SPUBLISH"};
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (request_says(words, 0, others[i]))
-            return false;
-    return true;
-}
-
-/* Redis makes an approximate trim exact for its replicas, and leaves its LIMIT, which no client may say then. */
-static void drop_trim_limit(struct request_words *words)
-{
-    for (size_t at = 2; at + 1 < words->count;) {
-        if (request_says(words, at, "LIMIT")) {
-            words->count -= 2;
-            memmove(words->at + at, words->at + at + 2, (words->count - at) * sizeof *words->at);
-        } else if (request_says(words, at, "MAXLEN") || request_says(words, at, "MINID")) {
-            at += request_says(words, at + 1, "=") ? 3 : 2;
-        } else if (request_says(words, at, "NOMKSTREAM")) {
-            at++;
-        } else {
-            return;
-        }
-    }
-}
-
-/* Its payload may be large, or have deadlines inside. */
-static void repeat_restore(struct following *following)
-{
-    const struct request_words *words = &following->words;
-    struct rdb_record record = {.name = words->at[1], .db = following->db, .idle_s = -1, .frequency = -1};
-    struct rdb_reader reader;
-    int64_t ms, from_ms = 1000 * (int64_t)time(NULL);
-    if (!number_parse_i64(words->at[2], &ms) || !rdb_open_payload(words->at[3], &reader))
-        moving_fail("the source has restored %s from a payload of an unknown version", moving_quoted(record.name));
-    for (size_t i = 4; i < words->count; i++)
-        from_ms = request_says(words, i, "ABSTTL") ? 0 : from_ms;
-    record.deadline_ms = ms == 0 || ms > KV_NEVER - from_ms ? KV_NEVER : from_ms + ms;
-    record.tag = (unsigned)rdb_read_unsigned(&reader, 1);
-    record.version = reader.version;
-    record.value = reader.rest;
-    import_value(following->import, &record);
-}
-
-/* XREADGROUP comes as an XCLAIM that moves the group on. Redis 7.0 leaves out the count of entries read, so the group's
- * lag would stay too high for good. An unknown count is found again at the stream's end; later sources send it next. */
-static void forget_entries_read(struct requests *writes, const struct request_words *words)
-{
-    enum { ID = 5, DELIVERIES = 9, LAST_ID = 13 };
-    if (request_says(words, 0, "XCLAIM") && words->count == LAST_ID + 1 && request_says(words, DELIVERIES, "1") &&
-        span_equal(words->at[ID], words->at[LAST_ID]))
-        requests_add(writes, "XGROUP SETID %b %b %b", words->at[1], words->at[2], words->at[ID]);
-}
-
-static void repeat_write(struct following *following)
+/* False if the source has sent nothing new. */
+static bool repeat_some(struct following *following)
 {
     struct request_words *words = &following->words;
-    struct batch *batch = &following->import->batch;
-    char digits[NUMBER_INTEGER_SIZE_MAX];
-    following->writes++;
-    if (request_says(words, 0, "RESTORE") && words->count >= 4) {
-        repeat_restore(following);
-        return;
-    }
-    if (request_says(words, 0, "XADD") || request_says(words, 0, "XTRIM"))
-        drop_trim_limit(words);
-    import_hold(following->import, words, digits);
-    batch_select(batch, following->db);
-    for (size_t i = 0; i < words->count; i++)
-        requests_put(&batch->writes, "%b", words->at[i]);
-    requests_end(&batch->writes);
-    forget_entries_read(&batch->writes, words);
-}
-
-/* Repeats what is here. A transaction that is not whole yet stays in the batch, with what came before it. */
-static void repeat_some(struct following *following, int64_t until)
-{
-    const struct request_words *words = &following->words;
-    struct batch *batch = &following->import->batch;
-    while (take_command(following, until)) {
-        if (is_write(words))
-            repeat_write(following);
-        else if (request_says(words, 0, "SELECT") && words->count == 2)
-            (void)number_parse_i64(words->at[1], &following->db);
-        else if (request_says(words, 0, "MULTI") || request_says(words, 0, "EXEC"))
+    struct batch *batch = &following->shard.import->batch;
+    bool more = following->offset < following->until && refill(following);
+    while (take_command(following, following->until)) {
+        if (request_says(words, 0, "MULTI") || request_says(words, 0, "EXEC"))
             batch->indivisible = request_says(words, 0, "MULTI");
+        import_command(&following->shard, words);
+        refuse_moved_slots(following);
         batch_divide(batch);
     }
-    if (!batch->indivisible) {
-        batch_commit(batch);
-        following->source->applied = following->offset;
+    return more;
+}
+
+/* Asks every source where it stands, and then follows none further than that. False if one does not say. */
+static bool fix_switch(struct followings all)
+{
+    char why[SOURCE_WHY_SIZE] = "it is behind what it has sent";
+    for (struct following *each = all.first; each < all.end; each++) {
+        if (source_state(each->source, &each->at_switch, why) && each->at_switch.offset >= each->offset)
+            continue;
+        if (moving_progress_due())
+            moving_say("cannot switch yet: %s does not say where it stands: %s", source_address(each->source), why);
+        return false;
     }
+    for (struct following *each = all.first; each < all.end; each++)
+        each->until = each->at_switch.offset;
+    return true;
 }
 
-/* The source's offset now; INT64_MAX when it cannot be asked. */
-static int64_t switch_offset(struct following *following)
+static int64_t writes_of(struct followings all)
 {
-    char why[SOURCE_WHY_SIZE];
-    if (source_state(following->source, &following->at_switch, why) && following->at_switch.offset >= following->offset)
-        return following->at_switch.offset;
-    if (moving_progress_due())
-        moving_say("cannot switch yet: the source does not say where it stands");
-    return INT64_MAX;
+    int64_t writes = 0;
+    for (const struct following *each = all.first; each < all.end; each++)
+        writes += each->shard.writes;
+    return writes;
 }
 
-bool import_follow(struct following *following)
+/* Returns NULL when all sources have been followed up to the switch, or a source that is lost before. */
+static const struct source *follow(struct import *import, struct followings all)
 {
-    struct batch *batch = &following->import->batch;
-    int64_t until = INT64_MAX, said = 0;
-    buffer_init(&following->bytes, moving_heap());
-    following->offset = following->source->first_offset;
-    while (following->offset < until && refill(following)) {
-        repeat_some(following, until);
-        if (until == INT64_MAX && is_switch_asked())
-            until = switch_offset(following);
-        if (following->writes > said && moving_progress_due()) {
-            said = following->writes;
-            moving_say("following: %" PRId64 " writes, %" PRId64 " bytes behind", said,
-                       following->source->received - following->offset);
+    bool switching = false;
+    for (int64_t said = 0;;) {
+        bool any = false, done = true;
+        const struct source *lost = NULL;
+        int64_t behind = 0;
+        for (struct following *each = all.first; each < all.end; each++) {
+            bool was_lost = each->source->lost, more = repeat_some(each);
+            any |= more;
+            done &= each->offset >= each->until;
+            lost = was_lost && !more && each->offset < each->until ? each->source : lost;
+            behind += each->source->received - each->offset;
         }
+        batch_commit(&import->batch);
+        for (struct following *each = all.first; each < all.end; each++)
+            each->source->applied = each->offset;
+        if (done || lost != NULL)
+            return lost;
+        switching = switching || (is_switch_asked() && fix_switch(all));
+        if (writes_of(all) > said && moving_progress_due())
+            moving_say("following: %" PRId64 " writes, %" PRId64 " bytes behind", said = writes_of(all), behind);
+        if (!any)
+            poll(NULL, 0, IDLE_MS);
     }
-    requests_clear(&batch->writes); /* half a transaction, if the source is lost */
-    batch->indivisible = false;
-    return following->offset >= until;
 }
 
-int64_t import_late_writes(struct following *following)
+/* --- switching --- */
+
+static void compare_with_sources(struct import *import, struct followings all)
+{
+    int64_t keys[KV_DATABASES] = {0};
+    for (const struct following *each = all.first; each < all.end; each++)
+        for (size_t db = 0; db < KV_DATABASES; db++)
+            keys[db] += each->at_switch.keys[db];
+    bool exact = import->unsupported.count == 0;
+    import_compare_counts(import, keys, exact);
+    moving_say("switching: writes followed %" PRId64 "%s", writes_of(all), exact ? "; the counts agree" : "");
+}
+
+/* How many writes of clients the source has taken since the switch; -1 when it does not say. */
+static int64_t late_writes(struct following *following)
 {
     struct source_state now;
     char why[SOURCE_WHY_SIZE];
@@ -192,10 +208,66 @@ int64_t import_late_writes(struct following *following)
         return -1;
     int64_t late = following->at_switch.dropped - now.dropped;
     while (following->offset < now.offset) {
+        bool lost = following->source->lost;
         if (take_command(following, now.offset))
-            late += is_write(&following->words);
-        else if (!refill(following))
+            late += import_is_write(&following->words);
+        else if (refill(following))
+            continue;
+        else if (lost)
             return -1;
+        else
+            poll(NULL, 0, IDLE_MS);
     }
     return late > 0 ? late : 0;
+}
+
+static void leave_sources(struct followings all)
+{
+    int64_t late = 0;
+    for (struct following *each = all.first; each < all.end; each++) {
+        int64_t count = late_writes(each);
+        if (count < 0)
+            moving_say("the source %s is gone, and cannot say whether it took writes after the switch",
+                       source_address(each->source));
+        late += count > 0 ? count : 0;
+        each->source->closing = true;
+    }
+    for (struct following *each = all.first; each < all.end; each++)
+        source_close(each->source);
+    if (late > 0)
+        moving_fail(
+            "the cluster holds the source's state at the switch, but the source has taken writes since: %" PRId64
+            ". Stop its writers, and begin again with --replace",
+            late);
+}
+
+void import_follow(struct import *import, const struct source *named)
+{
+    uint32_t count;
+    struct source *sources = source_find_shards(named, &count);
+    struct followings all = {.first = heap_alloc_zero(moving_heap(), count * sizeof *all.first)};
+    moving_require_memory(all.first != NULL);
+    all.end = all.first + count;
+    for (uint32_t i = 0; i < count; i++) {
+        all.first[i] = (struct following){.shard = {import, sources[i].slots, .alone = count == 1},
+                                          .source = &sources[i],
+                                          .bytes.heap = moving_heap(),
+                                          .until = INT64_MAX};
+        if (!import->unsupported.skip)
+            source_find_unsupported(&sources[i], &import->unsupported);
+    }
+    unsupported_refuse(&import->unsupported);
+    copy_snapshots(import, all);
+    if (tcgetpgrp(STDIN_FILENO) == getpgrp())
+        tcflush(STDIN_FILENO, TCIFLUSH); /* an impatient Enter during the copy means nothing */
+    moving_say("following. To switch: stop the source's writers, then press Enter or `kill -USR1 %d`", (int)getpid());
+    const struct source *lost = follow(import, all);
+    if (lost != NULL) {
+        import_finish(import);
+        moving_leaves("the cluster holds an earlier state of the source; use that, or begin again with --replace");
+        moving_fail("the source is lost: %s: %s", source_address(lost), lost->why);
+    }
+    compare_with_sources(import, all);
+    import_finish(import);
+    leave_sources(all);
 }

@@ -3,7 +3,9 @@
 #include <stdio.h>
 
 #include "cli/moving/import.h"
+#include "cli/moving/rewrite.h"
 #include "contract/command.h"
+#include "contract/level.h"
 #include "service/kv/dump/rdb_stream.h"
 
 struct pieces {
@@ -23,7 +25,8 @@ static void add_restore(struct batch *batch, const struct rdb_record *record, in
     if (groups != NULL)
         rdb_write_stream_unused(&writer, record->tag);
     rdb_write_bytes(&writer, groups != NULL ? *groups : record->value);
-    rdb_write_trailer(&writer, 0, record->version);
+    /* A cluster below LEVEL_REDIS_8 takes the older types, but not the newer numbers of versions. */
+    rdb_write_trailer(&writer, 0, record->tag < RDB_HASH_TIMED ? RDB_VERSION_WRITTEN : record->version);
     moving_require_memory(!writer.failed);
     requests_put(&batch->writes, "RESTORE %b %d %b REPLACE ABSTTL", record->name, deadline_ms, buffer_span(&payload));
     if (record->idle_s >= 0)
@@ -57,7 +60,7 @@ static void put_field(struct import *import, struct span key, const struct rdb_p
     if (part->deadline_ms == KV_NEVER)
         return;
     requests_end(writes);
-    requests_add(writes, "HPEXPIREAT %b %d FIELDS 1 %b", key, import_held_ms(part->deadline_ms), part->name);
+    requests_add(writes, "HPEXPIREAT %b %d FIELDS 1 %b", key, rewrite_held_ms(part->deadline_ms), part->name);
     import->fields_held = true;
 }
 
@@ -71,7 +74,7 @@ static void add_entry(struct requests *writes, struct span key, const struct rdb
 
 static bool put_part(void *context, const struct rdb_part *part)
 {
-    static const char *const gathering[PART_PENDING + 1] = {
+    static const char *const gathering[PART_IID + 1] = {
         [PART_ELEMENT] = "RPUSH %b", [PART_MEMBER] = "SADD %b", [PART_SCORED] = "ZADD %b", [PART_FIELD] = "HSET %b"};
     struct pieces *pieces = context;
     struct batch *batch = &pieces->import->batch;
@@ -106,6 +109,9 @@ static bool put_part(void *context, const struct rdb_part *part)
         break;
     case PART_CONSUMER:
     case PART_PENDING:
+    case PART_RELEASED:
+    case PART_IDMP:
+    case PART_IID:
         break;
     }
     if (writes->open.size >= batch->piece_size)
@@ -147,13 +153,37 @@ static void add_pieces(struct import *import, const struct rdb_record *record, i
         requests_add(writes, "PEXPIREAT %b %d", record->name, deadline_ms);
 }
 
+static bool goes_in_pieces(const struct import *import, const struct rdb_record *record)
+{
+    return record->value.size > import->batch.piece_size || rdb_fields_expire(record->tag);
+}
+
+bool import_check_record(struct import *import, const struct rdb_record *record)
+{
+    if (record->unsupported[0] != '\0') {
+        if (rdb_record_is_library(record))
+            unsupported_library(&import->unsupported, record->name, record->unsupported);
+        else
+            unsupported_key(&import->unsupported, record->db, record->name, record->unsupported);
+        return false;
+    }
+    if ((record->tag == RDB_STREAM_4 || record->tag == RDB_STREAM_5) && import->level != 0 &&
+        import->level < LEVEL_REDIS_8)
+        moving_fail("the stream %s needs level %d, and the cluster is at level %" PRIu32
+                    "; upgrade all nodes, and run `lockstep level raise`",
+                    moving_quoted(record->name), LEVEL_REDIS_8, import->level);
+    batch_refuse_size(&import->batch, record->name, record->name.size);
+    if (goes_in_pieces(import, record))
+        batch_refuse_size(&import->batch, record->name, record->element_size_max);
+    return true;
+}
+
 void import_value(struct import *import, const struct rdb_record *record)
 {
-    int64_t deadline_ms = record->deadline_ms == KV_NEVER ? 0 : import_held_ms(record->deadline_ms);
-    bool fields_expire = record->tag >= RDB_HASH_TIMED;
+    int64_t deadline_ms = record->deadline_ms == KV_NEVER ? 0 : rewrite_held_ms(record->deadline_ms);
     import->keys_held |= deadline_ms != 0;
     batch_select(&import->batch, record->db);
-    if (record->value.size > import->batch.piece_size || fields_expire)
+    if (goes_in_pieces(import, record))
         add_pieces(import, record, deadline_ms);
     else
         add_restore(&import->batch, record, deadline_ms, NULL);

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -26,6 +28,7 @@ static void begin(const char *subcommand, size_t size)
 {
     name = subcommand;
     said_ns = uv_hrtime();
+    signal(SIGXFSZ, SIG_IGN); /* a write beyond `ulimit -f` then fails like any other */
     for (; heap == NULL && size >= 64 << 20; size /= 2)
         heap = heap_create_system(size);
     moving_require_memory(heap != NULL);
@@ -45,6 +48,7 @@ void moving_begin_small(const char *subcommand)
 void moving_fail(const char *format, ...)
 {
     va_list arguments;
+    flockfile(stderr); /* for good: of several threads that fail at once, only one may call exit */
     va_start(arguments, format);
     fprintf(stderr, "lockstep %s: ", name);
     vfprintf(stderr, format, arguments);
@@ -77,17 +81,28 @@ bool moving_progress_due(void)
     return uv_hrtime() - said_ns >= NS_PER_S;
 }
 
+static bool is_plain(uint8_t byte)
+{
+    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
+}
+
 const char *moving_quoted(struct span bytes)
 {
     enum { SHOWN = 80 };
-    static char text[4 * SHOWN + sizeof "\"\"..."] = "\"";
+    static _Thread_local char text[4 * SHOWN + sizeof "\"\"..."] = "\"";
     char *end = text + 1;
-    for (size_t i = 0; i < bytes.size && i < SHOWN; i++) {
-        uint8_t byte = bytes.data[i];
-        end += snprintf(end, 5, byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\' ? "%c" : "\\x%02x", byte);
-    }
+    for (size_t i = 0; i < bytes.size && i < SHOWN; i++)
+        end += snprintf(end, 5, is_plain(bytes.data[i]) ? "%c" : "\\x%02x", bytes.data[i]);
     strcpy(end, bytes.size > SHOWN ? "\"..." : "\"");
     return text;
+}
+
+void moving_print_quoted(FILE *out, struct span bytes)
+{
+    fputc('"', out);
+    for (size_t i = 0; i < bytes.size; i++)
+        fprintf(out, is_plain(bytes.data[i]) ? "%c" : "\\x%02x", bytes.data[i]);
+    fputc('"', out);
 }
 
 struct heap *moving_heap(void)
@@ -138,4 +153,43 @@ void moving_spool_write(int spool, struct span bytes)
             spool_failed();
         done += (size_t)count;
     }
+}
+
+static int spooled(const char *file, int pipe)
+{
+    uint8_t bytes[64 << 10];
+    int spool = moving_spool();
+    for (ssize_t count; (count = read(pipe, bytes, sizeof bytes)) != 0;) {
+        if (count < 0)
+            moving_fail("cannot read %s: %s", file, strerror(errno));
+        moving_spool_write(spool, span_of(bytes, (size_t)count));
+    }
+    close(pipe);
+    return spool;
+}
+
+struct span moving_map(const char *file, int descriptor)
+{
+    struct stat about;
+    if (fstat(descriptor, &about) != 0 || !S_ISREG(about.st_mode))
+        descriptor = spooled(file, descriptor);
+    size_t size = (size_t)lseek(descriptor, 0, SEEK_END);
+    const void *bytes = size > 0 ? mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0) : "";
+    if (bytes == MAP_FAILED)
+        moving_fail("cannot read %s: %s", file, strerror(errno));
+    close(descriptor);
+    return span_of(bytes, size);
+}
+
+void moving_unmap(struct span file)
+{
+    if (file.size > 0)
+        munmap((void *)(uintptr_t)file.data, file.size);
+}
+
+void moving_release(struct span file, size_t read, size_t *released)
+{
+    enum { STEP = 4 << 20 };
+    for (; read - *released >= STEP; *released += STEP)
+        madvise((void *)(uintptr_t)(file.data + *released), STEP, MADV_DONTNEED);
 }

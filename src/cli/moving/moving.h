@@ -4,6 +4,7 @@
 #define LOCKSTEP_CLI_MOVING_MOVING_H
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/buffer.h"
 
@@ -21,6 +22,8 @@ bool moving_progress_due(void);
 
 /* Any bytes for a message: quoted, escaped, shortened. Valid until the next call. */
 const char *moving_quoted(struct span bytes);
+/* The same at full length. */
+void moving_print_quoted(FILE *out, struct span bytes);
 
 struct heap *moving_heap(void);
 /* To a buffer that may be all zeros. */
@@ -30,5 +33,11 @@ void moving_require_memory(bool enough);
 /* The descriptor of a file without a name in TMPDIR. */
 int moving_spool(void);
 void moving_spool_write(int spool, struct span bytes);
+
+/* Maps a file, and takes over its descriptor, which may be a pipe's. */
+struct span moving_map(const char *name, int descriptor);
+void moving_unmap(struct span file);
+/* Now and then gives back the memory of the first `read` bytes of such a file. `released` remembers how far, from 0. */
+void moving_release(struct span file, size_t read, size_t *released);
 
 #endif

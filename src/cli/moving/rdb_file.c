@@ -1,113 +1,175 @@
 /* Reads RDB files (rdb_file.h). */
 #include "cli/moving/rdb_file.h"
 
-#include <errno.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "base/number.h"
+#include "cli/moving/unsupported.h"
+#include "service/kv/dump/rdb_foreign.h"
 
-enum { HEAD_SIZE = 9, VERSION_SUMMED = 5, PASS_BYTES = 4 << 20 };
+enum { HEAD_SIZE = 9, VERSION_SUMMED = 5, SUM_BYTES = 4 << 20 };
 
-static size_t position(const struct rdb_file *file)
+size_t rdb_file_position(const struct rdb_file *file)
 {
     return (size_t)(file->reader.rest.data - file->bytes.data);
 }
 
-static void pass(struct rdb_file *file)
+static void sum(struct rdb_file *file)
 {
-    file->checksum = rdb_checksum(file->checksum,
-                                  span_of(file->bytes.data + file->passed, position(file) - file->passed));
-    file->passed = position(file);
-    madvise((void *)(uintptr_t)file->bytes.data, file->passed, MADV_DONTNEED);
+    size_t position = rdb_file_position(file);
+    file->checksum = rdb_checksum(file->checksum, span_of(file->bytes.data + file->summed, position - file->summed));
+    file->summed = position;
+    moving_release(file->bytes, position, &file->released);
+}
+
+/* 0 if the bytes do not begin as an RDB file does. */
+static unsigned version_of(struct span bytes)
+{
+    unsigned version = 0;
+    size_t at = bytes.size < HEAD_SIZE                 ? 0
+                : memcmp(bytes.data, "REDIS", 5) == 0  ? 5
+                : memcmp(bytes.data, "VALKEY", 6) == 0 ? 6
+                                                       : 0;
+    for (; at > 0 && at < HEAD_SIZE && bytes.data[at] >= '0' && bytes.data[at] <= '9'; at++)
+        version = 10 * version + bytes.data[at] - '0';
+    return at == HEAD_SIZE ? version : 0;
 }
 
 static void read_head(struct rdb_file *file)
 {
-    file->reader = (struct rdb_reader){.rest = file->bytes};
-    file->checksum = file->passed = 0;
-    file->db = 0;
-    struct span head = rdb_read_bytes(&file->reader, HEAD_SIZE);
-    size_t at = head.size == 0                        ? 0
-                : memcmp(head.data, "REDIS", 5) == 0  ? 5
-                : memcmp(head.data, "VALKEY", 6) == 0 ? 6
-                                                      : 0;
-    for (; at > 0 && at < HEAD_SIZE && head.data[at] >= '0' && head.data[at] <= '9'; at++)
-        file->reader.version = 10 * file->reader.version + head.data[at] - '0';
-    if (at < HEAD_SIZE)
-        moving_fail("%s is no RDB file: it begins with %s. Unpack one that is packed: zcat FILE | lockstep import -",
-                    file->name, moving_quoted(head.size > 0 ? head : file->bytes));
+    file->reader = (struct rdb_reader){.rest = file->bytes, .version = version_of(file->bytes)};
+    file->checksum = file->summed = file->released = 0;
+    file->db = file->metadata_keys = 0;
+    (void)rdb_read_bytes(&file->reader, HEAD_SIZE);
+    if (file->reader.version == 0)
+        moving_fail("%s is no RDB file and no append-only file: it begins with %s. Unpack one that is packed: zcat "
+                    "FILE | lockstep import -",
+                    file->name,
+                    moving_quoted(span_of(file->bytes.data, file->bytes.size < 16 ? file->bytes.size : 16)));
     if (!rdb_version_is_known(file->reader.version))
-        moving_fail("%s is of RDB version %u; known are those up to %d, and Valkey's %d", file->name,
-                    file->reader.version, RDB_VERSION_REDIS, RDB_VERSION_VALKEY);
+        moving_fail("%s is of RDB version %u; known are those up to %d (Redis 8.8), and Valkey's %d (Valkey 9.1)",
+                    file->name, file->reader.version, RDB_VERSION_REDIS, RDB_VERSION_VALKEY);
 }
 
 static void require_sound(const struct rdb_file *file, const struct span *key)
 {
     if (file->reader.failed)
         moving_fail("%s is %s at byte %zu%s%s", file->name, file->reader.cut ? "cut short, or damaged," : "damaged",
-                    position(file), key != NULL ? ", in the key " : "", key != NULL ? moving_quoted(*key) : "");
+                    rdb_file_position(file), key != NULL ? ", in the key " : "",
+                    key != NULL ? moving_quoted(*key) : "");
 }
 
 static void read_end(struct rdb_file *file)
 {
-    pass(file);
+    sum(file);
     uint64_t checksum = file->reader.version >= VERSION_SUMMED ? rdb_read_unsigned(&file->reader, 8) : 0;
     require_sound(file, NULL);
     if (checksum != 0 && checksum != file->checksum)
         moving_fail("%s is damaged: its checksum is wrong", file->name);
-    if (file->reader.rest.size > 0)
-        moving_fail("%s goes on behind its end; if it is an append-only file, have Redis load it and SAVE", file->name);
+    if (file->again && file->metadata_keys > 0)
+        moving_say("left out: what modules have attached to %" PRId64 " keys", file->metadata_keys);
 }
 
-/* Nine letters of six bits each, before ten bits of a version. */
-static const char *read_module_name(struct rdb_reader *reader)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    static char name[10];
-    uint64_t id = rdb_read_length(reader);
-    for (unsigned i = 0; i < 9; i++)
-        name[i] = letters[id >> (58 - 6 * i) & 63];
-    return name;
-}
+/* --- what is no key --- */
 
 /* A module that is loaded writes some, even if no key is its own. */
 static void skip_module_data(struct rdb_file *file)
 {
-    enum { END, SIGNED, UNSIGNED, FLOAT, DOUBLE, STRING };
-    struct rdb_reader *reader = &file->reader;
-    const char *module = read_module_name(reader);
-    for (uint64_t kind; (kind = rdb_read_length(reader)) != END && rdb_require(reader, kind <= STRING);) {
-        if (kind == STRING)
-            (void)rdb_read_string(reader, &file->scratch);
-        else if (kind >= FLOAT)
-            (void)rdb_read_bytes(reader, kind == FLOAT ? 4 : 8);
-        else
-            (void)rdb_read_length(reader);
-    }
-    if (file->checked)
-        moving_say("left out: what the module %s keeps beside keys", module);
+    char module[RDB_MODULE_NAME_SIZE];
+    if (file->again)
+        moving_say("left out: what the module %s keeps beside keys", rdb_module_name(file->reader, module));
+    rdb_skip_foreign(&file->reader, RDB_MODULE_DATA);
 }
 
 static void read_remark(struct rdb_file *file)
 {
-    bool of_stream = span_equal(rdb_read_string(&file->reader, &file->scratch), span_string("repl-stream-db"));
+    struct span name = rdb_read_string(&file->reader, &file->scratch);
+    int64_t *number = span_equal(name, span_string("repl-stream-db")) ? &file->stream_db
+                      : span_equal(name, span_string("ctime"))        ? &file->saved_s
+                                                                      : NULL;
+    bool of_aof = span_equal(name, span_string("aof-base")) || span_equal(name, span_string("aof-preamble"));
     struct span value = rdb_read_string(&file->reader, &file->scratch);
-    if (of_stream)
-        (void)number_parse_i64(value, &file->stream_db);
+    if (number != NULL)
+        (void)number_parse_i64(value, number);
+    file->begins_aof |= of_aof && span_equal(value, span_string("1"));
 }
 
-static void skip_lengths(struct rdb_reader *reader, unsigned count)
+static void skip_lengths(struct rdb_reader *reader, uint64_t count)
 {
-    while (count-- > 0)
+    for (; count > 0 && !reader->failed; count--)
         (void)rdb_read_length(reader);
 }
 
-static bool note_part(void *any, const struct rdb_part *part)
+/* The name of a job that moves slots to this shard, and the first and last slot of each of its ranges. */
+static void skip_slot_import(struct rdb_file *file)
 {
-    (void)part;
-    return *(bool *)any = true;
+    rdb_skip_string(&file->reader);
+    for (uint64_t ranges = rdb_read_length(&file->reader); ranges > 0 && !file->reader.failed; ranges--)
+        skip_lengths(&file->reader, 2);
+    if (file->again)
+        moving_say("warning: %s was saved while slots moved to its shard, so it has only some of their keys",
+                   file->name);
+}
+
+static void read_library(struct rdb_file *file, struct rdb_record *record)
+{
+    struct rdb_reader *reader = &file->reader;
+    struct span line;
+    record->name = rdb_read_string(reader, &file->scratch);
+    if (record->tag == RDB_FUNCTION_DRAFT) { /* that was its name; its engine, a description and its code follow */
+        rdb_skip_string(reader);
+        if (rdb_read_length(reader) != 0)
+            rdb_skip_string(reader);
+        rdb_skip_string(reader);
+        strcpy(record->unsupported, "has the format of a release candidate of Redis 7.0");
+    } else if (unsupported_engine(record->name, &line)) {
+        record->name = line;
+        strcpy(record->unsupported, UNSUPPORTED_ENGINE);
+    }
+    require_sound(file, NULL);
+}
+
+/* --- keys --- */
+
+struct measuring {
+    struct rdb_record *record;
+    bool any;
+};
+
+static bool measure_part(void *context, const struct rdb_part *part)
+{
+    struct measuring *measuring = context;
+    size_t *max = &measuring->record->element_size_max;
+    struct span rest = part->value, word = part->kind == PART_FIELD ? part->value : span_string("");
+    if (part->kind != PART_STRING && part->name.size > *max)
+        *max = part->name.size;
+    do
+        *max = word.size > *max ? word.size : *max;
+    while (part->kind == PART_ENTRY && argument_next(&rest, &word));
+    return measuring->any = true;
+}
+
+/* True if the value before which the reader stands is of a type that lockstep does not have. */
+static bool name_foreign(struct rdb_record *record, struct rdb_reader reader)
+{
+    char module[RDB_MODULE_NAME_SIZE];
+    enum rdb_foreign foreign = rdb_foreign_of(record->tag, reader);
+    if (foreign == FOREIGN_MODULE)
+        snprintf(record->unsupported, sizeof record->unsupported, UNSUPPORTED_MODULE, rdb_module_name(reader, module));
+    else if (foreign != FOREIGN_NOT)
+        strcpy(record->unsupported, foreign == FOREIGN_ARRAY ? UNSUPPORTED_ARRAY : UNSUPPORTED_VECTOR_SET);
+    return foreign != FOREIGN_NOT;
+}
+
+/* False for a value without elements. */
+static bool read_value(struct rdb_reader *reader, struct rdb_record *record)
+{
+    struct measuring measuring = {record, .any = name_foreign(record, *reader)};
+    record->value = reader->rest;
+    if (measuring.any)
+        rdb_skip_foreign(reader, record->tag);
+    else
+        rdb_read_value(reader, record->tag, &(struct rdb_visitor){measure_part, NULL, &measuring, moving_heap()});
+    record->value.size -= reader->rest.size;
+    return measuring.any;
 }
 
 /* False for a key without elements, which old versions of Redis could write, and Redis passes over. */
@@ -117,122 +179,127 @@ static bool read_key(struct rdb_file *file, struct rdb_record *record)
     record->name = rdb_read_string(reader, &file->scratch);
     record->db = file->db;
     require_sound(file, NULL);
-    if (record->tag == RDB_MODULE || record->tag == RDB_MODULE_DRAFT)
-        moving_fail("the key %s has a module's type, %s, and lockstep has no modules; delete or convert such keys",
-                    moving_quoted(record->name), read_module_name(reader));
-    if (rdb_type_of(record->tag, record->version) == TYPE_COUNT)
+    if (rdb_type_of(record->tag, record->version) == TYPE_COUNT && rdb_foreign_of(record->tag, *reader) == FOREIGN_NOT)
         moving_fail("%s is damaged or too new: the type %u before byte %zu is unknown", file->name, record->tag,
-                    position(file));
-    if (record->db >= KV_DATABASES)
-        moving_fail("the key %s is in database %" PRId64 ", and lockstep has 0 to %d", moving_quoted(record->name),
-                    record->db, KV_DATABASES - 1);
-    bool any = false;
-    record->value = reader->rest;
-    rdb_read_value(reader, record->tag, &(struct rdb_visitor){note_part, NULL, &any, moving_heap()});
+                    rdb_file_position(file));
+    bool any = read_value(reader, record);
+    if (reader->failed && record->unsupported[0] != '\0')
+        moving_fail("the key %s %s, and it cannot be skipped: %s is damaged, or does not say where that value ends",
+                    moving_quoted(record->name), record->unsupported, file->name);
     require_sound(file, &record->name);
-    record->value.size -= reader->rest.size;
-    if (!any && file->checked)
+    if (record->db >= KV_DATABASES)
+        strcpy(record->unsupported, UNSUPPORTED_DATABASE);
+    if (!any && file->again)
         moving_say("left out: the key %s, which is empty", moving_quoted(record->name));
     return any;
 }
 
-bool rdb_file_next(struct rdb_file *file, struct rdb_record *out)
+bool rdb_record_of_payload(struct span payload, struct rdb_record *record)
+{
+    struct rdb_reader reader;
+    if (!rdb_open_payload(payload, &reader))
+        return false;
+    record->version = reader.version;
+    record->tag = (unsigned)rdb_read_unsigned(&reader, 1);
+    if (record->tag == RDB_KEY_METADATA && rdb_version_is_of_redis_8(reader.version)) {
+        (void)rdb_skip_key_metadata(&reader);
+        record->tag = (unsigned)rdb_read_unsigned(&reader, 1);
+    }
+    return read_value(&reader, record) && !reader.failed;
+}
+
+/* --- the file --- */
+
+/* Reads what stands between the keys and libraries, or before one. False if the tag is not of that kind. */
+static bool read_preface(struct rdb_file *file, struct rdb_record *out)
 {
     struct rdb_reader *reader = &file->reader;
+    switch (out->tag) {
+    case RDB_DATABASE:
+        file->db = (int64_t)(rdb_read_length(reader) & INT64_MAX);
+        return true;
+    case RDB_DEADLINE_S:
+        out->deadline_ms = 1000 * (int64_t)rdb_read_unsigned(reader, 4);
+        return true;
+    case RDB_DEADLINE_MS:
+        out->deadline_ms = rdb_read_signed(reader, 8);
+        return true;
+    case RDB_IDLE:
+        out->idle_s = (int64_t)rdb_read_length(reader);
+        return true;
+    case RDB_FREQUENCY:
+        out->frequency = (int64_t)rdb_read_unsigned(reader, 1);
+        return true;
+    case RDB_DATABASE_SIZES:
+    case RDB_SLOT_SIZES:
+        skip_lengths(reader, out->tag == RDB_SLOT_SIZES ? 3 : 2);
+        return true;
+    case RDB_REMARK:
+        read_remark(file);
+        return true;
+    case RDB_MODULE_DATA:
+        skip_module_data(file);
+        return true;
+    }
+    if (out->tag == RDB_SLOT_IMPORT && reader->version == RDB_VERSION_VALKEY) {
+        skip_slot_import(file);
+        return true;
+    }
+    if (out->tag != RDB_KEY_METADATA || !rdb_version_is_of_redis_8(reader->version))
+        return false;
+    (void)rdb_skip_key_metadata(reader);
+    file->metadata_keys++;
+    return true;
+}
+
+bool rdb_file_next(struct rdb_file *file, struct rdb_record *out)
+{
     const struct rdb_record plain = {
-        .version = reader->version, .deadline_ms = KV_NEVER, .idle_s = -1, .frequency = -1};
-    if (position(file) - file->passed >= PASS_BYTES)
-        pass(file);
+        .version = file->reader.version, .deadline_ms = KV_NEVER, .idle_s = -1, .frequency = -1};
+    if (rdb_file_position(file) - file->summed >= SUM_BYTES)
+        sum(file);
     for (*out = plain;;) {
-        out->tag = (unsigned)rdb_read_unsigned(reader, 1);
+        out->tag = (unsigned)rdb_read_unsigned(&file->reader, 1);
         require_sound(file, NULL);
-        switch (out->tag) {
-        case RDB_END:
+        if (out->tag == RDB_END) {
             read_end(file);
             return false;
-        case RDB_FUNCTION:
-            out->name = rdb_read_string(reader, &file->scratch);
-            return true;
-        case RDB_DATABASE:
-            file->db = (int64_t)(rdb_read_length(reader) & INT64_MAX);
-            break;
-        case RDB_DEADLINE_S:
-            out->deadline_ms = 1000 * (int64_t)rdb_read_unsigned(reader, 4);
-            break;
-        case RDB_DEADLINE_MS:
-            out->deadline_ms = rdb_read_signed(reader, 8);
-            break;
-        case RDB_IDLE:
-            out->idle_s = (int64_t)rdb_read_length(reader);
-            break;
-        case RDB_FREQUENCY:
-            out->frequency = (int64_t)rdb_read_unsigned(reader, 1);
-            break;
-        case RDB_DATABASE_SIZES:
-            skip_lengths(reader, 2);
-            break;
-        case RDB_SLOT_SIZES:
-            skip_lengths(reader, 3);
-            break;
-        case RDB_REMARK:
-            read_remark(file);
-            break;
-        case RDB_MODULE_DATA:
-            skip_module_data(file);
-            break;
-        default:
-            if (read_key(file, out))
-                return true;
-            *out = plain;
         }
+        if (rdb_record_is_library(out)) {
+            read_library(file, out);
+            return true;
+        }
+        if (read_preface(file, out))
+            continue;
+        if (read_key(file, out))
+            return true;
+        *out = plain;
     }
 }
 
-static int spooled(const char *name, int pipe)
+int64_t rdb_file_saved_s(struct span bytes)
 {
-    uint8_t bytes[64 << 10];
-    int spool = moving_spool();
-    for (ssize_t count; (count = read(pipe, bytes, sizeof bytes)) != 0;) {
-        if (count < 0)
-            moving_fail("cannot read %s: %s", name, strerror(errno));
-        moving_spool_write(spool, span_of(bytes, (size_t)count));
-    }
-    close(pipe);
-    return spool;
+    struct rdb_file file = {.reader.rest = bytes, .scratch.heap = moving_heap()};
+    (void)rdb_read_bytes(&file.reader, HEAD_SIZE);
+    while (rdb_read_unsigned(&file.reader, 1) == RDB_REMARK)
+        read_remark(&file);
+    rdb_file_close(&file);
+    return file.saved_s;
 }
 
-static struct span mapped(const char *name, int descriptor)
+void rdb_file_open(struct rdb_file *file, const char *name, struct span bytes)
 {
-    struct stat about;
-    if (fstat(descriptor, &about) != 0 || !S_ISREG(about.st_mode))
-        descriptor = spooled(name, descriptor);
-    size_t size = (size_t)lseek(descriptor, 0, SEEK_END);
-    if (size == 0)
-        moving_fail("%s is empty", name);
-    void *bytes = mmap(NULL, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
-    if (bytes == MAP_FAILED)
-        moving_fail("cannot read %s: %s", name, strerror(errno));
-    close(descriptor);
-    return span_of(bytes, size);
-}
-
-void rdb_file_open(struct rdb_file *file, const char *name, int descriptor)
-{
-    *file = (struct rdb_file){.name = name, .bytes = mapped(name, descriptor), .scratch.heap = moving_heap()};
+    *file = (struct rdb_file){.name = name, .bytes = bytes, .scratch.heap = moving_heap()};
     read_head(file);
-    for (struct rdb_record record; rdb_file_next(file, &record);) {
-        file->libraries += record.tag == RDB_FUNCTION;
-        file->key_count += record.tag != RDB_FUNCTION;
-        file->keys[record.db] += record.tag != RDB_FUNCTION;
-        if (moving_progress_due())
-            moving_say("checking: %zu %%", 100 * position(file) / file->bytes.size);
-    }
-    file->checked = true;
+}
+
+void rdb_file_rewind(struct rdb_file *file)
+{
+    file->again = true;
     read_head(file);
 }
 
 void rdb_file_close(struct rdb_file *file)
 {
-    munmap((void *)(uintptr_t)file->bytes.data, file->bytes.size);
     buffer_free(&file->scratch);
 }

@@ -1,5 +1,5 @@
 /* An RDB file, record by record: "REDIS" and four digits or "VALKEY" and three, records that begin with a tag (rdb.h),
- * RDB_END, and from version 5 on a checksum, or 0. It is mapped, and what has been read is given back. */
+ * RDB_END, and from version 5 on a checksum, or 0. In an append-only file, commands may follow. */
 #ifndef LOCKSTEP_CLI_MOVING_RDB_FILE_H
 #define LOCKSTEP_CLI_MOVING_RDB_FILE_H
 
@@ -7,32 +7,50 @@
 #include "service/kv/dump/rdb_value.h"
 #include "service/kv/kv.h"
 
-/* A key, or with RDB_FUNCTION a library, whose code is the name. */
+/* A key, or a library of functions, whose code is then the name. */
 struct rdb_record {
     unsigned tag, version;
     struct span name, value;
     int64_t db, deadline_ms;
     int64_t idle_s, frequency; /* -1: not known */
+    size_t element_size_max;   /* of its largest element; a string has none */
+    char unsupported[64];      /* why lockstep cannot take it (unsupported.h); empty: it can */
 };
 
+static inline bool rdb_record_is_library(const struct rdb_record *record)
+{
+    return record->tag == RDB_FUNCTION || record->tag == RDB_FUNCTION_DRAFT;
+}
+
 struct rdb_file {
-    int64_t keys[KV_DATABASES], key_count, libraries;
-    int64_t stream_db; /* that a replica's writes go to until they say another */
+    int64_t stream_db;     /* that a replica's writes go to until they say another */
+    int64_t saved_s;       /* since 1970; 0: it does not say */
+    bool begins_aof;       /* it says that it is the beginning of an append-only file */
+    int64_t metadata_keys; /* to which modules have attached data */
 
     const char *name;
     struct span bytes;
     struct rdb_reader reader;
     struct buffer scratch;
     int64_t db;
-    bool checked;
-    size_t passed; /* bytes that are summed and given back */
+    bool again; /* this is the second reading, which tells of what it passes over */
+    size_t summed, released;
     uint64_t checksum;
 };
 
-/* Reads all of it once, to check and to count. Takes over the descriptor, which may be a pipe's. */
-void rdb_file_open(struct rdb_file *file, const char *name, int descriptor);
+/* When the dump was begun, in seconds since 1970. 0 if the bytes do not say that. */
+int64_t rdb_file_saved_s(struct span bytes);
+
+/* The bytes are from moving_map. */
+void rdb_file_open(struct rdb_file *file, const char *name, struct span bytes);
 /* Valid until the next; false at the end. */
 bool rdb_file_next(struct rdb_file *file, struct rdb_record *out);
+/* How many bytes have been read. After the last record, this is the size of the snapshot. */
+size_t rdb_file_position(const struct rdb_file *file);
+void rdb_file_rewind(struct rdb_file *file);
 void rdb_file_close(struct rdb_file *file);
+
+/* Fills in the tag, the value and what follows from them, from a payload of DUMP. False if it is damaged or too new. */
+bool rdb_record_of_payload(struct span payload, struct rdb_record *record);
 
 #endif

@@ -119,6 +119,16 @@ void remote_open(struct remote *remote)
     moving_leaves(NULL);
 }
 
+uint32_t remote_level(struct remote *remote)
+{
+    json_t *status;
+    if (cluster_status(&remote->link, &status) != CLUSTER_OK)
+        return 0;
+    uint32_t level = (uint32_t)json_number_value(json_object_get(status, "level"));
+    json_decref(status);
+    return level;
+}
+
 int64_t remote_count(struct remote *remote, int64_t db)
 {
     requests_add(&remote->requests, "SELECT %d", db);
@@ -138,7 +148,7 @@ static void add_scan(struct requests *requests, const struct remote_scan *scan, 
         requests_put(requests, "SCAN %b", cursor);
     if (scan->type != NULL)
         requests_put(requests, "TYPE %b", span_string(scan->type));
-    requests_add(requests, "COUNT %d", scan->count);
+    requests_add(requests, scan->all_groups ? "COUNT %d ALLGROUPS" : "COUNT %d", scan->count);
 }
 
 const struct resp_value *remote_scan(struct remote *remote, struct remote_scan *scan)

@@ -49,6 +49,8 @@ static inline struct span answer_text(const struct resp_value *answer)
 /* Fails if a group beside `default` has keys. */
 void remote_refuse_prefixes(struct remote *remote, const char *why);
 
+/* The level of the cluster; 0 if the node does not know it, as a gateway does not. */
+uint32_t remote_level(struct remote *remote);
 int64_t remote_count(struct remote *remote, int64_t db);
 
 /* A walk through the keys of a database, or the fields of a hash. Each that stays comes once. */
@@ -56,6 +58,7 @@ struct remote_scan {
     int64_t db, count;
     const char *type;        /* of the keys; NULL: any */
     const struct span *hash; /* NULL: keys */
+    bool all_groups;         /* whatever `database-scope` says */
     struct resp_value answers;
 };
 /* An array of the next ones, not empty; NULL at the end. */

@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 
+#include "base/error.h"
 #include "contract/reply_read.h"
 #include "service/kv/kv_call.h"
 #include "service/kv/stream/kv_stream.h"
@@ -77,30 +78,46 @@ void requests_clear(struct requests *requests)
     requests->bytes.size = requests->count = 0;
 }
 
-static struct resp_token take_token(struct span *rest, uint8_t type)
+static enum request_status take_token(struct span *rest, uint8_t type, struct resp_token *out)
 {
-    struct span before = *rest;
-    struct resp_token token = {0};
-    if (!resp_token_take(rest, &token) || token.type != type || token.null || (type == '*' && token.count == 0))
-        moving_fail("this is no command: %s", moving_quoted(before));
-    return token;
+    if (rest->size == 0)
+        return REQUEST_PARTIAL;
+    int64_t size = rest->data[0] == type ? resp_token_read(*rest, out) : ERROR_INVALID;
+    if (size <= 0)
+        return size == 0 ? REQUEST_PARTIAL : REQUEST_INVALID;
+    bool ends_well = memcmp(span_take(rest, (size_t)size) + size - 2, "\r\n", 2) == 0;
+    return !ends_well || out->null || (type == '*' && out->count == 0) ? REQUEST_INVALID : REQUEST_WHOLE;
+}
+
+enum request_status request_read(struct span *rest, struct request_words *out)
+{
+    struct span bytes = *rest;
+    struct resp_token array = {0}, word;
+    enum request_status status = take_token(&bytes, '*', &array);
+    out->memory.size = 0;
+    for (uint64_t i = 0; i < array.count && status == REQUEST_WHOLE; i++)
+        if ((status = take_token(&bytes, '$', &word)) == REQUEST_WHOLE)
+            moving_append(&out->memory, span_of(&word.text, sizeof word.text));
+    out->at = (void *)out->memory.data;
+    out->count = out->memory.size / sizeof *out->at;
+    if (status == REQUEST_WHOLE)
+        *rest = bytes;
+    return status;
 }
 
 bool request_take(struct span *rest, struct request_words *out)
 {
-    int64_t size = resp_scan(*rest);
-    if (size == 0)
-        return false;
-    if (size < 0)
+    enum request_status status = request_read(rest, out);
+    if (status == REQUEST_INVALID)
         moving_fail("this is no command: %s", moving_quoted(*rest));
-    out->memory.size = 0;
-    out->count = take_token(rest, '*').count;
-    for (size_t i = 0; i < out->count; i++) {
-        struct span word = take_token(rest, '$').text;
-        moving_append(&out->memory, span_of(&word, sizeof word));
-    }
-    out->at = (void *)out->memory.data;
-    return true;
+    return status == REQUEST_WHOLE;
+}
+
+void requests_repeat(struct requests *requests, const struct request_words *words)
+{
+    for (size_t i = 0; i < words->count; i++)
+        put_word(requests, words->at[i]);
+    requests_end(requests);
 }
 
 bool request_says(const struct request_words *words, size_t place, const char *word)

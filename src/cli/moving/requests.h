@@ -27,8 +27,13 @@ struct request_words {
     struct buffer memory;
 };
 
-/* Takes the first command off the bytes; false when it is not whole yet. */
+enum request_status { REQUEST_WHOLE, REQUEST_PARTIAL, REQUEST_INVALID };
+/* Takes the first command off the bytes if it is whole. */
+enum request_status request_read(struct span *rest, struct request_words *out);
+/* The same for bytes that must be commands; false when the first is not whole yet. */
 bool request_take(struct span *rest, struct request_words *out);
+/* Appends a command that was read. */
+void requests_repeat(struct requests *requests, const struct request_words *words);
 /* True when there is a word at that place, and it is this one in any case. */
 bool request_says(const struct request_words *words, size_t place, const char *word);
 

@@ -49,11 +49,12 @@ const char *source_parse_url(struct source *source, const char *url)
         snprintf(source->password, sizeof source->password, "%s", password);
     host = at != NULL ? at + 1 : host;
     size_t size = strcspn(host, "/?");
-    if (size == 0 || size + sizeof ":6379" > sizeof source->address)
+    if (size == 0 || size + sizeof ":6379" > SOURCE_ADDRESS_SIZE)
         return "names no host";
     if (!begins("/0", host + size))
         return "copies all databases, and takes nothing behind the port";
     bool has_port = host[size - 1] != ']' && memchr(host, ':', size) != NULL;
-    snprintf(source->address, sizeof source->address, "%.*s%s", (int)size, host, has_port ? "" : ":6379");
+    source->address_count = 1;
+    snprintf(source->addresses[0], SOURCE_ADDRESS_SIZE, "%.*s%s", (int)size, host, has_port ? "" : ":6379");
     return NULL;
 }

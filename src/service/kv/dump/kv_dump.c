@@ -1,5 +1,5 @@
 /* DUMP: a value in the plainest encoding that Redis 7.0 loads. A hash with fields that expire has none, and is written
- * for Valkey 9. */
+ * for Valkey 9. Neither has a stream with released entries or idempotent producers, which is written for Redis 8.8. */
 #include "service/kv/dump/kv_dump.h"
 
 #include "service/kv/dump/rdb_stream.h"
@@ -51,15 +51,18 @@ static void write_hash(struct rdb_writer *writer, const struct kv_value *hash, b
     }
 }
 
-static void write_payload(struct rdb_writer *writer, const struct kv_value *value)
+static void write_payload(struct rdb_writer *writer, const struct kv_value *value, int64_t now_ms)
 {
     static const uint8_t tags[TYPE_COUNT] = {
         [TYPE_STRING] = RDB_STRING, [TYPE_LIST] = RDB_LIST, [TYPE_SET] = RDB_SET,
-        [TYPE_ZSET] = RDB_ZSET,     [TYPE_HASH] = RDB_HASH, [TYPE_STREAM] = RDB_STREAM_2,
+        [TYPE_ZSET] = RDB_ZSET,     [TYPE_HASH] = RDB_HASH,
     };
     size_t begin = rdb_write_position(writer);
     bool timed = kv_value_first_deadline_ms(&value->items, value->type, value->encoding) != KV_NEVER;
-    rdb_write_unsigned(writer, timed ? RDB_HASH_TIMED : tags[value->type], 1);
+    unsigned tag = value->type == TYPE_STREAM ? rdb_stream_tag(&value->items)
+                   : timed                    ? RDB_HASH_TIMED
+                                              : tags[value->type];
+    rdb_write_unsigned(writer, tag, 1);
     switch (value->type) {
     case TYPE_STRING:
         rdb_write_string(writer, entry_value(value->spot.entry));
@@ -77,12 +80,15 @@ static void write_payload(struct rdb_writer *writer, const struct kv_value *valu
         write_hash(writer, value, timed);
         break;
     case TYPE_STREAM:
-        rdb_write_stream(writer, &value->items, begin + DUMP_BYTES_MAX);
+        rdb_write_stream(writer, &value->items, tag, now_ms, begin + DUMP_BYTES_MAX);
         break;
     case TYPE_COUNT:
         break;
     }
-    rdb_write_trailer(writer, begin, timed ? RDB_VERSION_VALKEY : RDB_VERSION_WRITTEN);
+    rdb_write_trailer(writer, begin,
+                      timed                 ? RDB_VERSION_VALKEY
+                      : tag == RDB_STREAM_5 ? RDB_VERSION_REDIS
+                                            : RDB_VERSION_WRITTEN);
 }
 
 /* The payload is measured first, since it is written only where the answer is built. */
@@ -90,7 +96,7 @@ static void answer_payload(struct kv_call *call, const struct kv_value *value)
 {
     struct rdb_writer writer = {0};
     char digits[NUMBER_INTEGER_SIZE_MAX];
-    write_payload(&writer, value);
+    write_payload(&writer, value, call->kv->now_ms);
     struct span length = span_of(digits, number_print_u64(digits, writer.counted));
     if (kv_call_failed(call, writer.counted > DUMP_BYTES_MAX ? ERROR_TOO_LARGE_TO_DUMP : NULL) ||
         kv_answer_skips(call, strlen("$\r\n\r\n") + length.size + writer.counted))
@@ -100,7 +106,7 @@ static void answer_payload(struct kv_call *call, const struct kv_value *value)
     rdb_write_bytes(&writer, span_string("$"));
     rdb_write_bytes(&writer, length);
     rdb_write_bytes(&writer, span_string("\r\n"));
-    write_payload(&writer, value);
+    write_payload(&writer, value, call->kv->now_ms);
     rdb_write_bytes(&writer, span_string("\r\n"));
     call->kv->pool.usage = usage;
     (void)kv_call_failed(call, writer.failed ? KV_ERROR_MEMORY : NULL);
@@ -119,7 +125,7 @@ bool kv_dump_append(struct kv *kv, const struct spot *spot, struct buffer *out)
     struct kv_value value;
     kv_work(kv, kv_store_charge(kv, spot->entry) / 4);
     if (value_at(kv, spot, &value))
-        write_payload(&writer, &value);
+        write_payload(&writer, &value, kv->now_ms);
     return !writer.failed;
 }
 

@@ -1,6 +1,7 @@
 /* RESTORE. The value is built part by part under no key, so no foreign byte becomes structure, and a payload that is
  * wrong at its end has changed nothing. */
 #include "service/kv/dump/kv_dump.h"
+#include "service/kv/dump/rdb_foreign.h"
 #include "service/kv/dump/rdb_value.h"
 #include "service/kv/hash/kv_hash.h"
 #include "service/kv/kv_use.h"
@@ -10,6 +11,7 @@
 
 /* A short payload can stand for much: what is unpacked and what is built is counted. */
 enum { WORK_BYTES_MAX = 1 << 30, PART_BYTES = 64 };
+#define ERROR_FORMAT "ERR Bad data format"
 
 struct restoring {
     struct kv_call *call;
@@ -117,6 +119,19 @@ static void put_pending(const struct restoring *restoring, struct items *row, st
     kv_stream_pending_put(row, restoring->group, &pending);
 }
 
+static void put_idmp(struct items *row, const struct rdb_part *part)
+{
+    struct stream_head head = kv_stream_head(row);
+    if (part->kind == PART_IID) {
+        kv_stream_iid_put(row, &head.idmp, part->name, (struct stream_iid){part->value, part->id});
+    } else {
+        uint64_t newest_ms = head.idmp.newest_ms;
+        head.idmp = part->idmp;
+        head.idmp.newest_ms = newest_ms;
+    }
+    kv_stream_head_set(row, &head);
+}
+
 static bool put_part(void *context, const struct rdb_part *part)
 {
     struct restoring *restoring = context;
@@ -151,23 +166,67 @@ static bool put_part(void *context, const struct rdb_part *part)
     case PART_PENDING:
         put_pending(restoring, row, part->pending);
         break;
+    case PART_RELEASED:
+        kv_stream_pending_release(row, restoring->group, part->pending.id, part->pending.deliveries);
+        break;
+    case PART_IDMP:
+    case PART_IID:
+        put_idmp(row, part);
+        break;
     }
     return true;
+}
+
+/* Reads the type of the value. Returns NULL, or the error for a type that cannot be restored. */
+static const char *take_tag(struct restoring *restoring)
+{
+    struct rdb_reader *reader = &restoring->reader;
+    unsigned tag = (unsigned)rdb_read_unsigned(reader, 1);
+    if (!kv_has_redis_8(restoring->call->kv)) {
+        bool draft = reader->version == RDB_VERSION_FIELDS &&
+                     (tag == RDB_HASH_TIMED || tag == RDB_HASH_TIMED_LISTPACK_DRAFT);
+        restoring->tag = tag;
+        return draft ? ERROR_FORMAT : NULL;
+    }
+    if (tag == RDB_KEY_METADATA && rdb_version_is_of_redis_8(reader->version)) {
+        if (rdb_skip_key_metadata(reader))
+            return ERROR_FORMAT ": a module has attached data to this key, and lockstep has no modules";
+        tag = (unsigned)rdb_read_unsigned(reader, 1);
+    }
+    restoring->tag = tag;
+    switch (rdb_foreign_of(tag, *reader)) {
+    case FOREIGN_ARRAY:
+        return ERROR_FORMAT ": this is an array, and lockstep has no arrays";
+    case FOREIGN_VECTOR_SET:
+        return ERROR_FORMAT ": this is a vector set, and lockstep has no vector sets";
+    case FOREIGN_MODULE:
+        return ERROR_FORMAT ": this value has a module's type, and lockstep has no modules";
+    case FOREIGN_NOT:
+        break;
+    }
+    return NULL;
+}
+
+bool kv_dump_open(const struct kv *kv, struct span payload, struct rdb_reader *out)
+{
+    return rdb_open_payload(payload, out) && (kv_has_redis_8(kv) || !rdb_version_is_of_redis_8(out->version));
 }
 
 static const char *build(struct restoring *restoring, struct span payload)
 {
     struct kv *kv = restoring->call->kv;
     struct rdb_reader *reader = &restoring->reader;
-    if (!rdb_open_payload(payload, reader))
-        return "ERR DUMP payload version or checksum are wrong";
-    restoring->tag = (unsigned)rdb_read_unsigned(reader, 1);
+    if (!kv_dump_open(kv, payload, reader))
+        return RDB_ERROR_PAYLOAD;
+    const char *refusal = take_tag(restoring);
+    if (refusal != NULL)
+        return refusal;
     restoring->value = kv_value_fresh(kv, rdb_type_of(restoring->tag, reader->version));
     struct rdb_visitor visitor = {put_part, afford, restoring, kv->heap};
     if (rdb_read_value(reader, restoring->tag, &visitor) && reader->rest.size == 0 && restoring->parts > 0)
         return NULL;
     kv_value_free(&restoring->value);
-    return restoring->error != NULL ? restoring->error : "ERR Bad data format";
+    return restoring->error != NULL ? restoring->error : ERROR_FORMAT;
 }
 
 /* Each option counts under its kind of policy only. The longest idle time leaves room to grow before it wraps. */

@@ -157,6 +157,51 @@ static void one_flaw_is_enough(void **state)
     }
 }
 
+#define LATER "00409452a3030000"
+#define HASH_22 "16 02 81000003a352944000 0161 0131 00 0162 0132"
+#define HASH_23 "17 1d 1d000000 0600 816102 0101 f4" LATER "09 816202 0201 0001 ff"
+#define GROUP_5 "1b 00 00 0500 0000 0000 00 01 0167 0100 00 01" ID TIME "01 00 "
+#define STREAM_4 "1a 00 00 0500 0000 0000 00 00 "
+
+static void the_types_of_redis_8_are_checked(void **state)
+{
+    static const char *const sound_and_flawed[][2] = {
+        {GROUP_5 "01" ID "01 01 00 00 00", GROUP_5 "00 01 01 00 00 00"},            /* pending, but nobody's */
+        {GROUP_5 "01" ID "01 01 00 00 00", GROUP_5 "02" ID ID "01 01 00 00 00"},    /* released twice */
+        {STREAM_4 "01 01 00 00 00", STREAM_4 "01 00 00 00 00"},                     /* keeps no iids */
+        {STREAM_4 "01 01 01 0170 01 0169 0100 01 00", STREAM_4 "01 01 01 0170 01 00 0100 01 00"}, /* an empty iid */
+        {"f3 01 01000000 0205 00 00 0161", "f3 01 01000000 0605 00 00 0161"},       /* a module's metadata */
+    };
+    struct kv_test *test = *state;
+    for (size_t i = 0; i < sizeof sound_and_flawed / sizeof sound_and_flawed[0]; i++) {
+        assert_string_equal(restore(test, sealed(bytes_of(test, sound_and_flawed[i][0]), 14), "0 REPLACE"), "+OK");
+        struct buffer held = dump(test);
+        assert_string_equal(restore(test, held, "0 REPLACE"), "+OK");
+        assert_string_equal(restore(test, sealed(bytes_of(test, sound_and_flawed[i][1]), 14), "0 REPLACE"), BAD);
+        assert_holds(test, held);
+    }
+    assert_string_equal(restore(test, sealed(bytes_of(test, "1c 01 00 00 03 0161"), 14), "0 REPLACE"),
+                        BAD ": this is an array, and lockstep has no arrays");
+}
+
+static void what_is_new_needs_its_level(void **state)
+{
+    static const char *const hashes[] = {HASH_22, HASH_23};
+    struct kv_test *test = *state;
+    test->level = LEVEL_REDIS_8 - 1;
+    for (unsigned i = 0; i < 2; i++) {
+        assert_string_equal(restore(test, sealed(bytes_of(test, hashes[i]), 12), "0"), BAD);
+        assert_string_equal(restore(test, sealed(bytes_of(test, "00 0161"), 13 + i), "0"), "-" RDB_ERROR_PAYLOAD);
+    }
+    assert_string_equal(restore(test, sealed(bytes_of(test, "07 01 00"), 12), "0"), BAD);
+    test->level = LEVEL_REDIS_8;
+    for (unsigned i = 0; i < 2; i++) {
+        assert_string_equal(restore(test, sealed(bytes_of(test, hashes[i]), 12), "0 REPLACE"), "+OK");
+        expect(test, "HPEXPIRETIME k FIELDS 2 a b", "*2|:4000000000000|:-1|");
+        assert_string_equal(restore(test, sealed(bytes_of(test, "00 0161"), 13 + i), "0 REPLACE"), "+OK");
+    }
+}
+
 static struct buffer damaged(struct buffer payload, struct random *random)
 {
     payload.size -= RDB_TRAILER_SIZE;
@@ -194,7 +239,7 @@ static void damage_changes_nothing_or_gives_a_sound_value(void **state)
     for (unsigned round = 0; round < ROUNDS; round++) {
         const char *answer = restore(test, damaged(bytes_of(test, SAMPLES[round % SAMPLE_COUNT].hex), &random),
                                      "0 REPLACE");
-        if (strcmp(answer, BAD) == 0) {
+        if (strncmp(answer, BAD, strlen(BAD)) == 0) {
             assert_holds(test, held);
             continue;
         }
@@ -213,7 +258,7 @@ static void damage_changes_nothing_or_gives_a_sound_value(void **state)
 static void options_are_as_in_redis(void **state)
 {
     struct kv_test *test = *state;
-    struct buffer payload = sealed(bytes_of(test, "01 01 0161"), 10), newer = sealed(bytes_of(test, "00 00"), 13);
+    struct buffer payload = sealed(bytes_of(test, "01 01 0161"), 10), newer = sealed(bytes_of(test, "00 00"), 15);
     assert_string_equal(restore(test, newer, "0"), "-ERR DUMP payload version or checksum are wrong");
     assert_string_equal(restore(test, payload, "-1"), "-ERR Invalid TTL value, must be >= 0");
     assert_string_equal(restore(test, payload, "9223372036854775807"), "-ERR invalid expire time in 'restore' command");
@@ -272,6 +317,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(every_encoding_is_read_and_written_again, start, end),
         cmocka_unit_test_setup_teardown(one_flaw_is_enough, start, end),
+        cmocka_unit_test_setup_teardown(the_types_of_redis_8_are_checked, start, end),
+        cmocka_unit_test_setup_teardown(what_is_new_needs_its_level, start, end),
         cmocka_unit_test_setup_teardown(damage_changes_nothing_or_gives_a_sound_value, start, end),
         cmocka_unit_test_setup_teardown(options_are_as_in_redis, start, end),
         cmocka_unit_test(what_unpacks_beyond_the_memory_is_refused),

@@ -129,6 +129,18 @@ struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch)
     return rdb_require(reader, made) ? buffer_span(scratch) : span_string("");
 }
 
+void rdb_skip_string(struct rdb_reader *reader)
+{
+    struct span packed;
+    uint64_t first = rdb_read_unsigned(reader, 1);
+    if (first == STRING_LZF)
+        (void)read_packed(reader, &packed);
+    else if (first >= STRING_INTEGER && first < STRING_LZF)
+        (void)rdb_read_bytes(reader, 1u << (first - STRING_INTEGER));
+    else
+        (void)rdb_read_bytes(reader, length_from(reader, first));
+}
+
 void rdb_write_bytes(struct rdb_writer *writer, struct span bytes)
 {
     if (writer->out == NULL)

@@ -13,11 +13,15 @@
 
 enum {
     RDB_VERSION_WRITTEN = 10, /* Redis 7.0 */
-    RDB_VERSION_REDIS = 12,   /* the last that is known of Redis */
+    RDB_VERSION_FIELDS = 12,  /* Redis 7.4, whose hash fields can expire */
+    RDB_VERSION_IDMP = 13,    /* Redis 8.6 */
+    RDB_VERSION_REDIS = 14,   /* Redis 8.8, the last that is known of Redis */
     RDB_VERSION_VALKEY = 80,  /* Valkey 9 */
     RDB_TRAILER_SIZE = 10,
     RDB_STRING_SIZE_MAX = 512 << 20,
 };
+
+#define RDB_ERROR_PAYLOAD "ERR DUMP payload version or checksum are wrong"
 
 /* What a record begins with. */
 enum rdb_tag {
@@ -42,10 +46,18 @@ enum rdb_tag {
     RDB_STREAM_2,
     RDB_SET_LISTPACK,
     RDB_STREAM_3,
-    RDB_HASH_TIMED, /* in Valkey; Redis means something else by it, and has these two */
-    RDB_HASH_DELAYS = 24,
+    /* Hashes whose fields expire. Valkey has only the first, and lays it out differently. Redis wrote the first two in
+     * its release candidates of 7.4; the next two are the same with the earliest deadline in front. */
+    RDB_HASH_TIMED,
+    RDB_HASH_TIMED_LISTPACK_DRAFT,
+    RDB_HASH_DELAYS,
     RDB_HASH_TIMED_LISTPACK,
-    RDB_SLOT_SIZES = 244,
+    RDB_STREAM_4,
+    RDB_STREAM_5,
+    RDB_ARRAY,
+    RDB_KEY_METADATA = 243, /* in Redis */
+    RDB_SLOT_IMPORT = 243,  /* in Valkey */
+    RDB_SLOT_SIZES,
     RDB_FUNCTION,
     RDB_FUNCTION_DRAFT,
     RDB_MODULE_DATA,
@@ -65,6 +77,17 @@ uint64_t rdb_checksum(uint64_t seed, struct span bytes);
 static inline bool rdb_version_is_known(unsigned version)
 {
     return version <= RDB_VERSION_REDIS || version == RDB_VERSION_VALKEY;
+}
+
+/* True for the versions that RESTORE and FUNCTION RESTORE take only from LEVEL_REDIS_8 on. */
+static inline bool rdb_version_is_of_redis_8(unsigned version)
+{
+    return version > RDB_VERSION_FIELDS && version <= RDB_VERSION_REDIS;
+}
+
+static inline bool rdb_fields_expire(unsigned tag)
+{
+    return tag >= RDB_HASH_TIMED && tag <= RDB_HASH_TIMED_LISTPACK;
 }
 
 /* After a failure all that is read is zero or empty, and nothing is left. */
@@ -91,6 +114,8 @@ uint64_t rdb_read_length(struct rdb_reader *reader);
 /* It lies in what is read or else in `scratch`, which is overwritten; it is at most 88 times as long as it was there.
  */
 struct span rdb_read_string(struct rdb_reader *reader, struct buffer *scratch);
+/* Passes over a string without unpacking it. */
+void rdb_skip_string(struct rdb_reader *reader);
 /* The bytes that the next string takes in the scratch if it is packed; else 0. */
 uint64_t rdb_unpacked_size(struct rdb_reader reader);
 

@@ -77,12 +77,12 @@ static struct span listpack_element(struct rdb_pack *pack)
     return spell(pack, rdb_read_signed(reader, first < LISTPACK_INTEGER_64 ? first - LISTPACK_INTEGER_16 + 2 : 8));
 }
 
-/* Seven bits a byte, the highest first; all bytes but the first are marked. Redis begins each form of three bytes or
- * more one size earlier than it must. */
-static struct span backward_size(uint8_t out[5], uint64_t size)
+/* Seven bits a byte, the highest first; all bytes but the first are marked. Redis 7.0 begins each form of three bytes
+ * or more one size earlier than it must. */
+static struct span backward_size(uint8_t out[5], uint64_t size, bool for_7)
 {
     unsigned count = size < 1 << 7 ? 1 : 2;
-    while (count > 1 && count < 5 && (size + 1) >> 7 * count != 0)
+    while (count > 1 && count < 5 && (size + for_7) >> 7 * count != 0)
         count++;
     for (unsigned i = 0; i < count; i++)
         out[i] = (uint8_t)((size >> 7 * (count - 1 - i) & 0x7f) | (i > 0 ? 0x80 : 0));
@@ -187,9 +187,9 @@ bool rdb_pack_whole(const struct rdb_pack *pack)
            (pack->count == COUNT_UNKNOWN || pack->count == pack->taken);
 }
 
-struct rdb_packer rdb_packer_begin(struct rdb_writer *writer)
+struct rdb_packer rdb_packer_begin(struct rdb_writer *writer, bool for_7)
 {
-    struct rdb_packer packer = {.writer = writer, .begin = rdb_write_length_later(writer)};
+    struct rdb_packer packer = {.writer = writer, .begin = rdb_write_length_later(writer), .for_7 = for_7};
     rdb_write_unsigned(writer, 0, 4 + 2);
     return packer;
 }
@@ -197,7 +197,7 @@ struct rdb_packer rdb_packer_begin(struct rdb_writer *writer)
 static void element_end(struct rdb_packer *packer, size_t begin)
 {
     uint8_t bytes[5];
-    rdb_write_bytes(packer->writer, backward_size(bytes, rdb_write_position(packer->writer) - begin));
+    rdb_write_bytes(packer->writer, backward_size(bytes, rdb_write_position(packer->writer) - begin, packer->for_7));
     packer->count++;
 }
 

@@ -43,9 +43,12 @@ struct rdb_packer {
     struct rdb_writer *writer;
     size_t begin;
     uint64_t count;
+    bool for_7;
 };
 
-struct rdb_packer rdb_packer_begin(struct rdb_writer *writer);
+/* Redis 7.0 ends an element of 2^14 - 1, 2^21 - 1 or 2^28 - 1 bytes with one byte more than Redis 8.8 and Valkey 9.1
+ * do, and each refuses the other's form. Both forms are read here; `for_7` says which one is written. */
+struct rdb_packer rdb_packer_begin(struct rdb_writer *writer, bool for_7);
 void rdb_packer_string(struct rdb_packer *packer, struct span string);
 /* Of two's complement. */
 void rdb_packer_integer(struct rdb_packer *packer, uint64_t number);

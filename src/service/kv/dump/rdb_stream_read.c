@@ -123,8 +123,8 @@ static uint64_t read_pending(struct rdb_reading *reading)
     return count;
 }
 
-/* Visits one of those, which no other consumer has had. */
-static void claim(struct rdb_reading *reading, struct stream_id id)
+/* Visits one of those, which has not been visited yet. */
+static void claim(struct rdb_reading *reading, enum rdb_part_kind kind, struct stream_id id)
 {
     struct stream_pending *all = (void *)reading->second.data;
     size_t count = reading->second.size / sizeof *all, low = 0;
@@ -136,7 +136,16 @@ static void claim(struct rdb_reading *reading, struct stream_id id)
             high = middle;
     }
     if (rdb_require(reading->reader, low < count && stream_id_equal(all[low].id, id) && all[low].consumer++ == 0))
-        rdb_reading_visit(reading, &(struct rdb_part){PART_PENDING, .pending = all[low]});
+        rdb_reading_visit(reading, &(struct rdb_part){kind, .pending = all[low]});
+}
+
+/* Reads a list of ids, and returns its length. */
+static uint64_t claim_all(struct rdb_reading *reading, enum rdb_part_kind kind)
+{
+    uint64_t count = rdb_read_length(reading->reader);
+    for (uint64_t i = 0; i < count && !reading->reader->failed; i++)
+        claim(reading, kind, read_raw_id(reading->reader));
+    return count;
 }
 
 /* Returns how many entries are pending with it. */
@@ -148,10 +157,7 @@ static uint64_t read_consumer(struct rdb_reading *reading)
     if (reading->tag >= RDB_STREAM_3)
         consumer.active_ms = at_least(reader, rdb_read_signed(reader, 8), STREAM_UNKNOWN);
     rdb_reading_visit(reading, &(struct rdb_part){PART_CONSUMER, consumer.name, .consumer = consumer});
-    uint64_t count = rdb_read_length(reader);
-    for (uint64_t i = 0; i < count && !reader->failed; i++)
-        claim(reading, read_raw_id(reader));
-    return count;
+    return claim_all(reading, PART_PENDING);
 }
 
 static void read_group(struct rdb_reading *reading)
@@ -165,7 +171,37 @@ static void read_group(struct rdb_reading *reading)
     uint64_t unclaimed = read_pending(reading);
     for (uint64_t left = rdb_read_length(reader); left > 0 && !reader->failed; left--)
         unclaimed -= read_consumer(reading);
+    if (reading->tag >= RDB_STREAM_5)
+        unclaimed -= claim_all(reading, PART_RELEASED);
     rdb_require(reader, unclaimed == 0);
+}
+
+static void read_producer(struct rdb_reading *reading)
+{
+    struct rdb_reader *reader = reading->reader;
+    struct rdb_part part = {PART_IID, .name = rdb_reading_string(reading, &reading->first)};
+    for (uint64_t left = rdb_read_length(reader); left > 0 && !reader->failed; left--) {
+        part.value = rdb_reading_string(reading, &reading->second);
+        part.id = read_id(reader);
+        rdb_require(reader, part.name.size > 0 && part.value.size > 0);
+        rdb_reading_visit(reading, &part);
+    }
+}
+
+static void read_idmp(struct rdb_reading *reading)
+{
+    struct rdb_reader *reader = reading->reader;
+    struct stream_idmp idmp = {.duration_s = rdb_read_length(reader)};
+    idmp.size_max = rdb_read_length(reader);
+    rdb_require(reader, idmp.duration_s > 0 && idmp.duration_s <= STREAM_IDMP_DURATION_S_MAX && idmp.size_max > 0 &&
+                            idmp.size_max <= STREAM_IDMP_SIZE_MAX);
+    rdb_reading_visit(reading, &(struct rdb_part){PART_IDMP, .idmp = idmp});
+    for (uint64_t left = rdb_read_length(reader); left > 0 && !reader->failed; left--)
+        read_producer(reading);
+    idmp.added = rdb_read_length(reader);
+    idmp.duplicates = rdb_read_length(reader);
+    rdb_require(reader, idmp.added <= INT64_MAX && idmp.duplicates <= INT64_MAX);
+    rdb_reading_visit(reading, &(struct rdb_part){PART_IDMP, .idmp = idmp});
 }
 
 void rdb_read_stream(struct rdb_reading *reading)
@@ -177,4 +213,6 @@ void rdb_read_stream(struct rdb_reading *reading)
     read_head(reading, &entries);
     for (uint64_t left = rdb_read_length(reader); left > 0 && !reader->failed; left--)
         read_group(reading);
+    if (reading->tag >= RDB_STREAM_4)
+        read_idmp(reading);
 }

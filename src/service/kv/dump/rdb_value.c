@@ -26,20 +26,30 @@ static const struct encoding {
     [RDB_HASH_ZIPLIST] = {TYPE_HASH, PACK_ZIPLIST, false},
     [RDB_HASH_LISTPACK] = {TYPE_HASH, PACK_LISTPACK, false},
     [RDB_HASH_TIMED] = {TYPE_HASH, PACK_NONE, true},
+    [RDB_HASH_TIMED_LISTPACK_DRAFT] = {TYPE_HASH, PACK_LISTPACK, false},
     [RDB_HASH_DELAYS] = {TYPE_HASH, PACK_NONE, true},
     [RDB_HASH_TIMED_LISTPACK] = {TYPE_HASH, PACK_LISTPACK, false},
     [RDB_STREAM_1] = {TYPE_STREAM, PACK_LISTPACK, true},
     [RDB_STREAM_2] = {TYPE_STREAM, PACK_LISTPACK, true},
     [RDB_STREAM_3] = {TYPE_STREAM, PACK_LISTPACK, true},
+    [RDB_STREAM_4] = {TYPE_STREAM, PACK_LISTPACK, true},
+    [RDB_STREAM_5] = {TYPE_STREAM, PACK_LISTPACK, true},
 };
+
+static bool is_in_version(unsigned tag, unsigned version)
+{
+    if (version == RDB_VERSION_VALKEY)
+        return tag <= RDB_HASH_TIMED;
+    return tag < RDB_HASH_TIMED || version >= (tag == RDB_STREAM_5   ? RDB_VERSION_REDIS
+                                               : tag == RDB_STREAM_4 ? RDB_VERSION_IDMP
+                                                                     : RDB_VERSION_FIELDS);
+}
 
 enum kv_type rdb_type_of(unsigned tag, unsigned version)
 {
     if (tag >= sizeof ENCODINGS / sizeof ENCODINGS[0] || (tag != RDB_STRING && ENCODINGS[tag].type == TYPE_STRING))
         return TYPE_COUNT;
-    if (tag >= RDB_HASH_TIMED && version != (tag == RDB_HASH_TIMED ? RDB_VERSION_VALKEY : RDB_VERSION_REDIS))
-        return TYPE_COUNT;
-    return ENCODINGS[tag].type;
+    return is_in_version(tag, version) ? ENCODINGS[tag].type : TYPE_COUNT;
 }
 
 bool rdb_reading_afford(struct rdb_reading *reading, uint64_t bytes)
@@ -103,13 +113,14 @@ static int64_t deadline_of(struct rdb_reader *reader, int64_t said_ms, int64_t n
 static void read_part(struct rdb_reading *reading, uint64_t earliest_ms)
 {
     struct rdb_reader *reader = reading->reader;
-    uint64_t delay_ms = reading->tag == RDB_HASH_DELAYS ? rdb_read_length(reader) : 0; /* 1 is the earliest */
+    bool timed = rdb_fields_expire(reading->tag), of_valkey = reader->version == RDB_VERSION_VALKEY;
+    uint64_t delay_ms = timed && !of_valkey ? rdb_read_length(reader) : 0; /* 1 is the earliest */
     struct rdb_part part = part_of(reading->tag, rdb_reading_string(reading, &reading->first));
     if (part.kind == PART_SCORED)
         part.score = read_score(reader, reading->tag);
     if (part.kind == PART_FIELD)
         part.value = rdb_reading_string(reading, &reading->second);
-    if (reading->tag == RDB_HASH_TIMED)
+    if (timed && of_valkey)
         part.deadline_ms = deadline_of(reader, rdb_read_signed(reader, 8), -1);
     if (delay_ms != 0)
         part.deadline_ms = deadline_of(reader, (int64_t)(earliest_ms + delay_ms - 1), 0);
@@ -125,7 +136,7 @@ static void read_pack(struct rdb_reading *reading, enum rdb_packing packing)
             part.score = score_of(&pack.reader, rdb_pack_next(&pack));
         if (part.kind == PART_FIELD)
             part.value = rdb_pack_next(&pack);
-        if (reading->tag == RDB_HASH_TIMED_LISTPACK)
+        if (rdb_fields_expire(reading->tag))
             part.deadline_ms = deadline_of(&pack.reader, rdb_pack_integer(&pack), 0);
         if (!pack.reader.failed)
             rdb_reading_visit(reading, &part);
@@ -145,7 +156,8 @@ static enum rdb_packing read_packing(struct rdb_reader *reader, unsigned tag)
 static void read_parts(struct rdb_reading *reading)
 {
     struct rdb_reader *reader = reading->reader;
-    uint64_t earliest_ms = reading->tag >= RDB_HASH_DELAYS ? rdb_read_unsigned(reader, 8) : 0;
+    /* Where no earliest deadline is written, the fields have absolute times, which are delays from 1. */
+    uint64_t earliest_ms = reading->tag >= RDB_HASH_DELAYS ? rdb_read_unsigned(reader, 8) : 1;
     uint64_t count = ENCODINGS[reading->tag].counted ? rdb_read_length(reader) : 1;
     for (; count > 0 && !reader->failed; count--) {
         enum rdb_packing packing = read_packing(reader, reading->tag);

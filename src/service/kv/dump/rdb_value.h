@@ -14,12 +14,16 @@ enum rdb_part_kind {
     PART_MEMBER,  /* name */
     PART_SCORED,  /* name, score */
     PART_FIELD,   /* name, value, deadline_ms */
-    /* A stream is its entries, its head, then each group with each consumer with what is pending there. */
+    /* A stream is its entries, its head, then each group with each consumer with what is pending there, and with its
+     * released entries. If it knows idempotent producers, PART_IDMP stands before and behind their iids. */
     PART_ENTRY, /* id; value: the fields, as arguments of a command */
     PART_HEAD,
     PART_GROUP,    /* name, group */
     PART_CONSUMER, /* name, consumer */
     PART_PENDING,
+    PART_RELEASED, /* pending */
+    PART_IDMP,
+    PART_IID, /* name: the producer; value: the iid; id */
 };
 
 /* Valid during the visit. */
@@ -34,6 +38,7 @@ struct rdb_part {
         struct stream_group group;
         struct stream_consumer consumer;
         struct stream_pending pending;
+        struct stream_idmp idmp;
     };
 };
 

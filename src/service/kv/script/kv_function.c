@@ -3,7 +3,7 @@
  *   "libraries"            name -> source
  *   "functions"            name in lower case -> u8 enum script_flag, its library's name
  *   "library functions"    library's name, 0, function's name -> u8 flags, u8 1 if it has a description, that */
-#include "service/kv/dump/rdb.h"
+#include "service/kv/dump/kv_dump.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_glob.h"
 #include "service/kv/script/script.h"
@@ -281,8 +281,8 @@ void kv_function_restore(struct kv_call *call)
         error_too_many(call, "restore");
     } else if (call->argc == 2 && !flush && !replace && !kv_argument_is(policy, "append")) {
         kv_call_error(call, "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
-    } else if (!rdb_open_payload(payload, &reader)) {
-        kv_call_error(call, "ERR DUMP payload version or checksum are wrong");
+    } else if (!kv_dump_open(call->kv, payload, &reader)) {
+        kv_call_error(call, RDB_ERROR_PAYLOAD);
     } else {
         kv_undo_begin(call->kv);
         if (flush)

@@ -1,0 +1,27 @@
+/* Hash slots (key_slot.h). */
+#include "base/key_slot.h"
+
+/* CRC-16 of XMODEM: polynomial 0x1021, from 0. */
+static uint32_t crc16(struct span bytes)
+{
+    uint32_t crc = 0;
+    for (size_t i = 0; i < bytes.size; i++) {
+        crc ^= (uint32_t)bytes.data[i] << 8;
+        for (int bit = 0; bit < 8; bit++)
+            crc = (crc << 1 ^ ((crc & 0x8000) != 0 ? 0x1021U : 0)) & 0xffff;
+    }
+    return crc;
+}
+
+/* What stands between the first { and the next } decides alone, if it is anything. */
+uint32_t key_slot(struct span key)
+{
+    const uint8_t *open = key.size > 0 ? memchr(key.data, '{', key.size) : NULL;
+    if (open != NULL) {
+        const uint8_t *tag = open + 1;
+        const uint8_t *close = memchr(tag, '}', key.size - (size_t)(tag - key.data));
+        if (close != NULL && close > tag)
+            key = span_of(tag, (size_t)(close - tag));
+    }
+    return crc16(key) % KEY_SLOTS;
+}
