@@ -341,7 +341,8 @@ static bool wish(struct front *front, uint32_t place, struct span value, char *w
     front->wished_places |= UINT64_C(1) << place;
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
     for (uint32_t i = 0; i < count; i++)
-        known_group_of(&front->access, groups[i])->marks |= MARK_WISH_DUE;
+        known_group_of(&front->access, groups[i])->marks |=
+            MARK_WISH_DUE | (front_settings_need_redis_8(&front->wished) ? MARK_NEWER_WISH_DUE : 0);
     front->upkeep_done = false;
     return true;
 }

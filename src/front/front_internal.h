@@ -146,7 +146,7 @@ enum group_mark {
     MARK_INHERITED = 1 << 0,
     MARK_WISH_DUE = 1 << 1,
     MARK_TELLING = 1 << 2,
-    MARK_OLDER_WISH = 1 << 3, /* the group has refused the wished settings, so those of LEVEL_REDIS_8 are left out */
+    MARK_NEWER_WISH_DUE = 1 << 3, /* the wished settings that need LEVEL_REDIS_8; they are told after the others */
 };
 
 /* Transactions that have something to hand in (tx/coordinator.h). */
@@ -407,6 +407,8 @@ front_plain front_lockstep_raise;
 struct span front_explain_error(struct connection *connection, uint16_t op, struct span error);
 /* The answer as it is, unless it says that the group does not know a command of LEVEL_TRANSACTIONS. */
 struct span front_explain_unknown(struct span value);
+/* The same for the answer to OP_CONFIGURE, and a setting of LEVEL_REDIS_8. */
+struct span front_explain_setting(struct span value);
 
 /* front_upkeep.c */
 void front_upkeep_turn(struct front *front);

@@ -100,6 +100,17 @@ enum front_outcome front_level_ask(struct front_call *call, uint32_t group, fron
     return errand_ask(call, true, users_level_heard);
 }
 
+#define NEEDS_REDIS_8                                                                                                  \
+    "TRYAGAIN this needs level 9, which a group takes when all its members are upgraded and connected; nothing was "   \
+    "executed"
+
+struct span front_explain_setting(struct span value)
+{
+    static const char unknown[] = "-ERR there is no setting";
+    bool is_unknown = value.size >= strlen(unknown) && memcmp(value.data, unknown, strlen(unknown)) == 0;
+    return is_unknown ? span_string("-" NEEDS_REDIS_8 "\r\n") : value;
+}
+
 struct span front_explain_unknown(struct span value)
 {
     if (!span_equal(value, span_string("-" KV_ERROR_UNKNOWN "\r\n")))
@@ -107,10 +118,6 @@ struct span front_explain_unknown(struct span value)
     return span_string("-TRYAGAIN this needs level 6, which a group takes when all its members are upgraded and "
                        "connected; nothing was executed\r\n");
 }
-
-#define NEEDS_REDIS_8                                                                                                  \
-    "TRYAGAIN this needs level 9, which a group takes when all its members are upgraded and connected; nothing was "   \
-    "executed"
 
 bool front_redis_8_unknown(struct front_call *call, uint32_t *group)
 {
@@ -199,7 +206,9 @@ struct span front_explain_error(struct connection *connection, uint16_t op, stru
     struct command command;
     if (op >= OP_TRANSACTIONS_FIRST && front_explain_unknown(error).data != error.data)
         return front_explain_unknown(error);
-    if (!node_answered_command(front->node, &command))
+    bool blocking = connection->blocks && command_open(buffer_span(&connection->blocking), &command) &&
+                    command.op == op;
+    if (!blocking && !node_answered_command(front->node, &command))
         return error;
     while (command_unwrap(&command, &command))
         ;

@@ -17,16 +17,19 @@ static bool can_bequeath(const struct front *front, uint32_t group)
            first.state_index >= directory_find_number(node_directory(front->node), group)->created;
 }
 
-static bool inheritance_encode(struct front *front, struct buffer *out)
+static bool inheritance_encode(struct front *front, uint32_t group, struct buffer *out)
 {
     struct shared_settings settings = front_settings_now(front);
     struct buffer *commands = &front->text, *functions = &front->value;
     struct span dump = span_string("dump");
     buffer_clear(commands);
     buffer_clear(functions);
-    /* A group below LEVEL_REDIS_8 would refuse all settings because of these, and there they have their defaults. */
+    /* Below LEVEL_REDIS_8 a group would refuse all settings because of these. If one is not at its default, `default`
+     * has that level, and the new group is about to get it. */
     for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
         settings.chosen[i] = settings.values[i] != kv_setting_specs[i].usual;
+    if (front_settings_need_redis_8(&settings) && !known_group_has_level(&front->access, group, LEVEL_REDIS_8))
+        return false;
     if (!front_settings_encode(&settings, commands) ||
         !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
         return false;
@@ -73,7 +76,7 @@ static bool is_to_inherit(const struct known_group *known)
 
 static bool is_untold(const struct known_group *known)
 {
-    return is_to_inherit(known) || (known->marks & MARK_WISH_DUE) != 0;
+    return is_to_inherit(known) || (known->marks & (MARK_WISH_DUE | MARK_NEWER_WISH_DUE)) != 0;
 }
 
 static void told(const struct ask *ask, const struct answer *answer)
@@ -87,25 +90,33 @@ static void told(const struct ask *ask, const struct answer *answer)
         front->upkeep_ns = front->now_ns + AGAIN_NS;
     else if (is_to_inherit(known))
         known->marks |= MARK_INHERITED;
-    else if ((known->marks & (MARK_WISH_DUE | MARK_OLDER_WISH)) == MARK_WISH_DUE && answer->bytes.size > 0 &&
-             answer->bytes.data[0] == '-')
-        known->marks |= MARK_OLDER_WISH;
-    else
+    else if ((known->marks & MARK_WISH_DUE) != 0)
         known->marks &= (uint16_t)~MARK_WISH_DUE;
+    else
+        known->marks &= (uint16_t)~MARK_NEWER_WISH_DUE;
     front->upkeep_done &= !is_untold(known);
+}
+
+/* Either the settings that need LEVEL_REDIS_8, or the others. */
+static bool wish_encode(const struct front *front, bool newer, struct buffer *out)
+{
+    struct shared_settings wished = front->wished;
+    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++)
+        wished.chosen[i] &= newer == (i >= KV_SETTING_REDIS_8_FIRST);
+    return front_settings_encode(&wished, out);
 }
 
 static bool encode(struct front *front, const struct known_group *known, struct buffer *out)
 {
     buffer_clear(out);
     if (is_to_inherit(known))
-        return inheritance_encode(front, out);
-    if ((known->marks & MARK_WISH_DUE) == 0)
-        return unbinding_encode(front, known->number, out);
-    struct shared_settings wished = front->wished;
-    for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
-        wished.chosen[i] &= (known->marks & MARK_OLDER_WISH) == 0;
-    return front_settings_encode(&wished, out);
+        return inheritance_encode(front, known->number, out);
+    if ((known->marks & MARK_WISH_DUE) != 0)
+        return wish_encode(front, false, out);
+    if ((known->marks & MARK_NEWER_WISH_DUE) != 0 &&
+        known_group_has_level(&front->access, known->number, LEVEL_REDIS_8))
+        return wish_encode(front, true, out);
+    return front->handover.leaves && unbinding_encode(front, known->number, out);
 }
 
 /* It begins no ask that would have to wait, since what there is to tell may change meanwhile. */
