@@ -141,7 +141,7 @@ static void guests_that_stall_give_way_and_run_out_of_time(void **state)
     tls_lobby_open(&lobby, &loop);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds[i]), 0);
-        tls_lobby_enter(&lobby, fds[i][0], &from, 2);
+        tls_lobby_enter(&lobby, fds[i][0], &from, 2, false);
     }
     assert_true(readable(fds[0][1]) && !readable(fds[1][1]));
     assert_non_null(strstr(why, "oldest of 2"));

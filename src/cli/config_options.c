@@ -35,6 +35,14 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"listen", 0, OPTION_TEXT, "HOST:PORT", AT(listen), .help = "for clients"},
     {"advertise", 0, OPTION_TEXT, "HOST:PORT", AT(advertise),
      .help = "at which clients elsewhere reach this node, if that is not --listen"},
+    {"client-mode", 0, OPTION_WORD, CLIENT_MODE_WORDS, AT(client_mode),
+     .help = "what clients are told that they have reached: a single Redis, a Redis Cluster, or either, depending on "
+             "how they ask. standalone suits most programs"},
+    {"cluster-client-port", 0, OPTION_NUMBER, "PORT", AT(cluster_port), 0, 65535,
+     .help = "a second port for clients, in cluster mode, on the host of --listen; it takes TLS and plain connections "
+             "as the other ports do; 0: none"},
+    {"advertise-cluster-port", 0, OPTION_NUMBER, "PORT", AT(advertised_cluster_port), 0, 65535,
+     .help = "at which clients elsewhere reach --cluster-client-port, if that is another number"},
     {"http-port", 0, OPTION_NUMBER, "PORT", AT(http_port), 0, 65535,
      .help = "for the dashboard, /livez, /readyz and /metrics; 0: none"},
     {"http-host", 0, OPTION_TEXT, "HOST", AT(http_host), 1, .help = "of that port, if it is not the host of --listen"},

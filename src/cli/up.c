@@ -284,6 +284,9 @@ static int watch(struct up *up, const sigset_t *signals)
             if (up->cluster.gateway)
                 printf("a gateway, which compares what nodes 1 to %d at ports %d to %d answer\n", up->cluster.count,
                        up_node_port(&up->cluster, 0), up_node_port(&up->cluster, up->cluster.count - 1));
+            if (up->cluster.cluster_port != 0)
+                printf("in cluster mode: ports %d to %d\n", up->cluster.cluster_port,
+                       up->cluster.cluster_port + up_process_count(&up->cluster) - 1);
             say_dashboard(&up->cluster);
             fflush(stdout);
         }
@@ -332,12 +335,31 @@ static void check(struct up_cluster *cluster)
     cluster->gateway = protocol_find(name)->masks == MASKS_ARBITRARY;
 }
 
+/* All nodes would take the same port from the variable, so it is read here as the first one. */
+static void check_client_modes(struct up *up)
+{
+    struct up_cluster *cluster = &up->cluster;
+    char why[1024];
+    struct host_options node;
+    const char *variable = getenv("LOCKSTEP_CLUSTER_CLIENT_PORT");
+    if (cluster->cluster_port == 0 && variable != NULL &&
+        !option_set(up, subcommand_option(&cli_up, "cluster-client-port", 19), variable, why, sizeof why))
+        subcommand_refuse(&cli_up, "environment variable LOCKSTEP_CLUSTER_CLIENT_PORT %s", why);
+    if (cluster->client_mode != NULL &&
+        !option_set(&node, subcommand_option(&cli_server, "client-mode", 11), cluster->client_mode, why, sizeof why))
+        subcommand_refuse(&cli_up, "--client-mode %s", why);
+    if (cluster->cluster_port != 0 && abs(cluster->cluster_port - cluster->port) < up_process_count(cluster))
+        subcommand_refuse(&cli_up, "the %d ports from --cluster-client-port %d on overlap those from --port %d on",
+                          up_process_count(cluster), cluster->cluster_port, cluster->port);
+}
+
 static int up_run(int argc, char **argv)
 {
     struct up up = {.cluster = {.count = 3, .port = 7001, .data = "data", .restart = true},
                     .terminal = isatty(STDOUT_FILENO) == 1};
     subcommand_read(&cli_up, &up, argc, argv);
     check(&up.cluster);
+    check_client_modes(&up);
     if (up.no_http || up.cluster.http_port == 0)
         up.cluster.http_port = up.no_http ? 0 : up.cluster.port + HTTP_PORT_ABOVE;
     return run(&up);
@@ -352,6 +374,10 @@ static const struct option options[] = {
              "above, or below where that may be taken by outgoing connections"},
     {"http-port", 0, OPTION_NUMBER, "PORT", AT(cluster.http_port), 1, 65526,
      .help = "the same for the dashboard, probes and metrics, where it is free (default: 1080 above, so 8081)"},
+    {"client-mode", 0, OPTION_TEXT, CLIENT_MODE_WORDS, AT(cluster.client_mode), 1,
+     .help = "what clients are told that they have reached; see `lockstep help server` (default: both)"},
+    {"cluster-client-port", 0, OPTION_NUMBER, "PORT", AT(cluster.cluster_port), 0, 65526,
+     .help = "the first of one more row of ports for clients, in cluster mode (default: none)"},
     {"no-http", 0, OPTION_ON, NULL, AT(no_http), .help = "open no such ports"},
     {"data", 0, OPTION_TEXT, "DIR", AT(cluster.data), 1, .help = "root of the nodes' data directories, keys and logs"},
     {"protocol", 0, OPTION_TEXT, "raft|paxos|pbft", AT(cluster.protocol), 1,

@@ -24,7 +24,7 @@
 enum {
     PATH_SIZE_MAX = 4096,
     PEERS_SIZE_MAX = 512,
-    WORDS_MAX = 40,
+    WORDS_MAX = 48,
     STOP_S = 5,
     LOG_TAIL_SIZE = 2000,
     EARLY_S = 2, /* a node that ends sooner than that after its start did not come up */
@@ -60,7 +60,7 @@ static void log_path(const struct up_cluster *cluster, const struct up_node *nod
 /* The command line of a child. */
 struct command_line {
     char id[16], listen[32], data[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX], client[16], http_port[16];
-    char memory[24];
+    char memory[24], cluster_port[16];
     struct up_tls_paths tls;
     const char *words[WORDS_MAX + 1];
     int count;
@@ -107,6 +107,11 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
     add(out, "--data", out->data);
     snprintf(out->http_port, sizeof out->http_port, "%d", node->http_port);
     add(out, "--http-port", out->http_port);
+    snprintf(out->cluster_port, sizeof out->cluster_port, "%d", cluster->cluster_port + node->port - cluster->port);
+    if (cluster->cluster_port != 0)
+        add(out, "--cluster-client-port", out->cluster_port);
+    if (cluster->client_mode != NULL)
+        add(out, "--client-mode", cluster->client_mode);
     /* They share this machine, so each gets its part of the memory. */
     unsigned long long memory = memory_limit() / (uint64_t)up_process_count(cluster);
     snprintf(out->memory, sizeof out->memory, "%llu", memory > HOST_MEMORY_MIN ? memory : HOST_MEMORY_MIN);
@@ -150,7 +155,8 @@ static _Noreturn void become(const struct up_cluster *cluster, const struct up_n
 static bool is_port_of_cluster(const struct up_cluster *cluster, int port)
 {
     for (int own = cluster->port; own < cluster->port + up_process_count(cluster); own++)
-        if (port == own || port == real_host_peer_port(own))
+        if (port == own || port == real_host_peer_port(own) ||
+            (cluster->cluster_port != 0 && port == cluster->cluster_port + own - cluster->port))
             return true;
     return false;
 }

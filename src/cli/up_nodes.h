@@ -27,6 +27,8 @@ struct up_cluster {
     bool gateway;
     int port;         /* of the gateway, else of the first node */
     int http_port;    /* the same for HTTP; 0: none */
+    int cluster_port; /* the same in cluster mode; 0: none */
+    const char *client_mode; /* NULL: as `lockstep server` by itself */
     bool init;        /* the data root is new */
     bool restart;
     bool tls;

@@ -16,7 +16,8 @@
  *   6   transactions over several groups and with outside participants; ONCE; locks; idle groups rest
  *   7   the memory and the work of commands are bounded alike on all members; ONCE covers several groups
  *   8   the directory keeps settings for a group's protocol
- *   9   the key-value service has the commands and options of Redis 8.8 and Valkey 9.1
+ *   9   the key-value service has the commands and options of Redis 8.8 and Valkey 9.1; nodes tell each other their
+ *       ports for clients of Redis Cluster
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H

@@ -147,6 +147,7 @@ enum lack {
     LACKS_LOGIN = 1 << 1,
     LACKS_FREEDOM = 1 << 2, /* each command is held against rights and limits; it follows from the login */
     LACKS_SEAT = 1 << 3,    /* it came to a node that leaves its cluster */
+    LACKS_HINT = 1 << 4,    /* its slot map may be outdated (cluster/cluster_hint.c) */
 };
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
@@ -204,6 +205,7 @@ struct connection {
     bool may_get_pushes; /* it has said GROUP.ASK */
     bool shared;         /* connection_share */
     bool tls;
+    bool at_cluster_port;
     bool asks_again; /* its input begins with a request that was withdrawn */
 
     bool head_awaited;        /* the request before the deferred ones has had its turn */
@@ -234,6 +236,8 @@ struct connection {
     int64_t created_ns, active_ns;
     int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
     uint64_t bytes_in, bytes_out, commands;
+    uint64_t bytes_at_last_key; /* with LACKS_HINT: bytes_in at its last command that had a key, */
+    int64_t hinted_ns;          /* and the change among the nodes for which it last got a hint */
     struct connection_link links[LIST_SUBSCRIBING];
     struct login login;
 };

@@ -12,6 +12,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/topics/topics.h"
 #include "front/front_trial.h"
@@ -206,6 +207,7 @@ struct connection *front_accept(struct front *front, const char *peer, const cha
     }
     if (front_leaves(front))
         connection->lacks |= LACKS_SEAT;
+    cluster_accept(connection);
     connection->created_ns = connection->active_ns = front->now_ns;
     front->counters.clients++;
     front->counters.connections++;

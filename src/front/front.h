@@ -17,6 +17,7 @@
 
 #include "base/bytes.h"
 #include "base/heap.h"
+#include "front/cluster/client_mode.h"
 #include "node/node.h"
 #include "service/users/user.h"
 
@@ -105,6 +106,9 @@ struct front_options {
     uint64_t reserve_bytes;        /* node_reserve_bytes: for input, requests and output of all clients; 0: no limit */
     uint32_t pipeline_max;         /* unanswered requests of one connection; over it it is not read */
     uint32_t tcp_port;             /* for INFO */
+    enum client_mode client_mode;  /* of all ports but the next */
+    uint32_t cluster_port;         /* is in cluster mode; 0: there is none */
+    uint32_t advertised_cluster_port; /* at which clients reach that port */
     uint32_t process_id;
     bool outage_waits;             /* all commands wait through an outage, not only those that block or subscribe */
     bool lab;                      /* GROUP.CREATE takes protocols of lab maturity */

@@ -1,6 +1,7 @@
 /* An answer of the node, on its way to its slot. Called inside node_turn, so nothing here hands requests in: a
  * connection that can go on now is only put in a list. */
 #include "base/panic.h"
+#include "front/cluster/cluster.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
@@ -32,6 +33,7 @@ static struct span value_of(struct connection *connection, const struct slot *sl
     if (answer->kind != ANSWER_VALUE) {
         buffer_clear(&front->value);
         (void)resp_error_write(&front->value, answer->bytes);
+        cluster_note_failure(connection);
     }
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : buffer_span(&front->value);
     if (value.size > 0 && value.data[0] == '-')

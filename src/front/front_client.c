@@ -1,6 +1,7 @@
 /* CLIENT and its subcommands. The line of CLIENT LIST has the fields of Valkey 8. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 
@@ -66,6 +67,7 @@ void front_client_setinfo(struct front_call *call, struct buffer *reply)
     else
         (void)reply_error(reply, is_name ? "ERR lib-name cannot contain spaces, newlines or special characters."
                                          : "ERR lib-ver cannot contain spaces, newlines or special characters.");
+    cluster_review(call->connection);
 }
 
 /* ---- listing ---- */

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "front/cluster/cluster.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
 
@@ -93,7 +94,8 @@ void front_config_get(struct front_call *call, struct buffer *reply)
         if (name.size == 0)
             continue;
         buffer_clear(&front->text);
-        at.family->print(front, at.place, &front->text);
+        if (!cluster_print_parameter(call->connection, at.name, &front->text))
+            at.family->print(front, at.place, &front->text);
         (void)reply_bulk(reply, name);
         (void)reply_bulk(reply, buffer_span(&front->text));
     }

@@ -1,6 +1,7 @@
 /* Commands about the connection itself: PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE. Texts and shapes are
  * those of Redis 7.0. */
 #include "base/number.h"
+#include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
@@ -42,9 +43,9 @@ static void hello_answer(const struct front_call *call, struct buffer *reply)
     reply_text(reply, "id");
     (void)reply_integer(reply, (int64_t)call->connection->caller.id);
     reply_text(reply, "mode");
-    reply_text(reply, "standalone");
+    reply_text(reply, cluster_mode_word(call->connection));
     reply_text(reply, "role");
-    reply_text(reply, "master"); /* every node takes writes */
+    reply_text(reply, cluster_is_replica(call->connection) ? "replica" : "master");
     reply_text(reply, "modules");
     (void)reply_array(reply, 0);
 }
@@ -141,7 +142,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     connection->readonly = false;
     connection->caller.db = 0;
     connection->no_touch = connection->no_evict = false;
-    connection->lacks &= LACKS_SEAT;
+    connection->lacks &= LACKS_SEAT | LACKS_HINT;
     front_login_begin(connection);
     connection->silent = false;
     connection->silent_next = 0;
@@ -159,6 +160,7 @@ void front_quit(struct front_call *call, struct buffer *reply)
 void front_readonly(struct front_call *call, struct buffer *reply)
 {
     call->connection->readonly = true;
+    cluster_review(call->connection);
     (void)reply_simple(reply, "OK");
 }
 

@@ -10,7 +10,7 @@
 #include "front/front_text.h"
 #include "front/members/membership.h"
 
-static bool has_keys(const struct directory_group *group)
+bool front_group_has_keys(const struct directory_group *group)
 {
     return group->prefix_size > 0 && strcmp(group->service, kv_service.name) == 0;
 }
@@ -21,7 +21,7 @@ uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUP
     uint32_t count = 0;
     groups[count++] = 0;
     for (uint32_t i = 0; i < directory->count; i++)
-        if (has_keys(&directory->groups[i]) && node_hosts(front->node, directory->groups[i].number))
+        if (front_group_has_keys(&directory->groups[i]) && node_hosts(front->node, directory->groups[i].number))
             groups[count++] = directory->groups[i].number;
     return count;
 }
@@ -30,7 +30,7 @@ bool front_keys_are_spread(const struct front *front)
 {
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
-        if (has_keys(&directory->groups[i]))
+        if (front_group_has_keys(&directory->groups[i]))
             return true;
     return false;
 }
@@ -271,7 +271,7 @@ static const struct directory_group *group_elsewhere(const struct connection *co
     const struct front *front = connection->front;
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
-        if (has_keys(&directory->groups[i]) &&
+        if (front_group_has_keys(&directory->groups[i]) &&
             (!node_hosts(front->node, directory->groups[i].number) ||
              route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
             return &directory->groups[i];

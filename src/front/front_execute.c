@@ -5,6 +5,7 @@
  * takes a slot when others are unanswered. */
 #include <stdio.h>
 
+#include "front/cluster/cluster.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
@@ -189,6 +190,7 @@ static enum front_outcome execute_any(struct front_call *call)
     if (call->spec == NULL) {
         if (front_same(call_argument(call, 0), "select"))
             connection->lacks |= LACKS_DATABASE;
+        cluster_explain_unknown(call, &front->value);
         return front_refuse_value(call);
     }
     connection->last_op = call->spec->op;
@@ -205,6 +207,8 @@ static enum front_outcome execute_any(struct front_call *call)
     if ((connection->lacks & LACKS_DATABASE) != 0 && !needs_no_database(call->spec->op))
         return refuse_without_database(call);
     const char *elsewhere = (connection->lacks & LACKS_SEAT) != 0 ? front_send_away(call) : NULL;
+    if (elsewhere == NULL && (connection->lacks & LACKS_HINT) != 0)
+        elsewhere = cluster_hint(call);
     if (elsewhere != NULL)
         return front_refuse(call, elsewhere);
     if (!listen_allows(call, &front->value))
@@ -273,6 +277,8 @@ static enum front_outcome front_dispatch(struct front_call *call)
     bool collects = front_multi_open(call->connection) && !acts_in_transaction(call->spec->op);
     if (front_level_unknown(call, &group))
         return front_level_ask(call, group, front_dispatch);
+    if (!collects && cluster_hides_keys(call))
+        return front_execute_plain(call, cluster_reply_no_keys);
     if (front_goes_everywhere(call) && (!collects || front_keys_are_spread(front)))
         return front_everywhere(call);
     if (collects)

@@ -4,6 +4,7 @@
  * use them, because readers expect the field. What this node cannot know is left out. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/cluster/cluster.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
@@ -38,13 +39,13 @@ static void print_text(struct buffer *out, const char *name, const char *text)
     front_print(out, "\r\n");
 }
 
-static void section_server(struct front *front, struct buffer *out)
+static void print_server(struct front *front, const char *mode, struct buffer *out)
 {
     int64_t uptime_s = (front->now_ns - front->started_ns) / NS_PER_S;
     front_print(out,
                 "# Server\r\nredis_version:" FRONT_REDIS_VERSION "\r\nlockstep_version:" LOCKSTEP_VERSION
-                "\r\nredis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_mode:standalone\r\narch_bits:%zu\r\n",
-                sizeof(void *) * 8);
+                "\r\nredis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_mode:%s\r\narch_bits:%zu\r\n",
+                mode, sizeof(void *) * 8);
     front_print(out, "process_id:%u\r\nrun_id:%08x%016llx%016llx\r\ntcp_port:%u\r\nserver_time_usec:%lld\r\n",
                 front->options.process_id, node_id(front->node), (unsigned long long)node_incarnation(front->node),
                 (unsigned long long)front->options.seed, front->options.tcp_port,
@@ -57,6 +58,17 @@ static void section_server(struct front *front, struct buffer *out)
         front_print(out, "os:%s\r\n", process.system);
     if (process.executable != NULL)
         print_text(out, "executable", process.executable);
+}
+
+static void section_server(struct front *front, struct buffer *out)
+{
+    print_server(front, "standalone", out);
+}
+
+static bool section_server_for(const struct connection *connection, struct buffer *out)
+{
+    print_server(connection->front, cluster_mode_word(connection), out);
+    return true;
 }
 
 static void section_clients(struct front *front, struct buffer *out)
@@ -250,8 +262,7 @@ static void section_errorstats(struct front *front, struct buffer *out)
 
 static void section_cluster(struct front *front, struct buffer *out)
 {
-    (void)front; /* clients of a cluster ask for this before they send CLUSTER SLOTS */
-    front_print(out, "# Cluster\r\ncluster_enabled:1\r\n");
+    front_print(out, "# Cluster\r\ncluster_enabled:%d\r\n", front->options.client_mode != CLIENT_MODE_STANDALONE);
 }
 
 static void section_keyspace(struct front *front, struct buffer *out)
@@ -330,6 +341,15 @@ static const struct {
     {"lockstep", section_lockstep, true},
 };
 
+/* The sections that depend on the client's mode. False: it gets the usual one. */
+static bool print_for_client(info_section *section, const struct connection *connection, struct buffer *out)
+{
+    return section == section_server        ? section_server_for(connection, out)
+           : section == section_cluster     ? cluster_print_enabled(connection, out)
+           : section == section_replication ? cluster_print_replication(connection, out)
+                                            : section == section_keyspace && cluster_print_keyspace(connection, out);
+}
+
 static bool wanted(const struct front_call *call, const char *name, bool usual)
 {
     if (call->words.count == 1)
@@ -358,7 +378,8 @@ void front_info(struct front_call *call, struct buffer *reply)
             continue;
         if (text->size > 0)
             (void)buffer_append(text, "\r\n", 2);
-        sections[i].print(call->front, text);
+        if (!print_for_client(sections[i].print, call->connection, text))
+            sections[i].print(call->front, text);
     }
     (void)reply_verbatim(reply, buffer_span(text));
 }

@@ -41,7 +41,7 @@
  *     front_errand.c       how these two ask groups
  *     front_upkeep.c       what groups are told unasked
  *     front_group.c        GROUP.…
- *     front_cluster.c      CLUSTER
+ *     cluster/             what clients of Redis Cluster are told
  *
  * A command of the front is either *plain*: it writes one RESP3 value and may change its connection, wherever it is
  * executed, also inside a transaction; or it *controls* the stream: it may stop it, take slots or talk to the node. */
@@ -350,12 +350,6 @@ void front_slowlog_note(struct connection *connection, const struct command *com
 /* Forgets the oldest entries above that number. */
 void front_slowlog_trim(struct front *front, uint32_t count_max);
 
-/* front_cluster.c */
-front_plain front_cluster_slots, front_cluster_shards, front_cluster_info, front_cluster_keyslot, front_cluster_myid,
-    front_cluster_nodes, front_cluster_help;
-/* The hash slot of a key in Redis Cluster. */
-uint32_t front_key_slot(struct span key);
-
 /* connection.c: after something was answered, a connection that stopped for it goes on in front_turn. */
 void front_unstall(struct connection *connection);
 /* A connection with more than that ahead of it (connection_ahead) executes nothing new: its answers would take the
@@ -386,6 +380,7 @@ const char *front_crossing(struct front *front, uint32_t one, uint32_t other);
 const char *front_name_of_group(const struct front *front, uint32_t number);
 
 /* front_everywhere.c */
+bool front_group_has_keys(const struct directory_group *group);
 /* The groups with keys that are served here, `default` first; returns how many. */
 uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
 /* Does any group but `default` own keys? */

@@ -3,10 +3,11 @@
  * access/route.h decides that. This file finds the keys among the words, and says in RESP where a group is not here.
  * Most commands without keys belong to `default`.
  *
- * A node without a member of the group answers as Redis Cluster does, "MOVED slot host:port", with the address of a
- * connected node that has one, so that redis-cli -c and cluster clients find it; the slot is the key's. A gateway
+ * A node without a member of the group answers as Redis Cluster does, "MOVED slot host:port", with the node that
+ * CLUSTER SLOTS names for the key's slot, so that redis-cli -c and cluster clients find it. A gateway
  * serves all groups whose answers it can compare, and says of the others why not; it sends nobody to a single node that
  * did not ask for that. */
+#include "front/cluster/slot_map.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
@@ -47,15 +48,12 @@ struct span front_member_address(const struct connection *asker, uint32_t group)
 const char *front_moved(struct connection *asker, uint32_t group, struct span key)
 {
     struct front *front = asker->front;
-    struct span address = front_member_address(asker, group);
+    struct slot_map map;
+    slot_map_of(asker, &map);
+    const struct map_node *to = slot_map_redirect(asker, &map, group, slot_of_key(key));
+    if (to != NULL)
+        return slot_map_moved(front, slot_of_key(key), to);
     buffer_clear(&front->text);
-    if (address.size > 0) {
-        struct span host, port; /* clients take what is before the last colon for the host, so it has no brackets */
-        front_split_address(address, &host, &port);
-        front_print(&front->text, "MOVED %u %.*s:%.*s", front_key_slot(key), (int)host.size, (const char *)host.data,
-                    (int)port.size, (const char *)port.data);
-        return front_error_text(front);
-    }
     front_print(&front->text, "CLUSTERDOWN no member of group '%s' is here or connected; nothing was executed",
                 front_name_of_group(front, group));
     return front_error_text(front);

@@ -1,6 +1,7 @@
 /* What the node says of itself: ROLE, TIME, LOCKSTEP STATUS (JSON, read by the subcommand `lockstep status`). */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
@@ -18,6 +19,8 @@ void front_time(struct front_call *call, struct buffer *reply)
 /* Redis' form for a master: how far the log is, and the replicas. */
 void front_role(struct front_call *call, struct buffer *reply)
 {
+    if (cluster_reply_role(call->connection, reply))
+        return;
     const struct front *front = call->front;
     struct node_group_status status = {0};
     (void)node_group_status(front->node, 0, &status);

@@ -2,6 +2,7 @@
  *
  * This file names all of them, so nothing that they use may call it. The others look commands up through `struct
  * front`, which gets these two functions when it is made. */
+#include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/members/membership.h"
 #include "front/topics/topics.h"
@@ -79,13 +80,21 @@ static const struct {
     {OP_SLOWLOG_LEN, front_slowlog_len},
     {OP_SLOWLOG_RESET, front_slowlog_reset},
     {OP_SLOWLOG_HELP, front_slowlog_help},
-    {OP_CLUSTER_SLOTS, front_cluster_slots},
-    {OP_CLUSTER_SHARDS, front_cluster_shards},
-    {OP_CLUSTER_INFO, front_cluster_info},
-    {OP_CLUSTER_KEYSLOT, front_cluster_keyslot},
-    {OP_CLUSTER_MYID, front_cluster_myid},
-    {OP_CLUSTER_NODES, front_cluster_nodes},
-    {OP_CLUSTER_HELP, front_cluster_help},
+    {OP_CLUSTER_SLOTS, cluster_slots},
+    {OP_CLUSTER_SHARDS, cluster_shards},
+    {OP_CLUSTER_INFO, cluster_info},
+    {OP_CLUSTER_KEYSLOT, cluster_keyslot},
+    {OP_CLUSTER_MYID, cluster_myid},
+    {OP_CLUSTER_NODES, cluster_nodes},
+    {OP_CLUSTER_HELP, cluster_help},
+    {OP_CLUSTER_MYSHARDID, cluster_myshardid},
+    {OP_CLUSTER_REPLICAS, cluster_replicas},
+    {OP_CLUSTER_SLAVES, cluster_replicas},
+    {OP_CLUSTER_LINKS, cluster_links},
+    {OP_CLUSTER_COUNT_FAILURE_REPORTS, cluster_count_failure_reports},
+    {OP_CLUSTER_GETSLOTMIGRATIONS, cluster_getslotmigrations},
+    {OP_CLUSTER_SAVECONFIG, cluster_ok},
+    {OP_ASKING, cluster_ok},
     {OP_LOCKSTEP_STATUS, front_lockstep_status},
     {OP_LOCKSTEP_JOURNAL, front_lockstep_journal},
     {OP_LOCKSTEP_HELP, front_lockstep_help},
@@ -111,6 +120,14 @@ front_plain *front_plain_of(uint16_t op)
 front_control *front_control_of(uint16_t op)
 {
     switch (op) {
+    case OP_CLUSTER_COUNTKEYSINSLOT:
+        return cluster_countkeysinslot;
+    case OP_CLUSTER_GETKEYSINSLOT:
+        return cluster_getkeysinslot;
+    case OP_CLUSTER_SLOT_STATS:
+        return cluster_slot_stats;
+    case OP_CLUSTERSCAN:
+        return cluster_scan;
     case OP_MULTI:
         return front_multi;
     case OP_EXEC:

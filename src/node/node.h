@@ -507,6 +507,9 @@ struct node_peer_status {
     uint64_t incarnation;
     struct span client_address, tls_address; /* empty: none is known */
     bool plain_closed;                       /* nothing listens at the first */
+    bool cluster_mode;                       /* this and the next: node_ports.h */
+    uint16_t cluster_port;
+    int64_t connected_ns;
     int64_t last_heard_ns; /* or connected */
     uint64_t output_bytes, dropped;
     uint64_t unproven;  /* messages in its name whose proof is not its */

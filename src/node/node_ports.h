@@ -17,6 +17,15 @@ MESSAGE_STRUCT(node_ports, NODE_PORTS_FIELDS)
 /* Peers are told as soon as the cluster's level allows. */
 void node_set_ports(struct node *node, struct node_ports ports);
 
+/* Where it serves clients in Redis Cluster's mode: on `port` of the same host (0: none), and if `cluster_mode` on its
+ * other ports too. A node that has neither says nothing. */
+#define NODE_CLUSTER_PORTS_FIELDS(FIELD, S) FIELD(S, U32, port) FIELD(S, U8, cluster_mode)
+MESSAGE_STRUCT(node_cluster_ports, NODE_CLUSTER_PORTS_FIELDS)
+
+/* Before the first turn. Nothing of it is stored, so each peer that speaks LEVEL_REDIS_8 is told, whatever level the
+ * cluster has agreed on. */
+void node_set_cluster_ports(struct node *node, struct node_cluster_ports ports);
+
 /* The host of "host:port" with another port; "" where either is missing, or it does not fit. */
 static inline void node_address_with_port(const char *address, uint32_t port, char *out, size_t size)
 {

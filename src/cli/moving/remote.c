@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "base/error.h"
+#include "contract/tool_name.h"
 
 enum { TIMEOUT_MS = 30000, PAUSE_MS = 100 };
 
@@ -18,6 +19,14 @@ static bool connect_next(struct remote *remote)
     enum cluster_outcome outcome = cluster_open(&remote->link);
     if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS)
         moving_fail("%s", remote->link.why);
+    if (outcome == CLUSTER_OK) {
+        struct resp_value answer;
+        outcome = cluster_ask(&remote->link, (const char *const[]){"HELLO", "2", "SETNAME", TOOL_CONNECTION_NAME, NULL},
+                              &answer);
+        resp_value_free(&answer);
+        if (remote->link.client != NULL) /* if it was refused, the next request gets the same error, and reports it */
+            outcome = CLUSTER_OK;
+    }
     if (outcome != CLUSTER_OK)
         memcpy(remote->why, remote->link.why, sizeof remote->why);
     return outcome == CLUSTER_OK;

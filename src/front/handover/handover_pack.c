@@ -2,6 +2,7 @@
  * connection. */
 #include "base/array.h"
 #include "base/crc32c.h"
+#include "front/cluster/cluster.h"
 #include "front/handover/handover.h"
 #include "front/handover/handover_format.h"
 
@@ -138,6 +139,7 @@ static void unpack_one(struct connection *connection, struct span bytes)
         packing_connection(&record, connection);
     if (connection->arrival == NULL || record.failed || record.in.size > 0)
         connection_break(connection);
+    cluster_review(connection);
     connection_list_add(connection, LIST_READY);
 }
 

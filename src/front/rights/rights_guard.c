@@ -10,6 +10,11 @@
 
 /* ---- before the users are confirmed ---- */
 
+static bool looks_at_keys(uint16_t op)
+{
+    return op == OP_CLUSTER_COUNTKEYSINSLOT || op == OP_CLUSTER_GETKEYSINSLOT || op == OP_CLUSTER_SLOT_STATS;
+}
+
 /* What an operator's tools say, their greetings included. */
 static bool tells_of_node(const struct command_spec *spec)
 {
@@ -17,7 +22,7 @@ static bool tells_of_node(const struct command_spec *spec)
                                    OP_COMMAND, OP_CLIENT_ID, OP_CLIENT_SETNAME, OP_CLIENT_SETINFO, OP_CLUSTER,
                                    OP_SLOWLOG_GET, OP_LOCKSTEP_JOURNAL, OP_LOCKSTEP_PROBE, OP_MEMBER_LIST};
     for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
-        if (spec->op == ops[i] || spec->parent == ops[i])
+        if (spec->op == ops[i] || (spec->parent == ops[i] && !looks_at_keys(spec->op)))
             return true;
     return (spec->flags & CMD_NO_AUTH) != 0;
 }

@@ -37,7 +37,11 @@ static bool on_failure(void *context, int error)
 static void on_accepted(void *context, int fd, const struct socket_address *from)
 {
     const struct client_port *port = ((const struct client_port *)context)->first;
-    port->ports->accepted(port->ports->context, fd, from, port == port->ports->tls);
+    const struct client_ports *ports = port->ports;
+    enum port_kind kind = port == ports->tls ? PORT_TLS : PORT_PLAIN;
+    if (port == ports->cluster && ports->tls != NULL)
+        kind = ports->plain != NULL ? PORT_EITHER : PORT_TLS;
+    ports->accepted(ports->context, fd, from, kind);
 }
 
 /* Takes over a socket that listens. NULL: there is no memory. */
@@ -94,6 +98,10 @@ static struct client_port *port_get(struct client_ports *ports, uint16_t number,
         return ports->plain;
     if (ports->tls != NULL && ports->tls->number == number)
         return ports->tls;
+    if (ports->cluster != NULL && ports->cluster->number == number) {
+        snprintf(why, why_size, "port %u is that of --cluster-client-port; choose another %s", number, option);
+        return NULL;
+    }
     struct client_port *first = port_open(ports, ports->host, number, option, why, why_size);
     for (uint32_t i = 0; first != NULL && i < ports->more_host_count; i++) {
         const struct client_host *host = &ports->more_hosts[i];
@@ -139,6 +147,12 @@ int client_ports_set(struct client_ports *ports, uint16_t plain, uint16_t tls, c
     return OK;
 }
 
+int client_ports_add_cluster(struct client_ports *ports, uint16_t number, char *why, size_t why_size)
+{
+    ports->cluster = port_get(ports, number, "--cluster-client-port", why, why_size);
+    return ports->cluster != NULL ? OK : ERROR_BUSY;
+}
+
 int client_ports_open(struct client_ports *ports, const char *listen, char *why, size_t why_size)
 {
     int status = socket_address_resolve(listen, &ports->host, why, why_size);
@@ -156,10 +170,13 @@ void client_ports_pack(struct client_ports *ports)
 {
     port_pack(ports->plain);
     port_pack(ports->tls);
+    port_pack(ports->cluster);
 }
 
 void client_ports_close(struct client_ports *ports)
 {
+    port_close(ports->cluster);
+    ports->cluster = NULL;
     exchange(ports, NULL, NULL);
     if (ports->spare_fd >= 0)
         close(ports->spare_fd);

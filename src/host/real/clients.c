@@ -494,17 +494,18 @@ static void welcome(void *context, int fd, const struct socket_address *from, st
     client_poll(client);
 }
 
-static void accepted(void *context, int fd, const struct socket_address *from, bool tls)
+static void accepted(void *context, int fd, const struct socket_address *from, enum port_kind kind)
 {
     struct clients *clients = context;
-    if (!tls) {
+    if (kind == PORT_PLAIN) {
         welcome(clients, fd, from, NULL);
         return;
     }
     /* Guests must leave the log its descriptors, as clients do. */
     uint64_t limit;
     uint32_t most = process_clients_max(UINT32_MAX, &limit), present = front_counters(clients->resp)->clients;
-    tls_lobby_enter(&clients->lobby, fd, from, most > present + GUESTS_MIN ? most - present : GUESTS_MIN);
+    tls_lobby_enter(&clients->lobby, fd, from, most > present + GUESTS_MIN ? most - present : GUESTS_MIN,
+                    kind == PORT_EITHER);
 }
 
 int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size)

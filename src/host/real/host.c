@@ -16,6 +16,7 @@
 #include "host/real/process.h"
 #include "host/real/socket.h"
 #include "node/node_members.h"
+#include "node/node_ports.h"
 
 enum { WHY_SIZE_MAX = 1024 };
 
@@ -292,6 +293,13 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.cluster_name = options->cluster_name;
     front.client_address = host->node_options.client_address;
     front.listen = options->listen;
+    front.client_mode = options->client_mode;
+    front.cluster_port = options->listen != NULL ? options->cluster_port : 0;
+    bool forwarded = front.cluster_port != 0 && options->advertised_cluster_port != 0;
+    front.advertised_cluster_port = forwarded ? options->advertised_cluster_port : front.cluster_port;
+    node_set_cluster_ports(host->node,
+                           (struct node_cluster_ports){.port = front.advertised_cluster_port,
+                                                       .cluster_mode = options->client_mode == CLIENT_MODE_CLUSTER});
     front.parameters = options->parameters;
     front.parameter_count = options->parameter_count;
     front.host = (struct front_host){.context = host,
@@ -411,6 +419,9 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         ports->more_host_count = host->more_host_count;
         status = clients_listen(host->clients, host->tls, why, why_size);
     }
+    if (status == OK && host->clients != NULL && host->options.cluster_port != 0)
+        status = client_ports_add_cluster(clients_ports(host->clients), (uint16_t)host->options.cluster_port, why,
+                                          why_size);
     if (status == OK)
         status = host_fronts_open(host, why, why_size);
     if (status == OK)

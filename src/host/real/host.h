@@ -46,6 +46,9 @@ struct host_options {
      * host that begins with - is left out if this machine does not have it. Borrowed. */
     const char *more_hosts;
     const char *advertise;    /* address that clients elsewhere reach this node at; NULL: the same */
+    enum client_mode client_mode;     /* of the ports of `listen` and for TLS */
+    uint32_t cluster_port;            /* one more, in cluster mode; 0: none */
+    uint32_t advertised_cluster_port; /* at which clients elsewhere reach that one; 0: the same */
     const char *peer_listen; /* "host:port" for the other nodes; NULL: the host of `listen`, the port that `peers` gives
                                 this node */
     const char *peers;        /* all nodes of the cluster (members.h); NULL or "": a cluster of one */

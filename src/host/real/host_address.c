@@ -77,7 +77,20 @@ static int check_client_ports(const struct real_host *host, struct socket_addres
     const struct tls_settings *tls = host->tls;
     int status = tls->plain_port != 0 ? check_port(host, &where, "--listen", why, why_size) : OK;
     socket_address_set_port(&where, tls->port);
-    return status == OK && tls->port != 0 ? check_port(host, &where, "tls-port", why, why_size) : status;
+    if (status == OK && tls->port != 0)
+        status = check_port(host, &where, "tls-port", why, why_size);
+    uint32_t cluster_port = host->options.cluster_port;
+    if (status != OK || cluster_port == 0)
+        return status;
+    if (cluster_port == tls->plain_port || cluster_port == tls->port) {
+        snprintf(why, why_size,
+                 "--cluster-client-port %u is the port of %s too; choose another, or put that one into cluster mode "
+                 "with --client-mode cluster",
+                 cluster_port, cluster_port == tls->port ? "--tls-port" : "--listen");
+        return ERROR_INVALID;
+    }
+    socket_address_set_port(&where, (uint16_t)cluster_port);
+    return check_port(host, &where, "--cluster-client-port", why, why_size);
 }
 
 /* With certificates and no password, the plain port serves this machine alone (clients.c). */

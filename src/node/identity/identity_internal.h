@@ -16,7 +16,7 @@
 #include "node/succession/succession.h"
 
 /* Of HEADER_NODE. */
-enum identity_message { NODE_CARD = 16, NODE_LIFE, NODE_KNOWN, NODE_BIRTH, NODE_PORTS = 23 };
+enum identity_message { NODE_CARD = 16, NODE_LIFE, NODE_KNOWN, NODE_BIRTH, NODE_PORTS = 23, NODE_CLUSTER_PORTS = 31 };
 
 /* The first list of a cluster. `lives`: u32 node and u64 start for each node that was there; who is missing comes later, as one that forgot. */
 #define NODE_BIRTH_FIELDS(FIELD, S) FIELD(S, U64, cluster) FIELD(S, U8, level) FIELD(S, BYTES, lives)
@@ -25,6 +25,8 @@ MESSAGE_STRUCT(node_birth, NODE_BIRTH_FIELDS)
 struct own_identity {
     int64_t arrive_again_ns;
     struct node_ports ports;
+    struct node_cluster_ports cluster_ports;
+    bool cluster_ports_due; /* only while ports_due is set too */
     bool ports_due;         /* to be told */
     int64_t lives_again_ns; /* to note a life */
     uint64_t lives_digest;  /* of the lives that this node knows */
@@ -74,6 +76,7 @@ void identity_receive(struct node *node, struct peer *from, const struct header 
 void node_lives_turn(struct node *node);
 void node_ports_greeted(struct node *node, struct peer *peer);
 void node_ports_tell(struct node *node);
+void node_cluster_ports_told(struct peer *from, const struct node_cluster_ports *ports);
 void node_ports_told(struct peer *from, const struct node_ports *ports);
 /* It begins a life with nothing of the former one, and so misses none of its starts. */
 void node_forget_starts(struct identity *identity);

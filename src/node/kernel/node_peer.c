@@ -177,7 +177,7 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
         forget_former_process(&peer->contact);
     peer->incarnation = greeting->incarnation;
     peer->card = greeting->card;
-    peer->last_heard_ns = node->now_ns;
+    peer->connected_ns = peer->last_heard_ns = node->now_ns;
     size_t size = client_address.size < sizeof(peer->client_address) ? client_address.size
                                                                      : sizeof(peer->client_address) - 1;
     /* It is passed on in lines of INFO and CLUSTER NODES, and in errors. No address has other characters. */
@@ -553,6 +553,9 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
                                      .client_address = span_string(peer->client_address),
                                      .tls_address = span_string(peer->tls_address),
                                      .plain_closed = peer->plain_closed,
+                                     .cluster_mode = peer->cluster_mode,
+                                     .cluster_port = peer->cluster_port,
+                                     .connected_ns = peer->connected_ns,
                                      .last_heard_ns = peer->last_heard_ns,
                                      .output_bytes = peer->out.size - peer->out_sent + peer->large_bytes,
                                      .dropped = peer->dropped,

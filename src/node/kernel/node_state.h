@@ -357,6 +357,9 @@ struct peer {
     char client_address[64];
     char tls_address[68];
     bool plain_closed;
+    bool cluster_mode; /* this and the next: node_ports.h */
+    uint16_t cluster_port;
+    int64_t connected_ns;
     int64_t last_heard_ns; /* or connected */
     int64_t lost_ns;       /* when its connection was lost, or this node began without one */
     uint64_t next_stream;

@@ -15,6 +15,7 @@ struct tls_guest {
     TAILQ_ENTRY(tls_guest) row;
     struct tls_lobby *lobby;
     int fd;
+    bool may_be_plain;
     struct socket_address from;
     struct tls_stream *stream; /* NULL until it has sent something */
     uint64_t deadline_ms;
@@ -52,6 +53,18 @@ static void refuse(struct tls_guest *guest, const char *why)
     drop(guest);
 }
 
+static void admit(struct tls_guest *guest)
+{
+    leave(guest);
+    guest->lobby->admit(guest->lobby->context, guest->fd, &guest->from, guest->stream);
+}
+
+/* A guest that stays silent counts as plain too: such clients may connect long before their first command. */
+static bool may_turn_out_plain(const struct tls_guest *guest)
+{
+    return guest->may_be_plain && guest->stream == NULL && guest->lobby->settings->plain_port != 0;
+}
+
 /* False: it is gone. */
 static bool begin(struct tls_guest *guest)
 {
@@ -63,6 +76,10 @@ static bool begin(struct tls_guest *guest)
     ssize_t size = recv(guest->fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT);
     if (size <= 0) {
         drop(guest); /* a balancer's probe is no failure */
+        return false;
+    }
+    if (may_turn_out_plain(guest) && !tls_is_hello(first, (size_t)size)) {
+        admit(guest);
         return false;
     }
     if (!tls_is_hello(first, (size_t)size)) {
@@ -97,8 +114,7 @@ static void serve(struct tls_guest *guest)
     if (step == TLS_FAILED) {
         refuse(guest, tls_stream_failure(guest->stream));
     } else if (step == TLS_DONE) {
-        leave(guest);
-        guest->lobby->admit(guest->lobby->context, guest->fd, &guest->from, guest->stream);
+        admit(guest);
     } else {
         uv_poll_start(&guest->poll, step == TLS_WANTS_READ ? UV_READABLE : UV_WRITABLE, on_poll);
     }
@@ -136,7 +152,10 @@ static void on_timer(uv_timer_t *timer)
     char why[64];
     snprintf(why, sizeof why, "its handshake was not done within %u ms", (unsigned)lobby->patience_ms);
     while ((oldest = TAILQ_FIRST(&lobby->guests)) != NULL && oldest->deadline_ms <= now_ms)
-        refuse(oldest, why);
+        if (may_turn_out_plain(oldest))
+            admit(oldest);
+        else
+            refuse(oldest, why);
     if (oldest != NULL)
         uv_timer_start(timer, on_timer, oldest->deadline_ms - now_ms, 0);
     tidy(lobby);
@@ -152,7 +171,8 @@ static void make_room(struct tls_lobby *lobby, uint32_t room)
     }
 }
 
-void tls_lobby_enter(struct tls_lobby *lobby, int fd, const struct socket_address *from, uint32_t room)
+void tls_lobby_enter(struct tls_lobby *lobby, int fd, const struct socket_address *from, uint32_t room,
+                     bool may_be_plain)
 {
     uv_loop_t *loop = lobby->timer.loop;
     make_room(lobby, room);
@@ -164,6 +184,7 @@ void tls_lobby_enter(struct tls_lobby *lobby, int fd, const struct socket_addres
     }
     guest->lobby = lobby;
     guest->fd = fd;
+    guest->may_be_plain = may_be_plain;
     guest->from = *from;
     guest->deadline_ms = uv_now(loop) + lobby->patience_ms;
     TAILQ_INSERT_TAIL(&lobby->guests, guest, row);

@@ -33,8 +33,9 @@ struct tls_lobby {
 
 void tls_lobby_open(struct tls_lobby *lobby, uv_loop_t *loop);
 /* Takes over a new connection. Where there are `room` guests, or the most, the oldest give way: silent connections
- * cannot keep others out. */
-void tls_lobby_enter(struct tls_lobby *lobby, int fd, const struct socket_address *from, uint32_t room);
+ * cannot keep others out. With `may_be_plain`, one whose first bytes are no handshake is admitted without a stream. */
+void tls_lobby_enter(struct tls_lobby *lobby, int fd, const struct socket_address *from, uint32_t room,
+                     bool may_be_plain);
 /* Closes all guests' connections. */
 void tls_lobby_clear(struct tls_lobby *lobby);
 /* The loop must run once more before its memory goes. */

@@ -1,0 +1,8 @@
+/* The name that lockstep's own subcommands give their connections before they count or list keys. A node shows such a
+ * connection all keys, in whatever mode its port is. */
+#ifndef LOCKSTEP_CONTRACT_TOOL_NAME_H
+#define LOCKSTEP_CONTRACT_TOOL_NAME_H
+
+#define TOOL_CONNECTION_NAME "lockstep-tool"
+
+#endif

@@ -1,0 +1,62 @@
+/* What the front tells clients of Redis Cluster.
+ *
+ *     client_mode.c        a connection's mode, and the parts of INFO, HELLO, ROLE and CONFIG that depend on it
+ *     slot_map.c           the map from slots to nodes, from which all replies about nodes are derived
+ *     cluster_describe.c   the subcommands of CLUSTER that describe the map
+ *     cluster_keys.c       the commands that look for the keys of slots
+ *     cluster_spare.c      what the spare master does differently (slot_map.h)
+ *     cluster_hint.c       when a client is told to load the map again */
+#ifndef LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
+#define LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
+
+#include "front/front_internal.h"
+
+/* ---- modes ---- */
+
+/* Notes which port a new connection came to. */
+void cluster_accept(struct connection *connection);
+/* The mode of its port, except that `both` becomes `standalone` while a database other than 0 is selected. */
+enum client_mode cluster_mode_of(const struct connection *connection);
+/* "cluster" or "standalone", for HELLO and redis_mode. */
+const char *cluster_mode_word(const struct connection *connection);
+/* Would CLUSTER NODES call this node a replica? Only in cluster mode. */
+bool cluster_is_replica(const struct connection *connection);
+
+/* Each appends what the connection's mode makes of a reply. False: nothing was appended, and the usual reply holds. */
+bool cluster_print_enabled(const struct connection *connection, struct buffer *out);
+bool cluster_print_replication(const struct connection *connection, struct buffer *out);
+bool cluster_print_keyspace(const struct connection *connection, struct buffer *out);
+bool cluster_print_parameter(const struct connection *connection, const char *name, struct buffer *out);
+bool cluster_reply_role(const struct connection *connection, struct buffer *reply);
+
+/* For words that are no command: if they name a subcommand of CLUSTER that administers slots, `error` is replaced by
+ * one that says why it is refused. */
+void cluster_explain_unknown(const struct front_call *call, struct buffer *error);
+/* True: the connection's mode refuses this command of Redis Cluster, and `reply` has the error. */
+bool cluster_refuses(const struct front_call *call, struct buffer *reply);
+
+/* ---- commands ---- */
+
+front_plain cluster_slots, cluster_shards, cluster_nodes, cluster_replicas, cluster_info, cluster_links, cluster_myid,
+    cluster_myshardid, cluster_keyslot, cluster_count_failure_reports, cluster_getslotmigrations, cluster_ok,
+    cluster_help;
+front_control cluster_countkeysinslot, cluster_getkeysinslot, cluster_slot_stats, cluster_scan;
+
+/* ---- the spare master ---- */
+
+/* Does this node show the connection no keys when it asks for all of them? */
+bool cluster_shows_no_keys(const struct connection *connection);
+/* Is it a KEYS, SCAN or DBSIZE that cluster_reply_no_keys must answer? */
+bool cluster_hides_keys(const struct front_call *call);
+front_plain cluster_reply_no_keys;
+
+/* ---- hints ---- */
+
+/* These set LACKS_HINT where it is due: after a change of the connection's settings, and after a command that the node
+ * has refused or given up. */
+void cluster_review(struct connection *connection);
+void cluster_note_failure(struct connection *connection);
+/* For a connection with LACKS_HINT: NULL, or the MOVED that it gets in the place of a reply. */
+const char *cluster_hint(const struct front_call *call);
+
+#endif
