@@ -24,7 +24,7 @@ static void space(struct reading *reading)
 {
     while (reading->at < reading->end) {
         if (*reading->at == ';')
-            while (reading->at < reading->end && *reading->at != '\n')
+            while (reading->at < reading->end && *reading->at != '\n' && *reading->at != '\r')
                 reading->at++;
         else if (!is_space(*reading->at))
             return;

@@ -71,7 +71,8 @@ static bool is_cut(const uint8_t *from, const uint8_t *end)
 {
     while (from < end && (*from == ' ' || *from == '\t'))
         from++;
-    return from < end && *from == '{' && end[-1] != '}' && memchr(from, '\n', (size_t)(end - from)) == NULL;
+    return from < end && *from == '{' && end[-1] != '}' && memchr(from, '\n', (size_t)(end - from)) == NULL &&
+           memchr(from, '\r', (size_t)(end - from)) == NULL;
 }
 
 /* Reads events up to the closing bracket, or up to the end when that is 0. */
@@ -112,7 +113,10 @@ static bool read_line(struct reading *reading)
     reading->at++;
     if (!reading->map(reading))
         return false;
+    const uint8_t *behind = reading->at;
     reading->syntax->space(reading);
+    if (reading->at < reading->end && *behind == '\r')
+        return read_fail(reading, "lines must end in LF or CRLF");
     return reading->at == reading->end || read_fail(reading, "a line holds more than one value");
 }
 
@@ -166,6 +170,8 @@ bool read_maps(struct record *record, struct span text, enum read_format format,
         .line = 1,
         .problem = problem,
     };
+    if (text.size >= 4 && memchr(text.data, 0, 4) != NULL)
+        return read_fail(&reading, "it has zero bytes, as UTF-16 does; save it as UTF-8");
     buffer_init(&reading.text, record->heap);
     buffer_init(&reading.elements, record->heap);
     bool good = format == READ_JSON_LINES ? read_lines(&reading) : read_whole(&reading);

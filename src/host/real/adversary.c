@@ -335,6 +335,19 @@ static bool read_line(struct adversary *adversary, char *text, char *why, size_t
     return read_rule(&line, adversary->protocol, &adversary->rules[adversary->count++]);
 }
 
+/* `text` has `size` bytes, with its line end. */
+static bool is_plain_line(const char *text, size_t size, char *why, size_t why_size)
+{
+    size_t length = strcspn(text, "\r\n");
+    if (strlen(text) < size)
+        snprintf(why, why_size, "it has zero bytes, as UTF-16 does; save it as UTF-8");
+    else if (text[length + strspn(text + length, "\r\n")] != '\0')
+        snprintf(why, why_size, "lines must end in LF or CRLF");
+    else
+        return true;
+    return false;
+}
+
 int adversary_read(struct adversary **out, const char *path, const struct protocol *protocol, char *why,
                    size_t why_size)
 {
@@ -344,17 +357,25 @@ int adversary_read(struct adversary **out, const char *path, const struct protoc
         return ERROR_NOT_FOUND;
     }
     struct adversary *adversary = calloc(1, sizeof *adversary);
-    char text[LINE_SIZE_MAX], sentence[LINE_SIZE_MAX + 128] = "";
+    char *text = NULL, sentence[LINE_SIZE_MAX + 128] = "";
+    size_t capacity = 0;
     unsigned number = 0;
     bool good = adversary != NULL;
     if (good) {
         adversary->protocol = protocol;
         adversary->began_ns = clock_monotone_ns();
     }
-    while (good && fgets(text, sizeof text, file) != NULL) {
+    for (ssize_t size; good && (size = getline(&text, &capacity, file)) > 0;) {
+        size_t mark = strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte-order mark */
         number++;
-        good = read_line(adversary, text, sentence, sizeof sentence);
+        good = is_plain_line(text, (size_t)size, sentence, sizeof sentence) &&
+               read_line(adversary, text + mark, sentence, sizeof sentence);
     }
+    if (good && !feof(file)) {
+        snprintf(sentence, sizeof sentence, "it cannot be read: %s", strerror(errno));
+        good = false;
+    }
+    free(text);
     fclose(file);
     if (good) {
         *out = adversary;

@@ -422,8 +422,11 @@ bool scenario_lua_load(struct scenario_lua *lua, lua_State *thread, const char *
     if (text == NULL)
         return false;
     snprintf(name, sizeof name, "@%s", path);
-    bool fine = luaL_loadbufferx(thread, text, size, name, "t") == LUA_OK;
-    if (!fine)
+    size_t mark = size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte-order mark */
+    bool fine = luaL_loadbufferx(thread, text + mark, size - mark, name, "t") == LUA_OK;
+    if (!fine && size >= 4 && memchr(text, 0, 4) != NULL)
+        snprintf(why, why_size, "%s has zero bytes, as UTF-16 does; save it as UTF-8", path);
+    else if (!fine)
         snprintf(why, why_size, "%s", lua_tostring(thread, -1));
     free(text);
     return fine;

@@ -122,7 +122,9 @@ static bool read_lines(struct reading *reading, FILE *file, FILE *report, size_t
     while (fgets(line, sizeof line, file) != NULL) {
         size_t length = strlen(line);
         bool whole = length > 0 && line[length - 1] == '\n';
-        if (!whole && length + 1 < sizeof line)
+        /* A first line that is not ours belongs to another file, which must not be overwritten. */
+        bool ours = reading->line > 0 || (length > 0 && strncmp(line, magic, length) == 0);
+        if (!whole && length + 1 < sizeof line && ours)
             break; /* torn by a crash */
         if (whole)
             line[length - 1] = '\0';

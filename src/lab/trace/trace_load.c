@@ -190,8 +190,13 @@ static bool load_head(struct loader *loader, const json_t *object)
 
 static bool load_line(struct loader *loader, const char *line, size_t size)
 {
+    if (memchr(line, 0, size) != NULL)
+        return fail(loader, ERROR_INVALID, "it has zero bytes, as UTF-16 does; save it as UTF-8");
+    if (strstr(line, "\r{") != NULL)
+        return fail(loader, ERROR_INVALID, "lines must end in LF or CRLF");
+    size_t mark = strncmp(line, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* a byte-order mark */
     json_error_t error;
-    json_t *object = json_loadb(line, size, 0, &error);
+    json_t *object = json_loadb(line + mark, size - mark, 0, &error);
     bool good;
     if (!json_is_object(object))
         good = fail(loader, ERROR_INVALID, "this is no JSON object: %.100s", error.text);

@@ -3,10 +3,12 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -33,6 +35,45 @@ static int load_key(SSL_CTX *context, const char *path)
     return SSL_CTX_use_PrivateKey_file(context, path, SSL_FILETYPE_PEM);
 }
 
+static unsigned blocks_begun(FILE *file)
+{
+    unsigned count = 0;
+    char *line = NULL;
+    size_t capacity = 0;
+    while (getline(&line, &capacity, file) > 0)
+        for (const char *at = line; line[0] != '#' && (at = strstr(at, "-----BEGIN ")) != NULL; at++)
+            count++;
+    free(line);
+    return count;
+}
+
+static unsigned blocks_read(FILE *file)
+{
+    unsigned count = 0;
+    char *name, *header;
+    unsigned char *bytes;
+    for (long size; PEM_read(file, &name, &header, &bytes, &size) == 1; count++) {
+        OPENSSL_free(name);
+        OPENSSL_free(header);
+        OPENSSL_clear_free(bytes, (size_t)size);
+    }
+    ERR_clear_error();
+    return count;
+}
+
+/* OpenSSL takes a certificate that is indented, or whose lines end in CR, for text between the others, and skips it. */
+static bool has_skipped_blocks(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return false;
+    unsigned begun = blocks_begun(file);
+    rewind(file);
+    bool skipped = blocks_read(file) < begun;
+    fclose(file);
+    return skipped;
+}
+
 /* Only of that type: reading a pipe or a device may never end. */
 static bool load(SSL_CTX *context, int (*reader)(SSL_CTX *, const char *), mode_t type, const char *path,
                  const char *what, char *why, size_t why_size)
@@ -45,6 +86,11 @@ static bool load(SSL_CTX *context, int (*reader)(SSL_CTX *, const char *), mode_
     else if ((status.st_mode & S_IFMT) != type)
         snprintf(why, why_size, "cannot read %s from %s: it is no %s", what, path,
                  type == S_IFDIR ? "directory" : "regular file");
+    else if (type == S_IFREG && has_skipped_blocks(path))
+        snprintf(why, why_size,
+                 "cannot read %s from %s: a part of it is not readable PEM; each must be complete, without "
+                 "indentation, and in lines that end in LF or CRLF",
+                 what, path);
     else if (reader(context, path) != 1)
         snprintf(why, why_size, "cannot read %s from %s (%s); it must be readable PEM%s", what, path,
                  tls_library_error(), reader == load_key ? ", and an encrypted key needs its passphrase" : "");
