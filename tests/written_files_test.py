@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """Whatever ACL SAVE and CONFIG REWRITE write, a node reads back. LOCKSTEP_SEED chooses other random cases."""
 # test: long
+import contextlib
 import os
 import random
 import unittest
 
+from support.cluster import Cluster
 from support.configured import Configured
-from support.resp import Error
+from support.resp import Client, Error
 from support.waiting import until
 
 SEED = int(os.environ.get("LOCKSTEP_SEED", "1"))
@@ -125,6 +127,18 @@ class WrittenFiles(unittest.TestCase):
             self.node.write(name, text)
         self.rewrite_and_restart(5)
         self.assertEqual({name: self.node.text(name) for name in files}, files)
+
+    def test_a_gateway_reads_its_rewritten_file(self):
+        node = self.node
+        node.write("main.conf", "")
+        cluster = Cluster(str(node.folder), "pbft")
+        cluster.gateway.more = ["--config", str(node.folder / "main.conf")]
+        with cluster, contextlib.closing(Client(cluster.gateway.port)) as client:
+            self.assertIn("holds no data", client("CONFIG SET maxmemory 1gb"))
+            for command in ("CONFIG SET maxmemory 0 slowlog-max-len 7 lfu-log-factor 7", "CONFIG REWRITE"):
+                self.assertEqual(insist(client, command), "OK")
+            self.assertEqual(node.run(*cluster.gateway.command(), "--check-config", "main.conf")[0], 0)
+        self.assertEqual(node.text("main.conf"), "slowlog-max-len 7\n")
 
     def test_the_latest_change_wins(self):
         node = self.node

@@ -195,8 +195,12 @@ bool config_redis_take(struct config_lines *lines, struct config_line *line, str
 void config_redis_finish(struct config_lines *lines, struct host_options *host)
 {
     /* Nodes replicate over the connections that tls-cluster protects. */
-    if (is_yes(config_redis_last(lines, "tls-replication")))
+    if (is_yes(config_redis_last(lines, "tls-replication"))) {
+        struct config_line *own = config_redis_last(lines, "tls-cluster");
+        if (own != NULL && !is_yes(own))
+            own->warning = "tls-cluster is overridden by `tls-replication yes`, which means `tls-cluster yes`";
         host->tls[TLS_CLUSTER] = "yes";
+    }
     struct config_line *second = config_redis_last(lines, "tls-client-key-file-pass");
     const char **passphrase = &host->tls[TLS_KEY_FILE_PASS];
     if (second == NULL || second->value[0] == '\0')

@@ -51,7 +51,8 @@ static void options_bound(struct front *front)
     struct front_options *options = &front->options;
     /* A sequence number in a cookie has 24 bits, a place 20, and an argument's place in its command 32. */
     options->pipeline_max = (uint32_t)bounded(options->pipeline_max, 1, 1 << 20);
-    options->clients_max = (uint32_t)bounded(options->clients_max, 1, FRONT_PLACES_MAX / 2);
+    _Static_assert(2 * FRONT_CLIENTS_MAX <= FRONT_PLACES_MAX, "there are places for closed connections too");
+    options->clients_max = (uint32_t)bounded(options->clients_max, 1, FRONT_CLIENTS_MAX);
     front->limits = (struct request_limits){
         .value_bytes_max = bounded(options->value_bytes_max, 1, UINT32_MAX / 2),
         .query_bytes_max = bounded(options->query_bytes_max, 1024, UINT32_MAX / 4 * 3),

@@ -91,6 +91,7 @@ struct front_host {
     bool (*rewrite)(void *context, const struct front_setting *changed, uint32_t count, char *why, size_t why_size);
 };
 
+enum { FRONT_CLIENTS_MAX = 1 << 19 }; /* the highest value of maxclients */
 /* The highest values of proto-max-bulk-len and maxmemory. CONFIG SET and the options must agree on them, or a node
  * could not start with what CONFIG REWRITE has written. */
 #define FRONT_VALUE_BYTES_MAX (UINT64_C(512) << 20)

@@ -248,6 +248,8 @@ static bool belongs_in_file(const struct front *front, const struct parameter *p
 {
     if (parameter->family == &config_shared)
         return (front->wished_places >> parameter->place & 1) != 0;
+    if (route_is_gateway(&front->access) && strcmp(parameter->name, "maxmemory") == 0)
+        return false; /* it is always 0, and no option of a gateway */
     if (parameter->family == &config_idle)
         return (front->idle_changed >> parameter->place & 1) != 0;
     if (parameter->family == &config_tls)

@@ -253,7 +253,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
     bool ok = false;
     switch (own_parameters[place].kind) {
     case PARAMETER_MAXCLIENTS:
-        ok = in_range(value, parsed, number, 1, FRONT_PLACES_MAX / 2, why) && has_clients(front, (uint32_t)number, why);
+        ok = in_range(value, parsed, number, 1, FRONT_CLIENTS_MAX, why) && has_clients(front, (uint32_t)number, why);
         if (ok && commit)
             front->options.clients_max = (uint32_t)number;
         return ok;
@@ -378,6 +378,10 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         return front_password_set(front, value, commit);
     case PARAMETER_MAXMEMORY:
         snprintf(why, WHY_SIZE_MAX, "argument must be a memory value");
+        if (parsed && number != 0 && route_is_gateway(&front->access)) {
+            snprintf(why, WHY_SIZE_MAX, "a gateway holds no data; set it at the nodes");
+            return false;
+        }
         ok = parsed && in_range(value, parsed, number, 0, FRONT_MAXMEMORY_MAX, why) &&
              is_within_agreed(front, number, why);
         if (ok && commit) {

@@ -264,7 +264,10 @@ static uint32_t clients_max(struct real_host *host)
 {
     uint64_t limit;
     uint32_t wanted = host->options.clients_max, most = resp_clients_max(host, wanted, &limit);
-    if (most < wanted && host->options.listen != NULL)
+    if (most > FRONT_CLIENTS_MAX)
+        report(&host->report, REPORT_WARNING,
+               "maxclients is %d instead of %" PRIu32 ": a node serves no more than that", FRONT_CLIENTS_MAX, wanted);
+    else if (most < wanted && host->options.listen != NULL)
         report(&host->report, REPORT_WARNING,
                "maxclients is %" PRIu32 " instead of %" PRIu32 ": the process may have %" PRIu64
                " open files, and some are kept for "
