@@ -152,10 +152,10 @@ enum lack {
 
 /* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
 struct login {
-    char *name;    /* NULL: "default" */
-    bool on_trial; /* the users were not confirmed when it gave the password of this hash */
-    bool carried;  /* from an earlier process */
-    uint8_t hash[USER_HASH_SIZE];
+    char *name;                         /* NULL: "default" */
+    bool on_trial;                      /* the users were not confirmed when it gave the password of this hash */
+    bool carried;                       /* from an earlier process */
+    char *hash;                         /* see connection_password_hash; NULL: it has given no password */
     uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
     int64_t until_ns;
     uint64_t paid_command;

@@ -29,7 +29,7 @@ void connection_free(struct connection *connection)
     buffer_free(&connection->output);
     heap_free(front->heap, connection->slots);
     char *texts[] = {connection->peer, connection->local, connection->name, connection->library_name,
-                     connection->library_version, connection->login.name};
+                     connection->library_version, connection->login.name, connection->login.hash};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         heap_free(front->heap, texts[i]);
     struct connection_place *place = &front->places[connection->place];

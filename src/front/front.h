@@ -175,6 +175,8 @@ void connection_share(struct connection *connection);
 
 /* A zero follows it. */
 struct span connection_user(const struct connection *connection);
+/* The hash of the password that it gave, or as many zeros. */
+struct span connection_password_hash(const struct connection *connection);
 /* Logs it in by the hash of the password that it gave to an earlier process. False: that does not hold, or the user
  * may not do what the connection does; close it. One that turns out so later is closed then. */
 bool connection_log_in(struct connection *connection, struct span user, struct span hash);

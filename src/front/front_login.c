@@ -45,6 +45,11 @@ struct span connection_user(const struct connection *connection)
     return span_string(connection->login.name != NULL ? connection->login.name : USER_DEFAULT);
 }
 
+struct span connection_password_hash(const struct connection *connection)
+{
+    return span_of(connection->login.hash != NULL ? (const uint8_t *)connection->login.hash : no_hash, USER_HASH_SIZE);
+}
+
 /* False when the heap is full. */
 static bool name_take(struct connection *connection, struct span name)
 {
@@ -62,11 +67,16 @@ static bool name_take(struct connection *connection, struct span name)
 
 static bool welcome(struct connection *connection, struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
 {
+    struct login *login = &connection->login;
+    if (hash != no_hash && login->hash == NULL &&
+        (login->hash = heap_alloc_zero(connection->front->heap, USER_HASH_SIZE)) == NULL)
+        return false;
     if (!name_take(connection, user->name))
         return false;
     connection->lacks &= (uint8_t)~LACKS_LOGIN;
-    connection->login.on_trial = !connection->front->rights.users.confirmed;
-    memcpy(connection->login.hash, hash, USER_HASH_SIZE);
+    login->on_trial = !connection->front->rights.users.confirmed;
+    if (login->hash != NULL)
+        memmove(login->hash, hash, USER_HASH_SIZE);
     rights_bind(connection, user);
     return true;
 }
@@ -107,7 +117,8 @@ void front_login_demand(struct front *front, const char *error, struct buffer *r
 bool front_login_review(struct connection *connection)
 {
     struct login *login = &connection->login;
-    if (login->on_trial && !users_admit(&connection->front->rights.users, connection->caller.user, login->hash)) {
+    const uint8_t *hash = connection_password_hash(connection).data;
+    if (login->on_trial && !users_admit(&connection->front->rights.users, connection->caller.user, hash)) {
         log_out(connection);
         return !login->carried && connection->listener == NULL && !front_multi_open(connection);
     }

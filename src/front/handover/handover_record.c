@@ -126,7 +126,7 @@ static void packing_login(struct packing *packing, struct connection *connection
     if (!packing_flag(packing, (connection->lacks & LACKS_LOGIN) == 0))
         return;
     struct span user = packing_bytes(packing, connection_user(connection));
-    struct span hash = packing_bytes(packing, span_of(connection->login.hash, USER_HASH_SIZE));
+    struct span hash = packing_bytes(packing, connection_password_hash(connection));
     if (reads(packing) && !packing->failed)
         packing->failed = !connection_log_in(connection, user, hash);
 }

@@ -46,7 +46,7 @@ static void handed_over_logins_wait_for_the_users(void **state)
     front_users_recall(fronts[3], buffer_span(&fronts[1]->rights.users.table));
     ask(admin, "ACL DELUSER gone", ":1");
     struct connection *known = connect_to(3), *deleted = connect_to(3);
-    struct span hash = span_of(app->login.hash, USER_HASH_SIZE);
+    struct span hash = connection_password_hash(app);
     assert_true(connection_log_in(known, span_string("app"), hash));
     assert_true(connection_log_in(deleted, span_string("gone"), hash));
     send_to(known, "SET a 1;SET b 1");
