@@ -50,6 +50,8 @@ VERDICTS = {
     "join": Verdict(safe="127.0.0.1:{other_port}"),
     "data": Verdict("{root}/machine-{id}", REFUSED, refused="{root}/stranger"),
     "cluster-name": Verdict("orders", REFUSED, refused="other"),
+    "sentinel-master-name": Verdict(safe="cache", refused="cache,,queue"),
+    "sentinel-login": Verdict(safe="yes"),
     "protocol": Verdict("{protocol}", REFUSED, refused="{other_protocol}"),
     "keys": Verdict(refused="{root}/other-keys"),
     "signatures": Verdict(refused="yes"),

@@ -57,6 +57,10 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "data directory, used by one process at a time"},
     {"cluster-name", 0, OPTION_TEXT, "NAME", AT(cluster_name),
      .help = "nodes of clusters with different names refuse one another"},
+    {"sentinel-master-name", 0, OPTION_LIST, "NAME,...", AT(sentinel_names),
+     .help = "under which Sentinel clients ask for the master, if not mymaster or the cluster's name"},
+    {"sentinel-login", 0, OPTION_YES_NO, "yes|no", AT(sentinel_login),
+     .help = "clients must log in before they ask SENTINEL for the nodes' addresses, or subscribe to its events"},
     {"protocol", 0, OPTION_TEXT, "raft|paxos|pbft", AT(protocol),
      .help = "by which the nodes agree, the same on every node; a directory that was written under another one is "
              "refused. pbft masks nodes that lie, fewer than a third of them; it needs four nodes at least, and keys"},

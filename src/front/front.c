@@ -17,6 +17,7 @@
 #include "front/topics/topics.h"
 #include "front/front_trial.h"
 #include "front/members/membership.h"
+#include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
 
 enum {
@@ -121,6 +122,7 @@ void front_destroy(struct front *front)
     outside_free(front);
     front_slowlog_trim(front, 0);
     front_histograms_free(front);
+    sentinel_free(front);
     listening_free(front);
     rights_free(front);
     resp_scratch_free(&front->parse);
@@ -287,6 +289,8 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_wait_turn(front);
     front_upkeep_turn(front);
     front_leaving_turn(front);
+    if (now_ns >= front->sentinel_ns)
+        sentinel_turn(front);
     front_pause_turn(front);
     front_latency_turn(front);
     if (front->handover.arrives)
@@ -336,6 +340,8 @@ int64_t front_next_timer_ns(const struct front *front)
         next = front->handover.patience_ns;
     if (front->access.leaving.count > 0 && front->leaving_look_ns < next)
         next = front->leaving_look_ns;
+    if (front->sentinel != NULL && front->sentinel_ns < next)
+        next = front->sentinel_ns;
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;
     if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)

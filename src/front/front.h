@@ -119,6 +119,8 @@ struct front_options {
     int64_t users_patience_ns;
     const char *commit;            /* of this build; may be NULL */
     const char *cluster_name;      /* for INFO and LOCKSTEP STATUS; may be NULL */
+    const char *sentinel_names;    /* of the master, with commas between them; NULL or "": mymaster and cluster_name */
+    bool sentinel_login;           /* SENTINEL and its events need a login, as other commands do */
     const char *client_address;    /* of this node, "127.0.0.1:7001"; may be NULL */
     const char *listen;            /* for CONFIG GET bind; may be NULL */
     const struct front_parameter *parameters;

@@ -11,6 +11,7 @@
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
 #include "front/members/membership.h"
+#include "front/sentinel/sentinel.h"
 #include "front/topics/topics.h"
 #include "front/tx/tx.h"
 #include "service/kv/kv_futile.h"
@@ -195,6 +196,8 @@ static enum front_outcome execute_any(struct front_call *call)
     }
     connection->last_op = call->spec->op;
     bool stranger = front_login_missing(connection);
+    if (sentinel_takes(call))
+        return sentinel_subscription(call);
     if (rights_waits(call))
         return FRONT_STALL;
     if (stranger && (call->spec->flags & CMD_NO_AUTH) == 0) {

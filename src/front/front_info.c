@@ -7,6 +7,7 @@
 #include "front/cluster/cluster.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
+#include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
 
 typedef void info_section(struct front *front, struct buffer *out);
@@ -372,13 +373,20 @@ void front_print_info(struct front *front, struct buffer *out)
 void front_info(struct front_call *call, struct buffer *reply)
 {
     struct buffer *text = &call->front->text;
+    if (call->words.count == 2 && front_same(call_argument(call, 1), "sentinel")) {
+        sentinel_info(call, reply);
+        return;
+    }
+    bool replica = sentinel_expects_replica(call);
     buffer_clear(text);
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
         if (!wanted(call, sections[i].name, sections[i].usual))
             continue;
         if (text->size > 0)
             (void)buffer_append(text, "\r\n", 2);
-        if (!print_for_client(sections[i].print, call->connection, text))
+        if (replica && sections[i].print == section_replication)
+            sentinel_print_replica_info(call->connection, text);
+        else if (!print_for_client(sections[i].print, call->connection, text))
             sections[i].print(call->front, text);
     }
     (void)reply_verbatim(reply, buffer_span(text));

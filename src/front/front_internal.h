@@ -42,6 +42,7 @@
  *     front_upkeep.c       what groups are told unasked
  *     front_group.c        GROUP.…
  *     cluster/             what clients of Redis Cluster are told
+ *     sentinel/            SENTINEL and its events
  *
  * A command of the front is either *plain*: it writes one RESP3 value and may change its connection, wherever it is
  * executed, also inside a transaction; or it *controls* the stream: it may stop it, take slots or talk to the node. */
@@ -211,7 +212,9 @@ struct front {
     struct audit audit;
     bool script_unclaimed; /* a script has done something that is to be put down to the client of the next reply */
     struct handover handover;
-    int64_t leaving_look_ns; /* when to see again whether a node that leaves still has clients */
+    int64_t leaving_look_ns;   /* when to see again whether a node that leaves still has clients */
+    struct sentinel *sentinel; /* sentinel/sentinel.h; NULL until a client of the cluster has used Sentinel */
+    int64_t sentinel_ns;       /* when it looks at the cluster next */
     struct coordinators coordinators;
     struct outside *outside; /* tx/outside.c; NULL: there are no participants */
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */

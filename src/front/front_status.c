@@ -4,6 +4,7 @@
 #include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
 #include "node/node_members.h"
 
@@ -21,6 +22,10 @@ void front_role(struct front_call *call, struct buffer *reply)
 {
     if (cluster_reply_role(call->connection, reply))
         return;
+    if (sentinel_expects_replica(call)) {
+        sentinel_reply_replica_role(call->connection, reply);
+        return;
+    }
     const struct front *front = call->front;
     struct node_group_status status = {0};
     (void)node_group_status(front->node, 0, &status);

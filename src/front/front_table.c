@@ -5,6 +5,7 @@
 #include "front/cluster/cluster.h"
 #include "front/front_internal.h"
 #include "front/members/membership.h"
+#include "front/sentinel/sentinel.h"
 #include "front/topics/topics.h"
 #include "front/tx/tx.h"
 
@@ -199,6 +200,6 @@ front_control *front_control_of(uint16_t op)
     case OP_GROUP_DIRECTORY:
         return front_group_directory;
     default: /* all other ops: uint16_t, no enum */
-        return NULL;
+        return op > OP_SENTINEL && op < OP_SENTINEL_HELP ? sentinel_command : NULL;
     }
 }

@@ -16,6 +16,7 @@
     PART(backup)     /* a consistent point over all groups; restore and recover */ \
     PART(speech)     /* services that answer later, push to clients and call other groups */ \
     PART(gateway)    /* serves gateways, and runs one */ \
+    PART(referral)   /* which client machines have asked a sentinel */ \
     /* end of the list */
 /* clang-format on */
 

@@ -14,6 +14,7 @@
 #include "front/front.h"
 #include "node/node_members.h"
 #include "node/backup/node_backup.h"
+#include "node/node_referrals.h"
 #include "node/node_tie.h"
 #include "node/node_topics.h"
 #include "service/commands.h"
@@ -582,10 +583,13 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
 
 bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_status *out)
 {
+    static const struct node_contact contact;
     (void)node;
     if (place >= 2)
         return false;
-    *out = (struct node_peer_status){.node = place + 2, .connected = place == 0,
+    *out = (struct node_peer_status){.node = place + 2,
+                                     .connected = place == 0,
+                                     .contact = &contact,
                                      .client_address = span_string(place == 0 ? "127.0.0.1:7002" : "127.0.0.1:7003")};
     return true;
 }
@@ -652,6 +656,30 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
 {
     *out = (struct view_now){.number = 1, .orderer = 1, .works = true, .members = {1, 2, 3}, .member_count = 3};
     return node_hosts(node, group);
+}
+
+/* The fake node remembers no client's machine. */
+void node_refer(struct node *node, struct span host, bool to_replicas)
+{
+    (void)node, (void)host, (void)to_replicas;
+}
+
+bool node_has_referred(const struct node *node)
+{
+    (void)node;
+    return false;
+}
+
+bool node_was_referred(const struct node *node, struct span host)
+{
+    (void)node, (void)host;
+    return false;
+}
+
+bool node_was_referred_to_replicas(const struct node *node, struct span host, int64_t since_ns)
+{
+    (void)node, (void)host, (void)since_ns;
+    return false;
 }
 
 bool node_request_may_follow(const struct node *node, uint32_t group)

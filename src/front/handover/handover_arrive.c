@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/handover/handover.h"
+#include "front/sentinel/sentinel.h"
 
 static const int64_t PATIENCE_NS = 5 * NS_PER_S;
 
@@ -34,6 +35,8 @@ void handover_arrive_begin(struct front *front)
         const struct connection *connection = front->places[place].connection;
         if (connection != NULL && listener_tracking(connection).redirect_id != 0)
             find_redirect(connection);
+        if (connection != NULL && listener_is_local(connection) && front->sentinel == NULL)
+            (void)sentinel_look(front);
     }
     bool gapless = true;
     for (uint32_t i = 0; i < handover->mark_count; i++)
@@ -97,12 +100,21 @@ static void subscribe_again(struct connection *connection, unsigned kind)
         connection_end(connection);
 }
 
+void handover_subscribe_again(struct connection *connection)
+{
+    connection->arrival = heap_alloc_zero(connection->front->heap, sizeof *connection->arrival);
+    connection->front->handover.arrives = true;
+    front_stall(connection, STALL_HANDOVER);
+    if (connection->arrival == NULL || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
+        connection_end(connection);
+}
+
 /* False: it is to be called again. */
 static bool arrive(struct connection *connection)
 {
     struct arrival *arrival = connection->arrival;
     while (!connection->ending && connection_unanswered(connection) == 0 && arrival->topic_kind < TOPIC_KINDS) {
-        if (listener_count(connection, arrival->topic_kind) > 0) {
+        if (listener_count(connection, arrival->topic_kind) > 0 && !listener_is_local(connection)) {
             if (!node_request_room(connection->front->node, 0, false))
                 return false;
             subscribe_again(connection, arrival->topic_kind);

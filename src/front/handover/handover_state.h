@@ -31,6 +31,9 @@ bool handover_lags(const struct front *front);
 /* All are unpacked. */
 void handover_arrive_begin(struct front *front);
 
+/* Stops a connection until the group has been told the subscriptions that it has, as for one that was unpacked. */
+void handover_subscribe_again(struct connection *connection);
+
 /* Of a connection that waits for a key, and one in WAIT: the command is to be input again. */
 void handover_withdraw(struct connection *connection);
 void handover_withdraw_wait(struct connection *connection);

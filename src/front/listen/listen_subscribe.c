@@ -2,6 +2,7 @@
  * follow as these are delivered: so just those get a message whom its PUBLISH has counted. */
 #include "front/front_group.h"
 #include "front/front_text.h"
+#include "front/sentinel/sentinel.h"
 #include "front/topics/topics.h"
 #include "service/kv/kv_glob.h"
 
@@ -39,6 +40,13 @@ static struct span message_of(struct front *front, const struct command *notice,
     return buffer_span(push);
 }
 
+/* Nobody can forge an event of Sentinel by publishing it. */
+static void tell(struct connection *subscriber, struct span message)
+{
+    if (!listener_is_local(subscriber))
+        listener_push(subscriber, message);
+}
+
 static void tell_patterns(struct front *front, const struct command *notice)
 {
     struct span channel = notice_argument(notice, 0), pattern = {0}, message = {0};
@@ -52,7 +60,7 @@ static void tell_patterns(struct front *front, const struct command *notice)
                 message = message_of(front, notice, &pattern);
         }
         if (matches)
-            listener_push(front->places[entry.place].connection, message);
+            tell(front->places[entry.place].connection, message);
     }
 }
 
@@ -63,7 +71,7 @@ void listen_message(struct front *front, const struct command *notice)
     for (struct audience_entry entry; audience_next(&walk, &entry);) {
         if (message.size == 0)
             message = message_of(front, notice, NULL);
-        listener_push(front->places[entry.place].connection, message);
+        tell(front->places[entry.place].connection, message);
     }
     if (notice->flags == TOPIC_CHANNEL)
         tell_patterns(front, notice);
@@ -85,6 +93,14 @@ bool listen_allows(const struct front_call *call, struct buffer *reply)
 bool front_may_subscribe(const struct front_call *call)
 {
     struct connection *connection = call->connection;
+    if (listener_is_local(connection) && listen_refusal(connection) == NULL) {
+        /* The group must know all its subscriptions, in order to count and to end them. */
+        if (connection_unanswered(connection) > 0)
+            front_stall(connection, STALL_BARRIER);
+        else
+            handover_subscribe_again(connection);
+        return false;
+    }
     listen_order_expect(call);
     if (connection_unanswered(connection) == 0 || listen_may_follow(connection, call->spec))
         return front_may_submit(connection, 0, false);
@@ -116,6 +132,8 @@ struct slot *front_submit_subscribing(struct front_call *call)
 
 enum front_outcome front_subscribe(struct front_call *call)
 {
+    if (sentinel_takes(call))
+        return sentinel_subscription(call);
     if (!front_may_subscribe(call))
         return FRONT_STALL;
     buffer_clear(&call->front->other);

@@ -108,6 +108,13 @@ static inline bool listener_subscribes(const struct connection *connection)
            listener_count(connection, TOPIC_SHARD) > 0 || listener_count(connection, AUDIENCE_WATCHERS) > 0;
 }
 
+/* It has subscribed to Sentinel's events only, which the group is not told (sentinel/sentinel_events.c). */
+static inline bool listener_is_local(const struct connection *connection)
+{
+    return listener_count(connection, AUDIENCE_SUBSCRIBERS) == 0 &&
+           listener_count(connection, TOPIC_CHANNEL) + listener_count(connection, TOPIC_PATTERN) > 0;
+}
+
 /* It expects pushes and nothing else, so it is never idle. */
 static inline bool listener_only_hears(const struct connection *connection)
 {

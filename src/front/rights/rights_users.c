@@ -58,7 +58,7 @@ bool rights_may_hear(const struct connection *connection, unsigned topic_kind, s
 /* With what it waits for, or listens to. */
 static bool may_go_on(const struct connection *connection)
 {
-    for (unsigned kind = 0; kind < TOPIC_KINDS; kind++)
+    for (unsigned kind = 0; kind < TOPIC_KINDS && !listener_is_local(connection); kind++)
         for (uint32_t place = 0; place < listener_count(connection, kind); place++)
             if (!rights_may_hear(connection, kind, listener_name(connection, kind, place)))
                 return false;

@@ -64,7 +64,7 @@ static int copy_texts(struct real_host *host)
                             &options->data,   &options->cluster_name, &options->config_file,
                             &options->record, &options->protocol,     &options->keys,        &options->clients,
                             &options->adversary, &options->init_without, &options->accept_loss,
-                            &options->password};
+                            &options->sentinel_names, &options->password};
     _Static_assert(sizeof texts / sizeof texts[0] == HOST_TEXTS, "each copy has its place");
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (*texts[i] == NULL)
@@ -133,6 +133,21 @@ static int check_missing(struct real_host *host, char *why, size_t why_size)
     return OK;
 }
 
+/* Sentinel's events are words with spaces between them, so a name must be one word. */
+static int check_sentinel_names(const char *names, char *why, size_t why_size)
+{
+    for (const char *at = names != NULL ? names : ""; *at != '\0'; at++) {
+        if ((unsigned char)*at <= ' ' || *at == 0x7f ||
+            (*at == ',' && (at == names || at[1] == ',' || at[1] == '\0'))) {
+            snprintf(why, why_size,
+                     "--sentinel-master-name has an empty name, a space or a control character: give names with commas "
+                     "between them, for example mymaster,cache");
+            return ERROR_INVALID;
+        }
+    }
+    return OK;
+}
+
 bool host_has_password(const struct host_options *options)
 {
     return options->password != NULL && options->password[0] != '\0';
@@ -177,6 +192,8 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
         status = check_clients(host, why, why_size);
     if (status == OK)
         status = check_missing(host, why, why_size);
+    if (status == OK)
+        status = check_sentinel_names(options->sentinel_names, why, why_size);
     if (status == OK)
         status = host_tls_read(host, why, why_size);
     if (status == OK)
@@ -294,6 +311,8 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.commit = options->commit;
     front.config_file = options->config_file;
     front.cluster_name = options->cluster_name;
+    front.sentinel_names = options->sentinel_names;
+    front.sentinel_login = options->sentinel_login;
     front.client_address = host->node_options.client_address;
     front.listen = options->listen;
     front.client_mode = options->client_mode;

@@ -54,6 +54,8 @@ struct host_options {
     const char *peers;        /* all nodes of the cluster (members.h); NULL or "": a cluster of one */
     const char *data;         /* data directory */
     const char *cluster_name;
+    const char *sentinel_names; /* of the master, "a,b"; NULL or "": mymaster and the cluster's name */
+    bool sentinel_login;        /* SENTINEL needs a login */
     const char *protocol;     /* by which the nodes agree; the same on all of them */
     uint32_t vote;            /* gateway: answers that are compared, where the protocol masks crashes alone; else 0 */
     const char *keys;         /* directory of keys (proof_sodium.h); NULL or "": DATA/keys */

@@ -24,7 +24,7 @@
 #include "host/real/vigil.h"
 
 enum {
-    HOST_TEXTS = 15,
+    HOST_TEXTS = 16,
     PEERS_MAX = MEMBERS_MAX + 2 * DIRECTORY_CLIENTS_MAX,
     HOST_PATH_SIZE = 4096,
     HOST_LOG_BYTES_MIN = 16 << 20,

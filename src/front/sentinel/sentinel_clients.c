@@ -1,0 +1,121 @@
+/* The clients that a sentinel has sent to this node (sentinel.h).
+ *
+ * Their connections look like any other, so they are known only by their machine (node/node_referrals.h). They need two
+ * things that other clients must not get:
+ *
+ * - Most of them ask a sentinel again only when their connection breaks, whatever errors they get on it. A partitioned
+ *   node therefore closes their connections. Other clients have nowhere else to go, and wait for the partition to end.
+ * - Those that asked for a replica may refuse a server that calls itself a master, as every node usually does. */
+#include "base/number.h"
+#include "base/time.h"
+#include "front/front_text.h"
+#include "front/sentinel/sentinel.h"
+#include "node/node_referrals.h"
+
+/* A client needs at most this long from its question to the check of its new connection. */
+static const int64_t CONNECT_NS = 2 * NS_PER_S;
+
+/* A socket that listens on both kinds of address shows an IPv4 client with a prefix, and other sockets do not. */
+static struct span host_of(const char *address)
+{
+    static const char mapped[] = "::ffff:";
+    const size_t size = sizeof mapped - 1;
+    struct span host, port;
+    front_split_address(span_string(address), &host, &port);
+    return host.size > size && memcmp(host.data, mapped, size) == 0 ? span_of(host.data + size, host.size - size)
+                                                                    : host;
+}
+
+void sentinel_note_client(const struct connection *connection, bool wants_replicas)
+{
+    struct front *front = connection->front;
+    struct span host = host_of(connection->peer);
+    node_refer(front->node, host, wants_replicas);
+    /* A client on this node's machine reaches the other nodes from the machine's address, not from the loopback. */
+    bool near = span_equal(host, span_string("127.0.0.1")) || span_equal(host, span_string("::1"));
+    if (near && front->options.client_address != NULL && !span_equal(host, host_of(front->options.client_address)))
+        node_refer(front->node, host_of(front->options.client_address), wants_replicas);
+}
+
+bool sentinel_knows_client(const struct connection *connection)
+{
+    return node_was_referred(connection->front->node, host_of(connection->peer));
+}
+
+/* ---- at a partitioned node ---- */
+
+/* Is it used to ask this very node about itself, as a sentinel or by an operator's tool? */
+static bool asks_this_node(const struct connection *connection)
+{
+    const struct command_spec *last = command_by_op(connection->last_op);
+    return last == NULL || last->parent == OP_SENTINEL || last->parent == OP_LOCKSTEP || last->op == OP_MEMBER_LIST ||
+           sentinel_is_heard_on(connection) || listener_count(connection, AUDIENCE_WATCHERS) > 0;
+}
+
+/* Replies that are still due are dropped. They would be errors, which many clients take worse than a lost connection.
+ */
+uint32_t sentinel_close_clients(struct front *front)
+{
+    uint32_t count = 0;
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        struct connection *connection = front->places[place].connection;
+        if (connection == NULL || connection->broken || connection->shared || !sentinel_knows_client(connection) ||
+            asks_this_node(connection))
+            continue;
+        connection_break(connection);
+        count++;
+    }
+    return count;
+}
+
+/* ---- at a replica ---- */
+
+static const struct sentinel_node *master_of(const struct connection *connection)
+{
+    return sentinel_master(connection, &connection->front->sentinel->view);
+}
+
+bool sentinel_expects_replica(const struct front_call *call)
+{
+    struct front *front = call->front;
+    const struct connection *connection = call->connection;
+    int64_t since_ns = front->now_ns - CONNECT_NS;
+    if (call->preview == NULL || connection->created_ns < since_ns ||
+        !node_was_referred_to_replicas(front->node, host_of(connection->peer), since_ns) ||
+        sentinel_look(front) == NULL)
+        return false;
+    const struct sentinel_node *master = master_of(connection);
+    return front->sentinel->view.serves && master != NULL && master->number != node_id(front->node);
+}
+
+static uint64_t offset_of(const struct front *front)
+{
+    struct node_group_status status = {0};
+    (void)node_group_status(front->node, 0, &status);
+    return status.member.commit_index;
+}
+
+void sentinel_reply_replica_role(const struct connection *connection, struct buffer *reply)
+{
+    struct sentinel_address master = sentinel_address(connection, master_of(connection));
+    int64_t port = 0;
+    (void)number_parse_i64(master.port, &port);
+    (void)reply_array(reply, 5);
+    (void)reply_bulk(reply, span_string("slave"));
+    (void)reply_bulk(reply, master.host);
+    (void)reply_integer(reply, port);
+    (void)reply_bulk(reply, span_string("connected"));
+    (void)reply_integer(reply, (int64_t)offset_of(connection->front));
+}
+
+void sentinel_print_replica_info(const struct connection *connection, struct buffer *out)
+{
+    struct sentinel_address master = sentinel_address(connection, master_of(connection));
+    unsigned long long offset = offset_of(connection->front);
+    front_print(out,
+                "# Replication\r\nrole:slave\r\nmaster_host:%.*s\r\nmaster_port:%.*s\r\nmaster_link_status:up\r\n"
+                "master_sync_in_progress:0\r\nslave_repl_offset:%llu\r\nslave_priority:100\r\nslave_read_only:0\r\n"
+                "connected_slaves:0\r\nmaster_repl_offset:%llu\r\n",
+                (int)master.host.size, (const char *)master.host.data, (int)master.port.size,
+                (const char *)master.port.data, offset, offset);
+}
