@@ -7,9 +7,19 @@
 #include "cli/words.h"
 #include "host/real/socket.h"
 
+static bool is_yes(const struct config_line *line)
+{
+    return line != NULL && strcasecmp(line->value, "yes") == 0;
+}
+
 const char *config_redis_option_name(const char *name)
 {
-    return strcmp(name, "dir") == 0 ? "data" : strcmp(name, "proto-max-bulk-len") == 0 ? "max-value-size" : name;
+    static const char *const names[][2] = {
+        {"dir", "data"}, {"proto-max-bulk-len", "max-value-size"}, {"cluster-enabled", "client-mode"}};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(name, names[i][0]) == 0)
+            return names[i][1];
+    return name;
 }
 
 bool config_redis_is_path(const char *name)
@@ -23,6 +33,8 @@ const char *config_redis_option_value(struct config_lines *lines, const struct c
 {
     if (strcmp(line->name, "log-format") == 0 && strcasecmp(line->value, "legacy") == 0)
         return "text";
+    if (strcmp(line->name, "cluster-enabled") == 0)
+        return is_yes(line) ? "cluster" : strcasecmp(line->value, "no") == 0 ? "standalone" : line->value;
     return config_redis_is_path(line->name) ? config_path(lines, line->value) : line->value;
 }
 
@@ -149,11 +161,6 @@ void config_redis_announce(struct config_lines *lines, struct host_options *host
 
 /* ---- the rest ---- */
 
-static bool is_yes(const struct config_line *line)
-{
-    return line != NULL && strcasecmp(line->value, "yes") == 0;
-}
-
 static void databases_take(struct config_lines *lines, struct config_line *line)
 {
     uint64_t count;
@@ -201,6 +208,10 @@ void config_redis_finish(struct config_lines *lines, struct host_options *host)
             own->warning = "tls-cluster is overridden by `tls-replication yes`, which means `tls-cluster yes`";
         host->tls[TLS_CLUSTER] = "yes";
     }
+    struct config_line *clustered = config_redis_last(lines, "cluster-enabled");
+    if (is_yes(clustered) && host->peers == NULL && host->join == NULL)
+        clustered->warning = "cluster-enabled only chooses what clients are told; without `peers` or `join` this node is "
+                             "a cluster of one, with all slots";
     struct config_line *second = config_redis_last(lines, "tls-client-key-file-pass");
     const char **passphrase = &host->tls[TLS_KEY_FILE_PASS];
     if (second == NULL || second->value[0] == '\0')

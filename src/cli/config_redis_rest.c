@@ -32,7 +32,7 @@ static const struct directives noted[] = {
      "slave-priority slave-serve-stale-data min-slaves-max-lag propagation-error-behavior "
      "dual-channel-replication-enabled ",
      NULL, "nodes replicate by consensus, among those that `peers` names"},
-    {" cluster-enabled cluster-config-file cluster-config-save-behavior cluster-node-timeout cluster-port "
+    {" cluster-config-file cluster-config-save-behavior cluster-node-timeout cluster-port "
      "cluster-databases cluster-allow-reads-when-down cluster-allow-pubsubshard-when-down "
      "cluster-allow-replica-migration cluster-migration-barrier cluster-require-full-coverage "
      "cluster-replica-no-failover cluster-replica-validity-factor cluster-slave-no-failover "
