@@ -107,7 +107,6 @@ VERDICTS = {
     "record": Verdict(safe="{root}/recordings"),
     "disk-inline-size": Verdict(safe="0"),
     "disk-slow": Verdict(safe="0"),
-    "check-config": Verdict(),
     "config": Verdict("{root}/node-{id}.conf", REFUSED, refused="{root}/missing"),
 }
 # Where a protocol has another verdict.
@@ -126,9 +125,10 @@ NAMED_INSTEAD = {"config": "--data", "tls-key-file": "private key"}
 
 
 def listed_options():
-    """A front for study tests its own options, in its folder."""
+    """A front for study tests its own options, in its folder. With --check-config no member starts."""
     text = run("server", "--help").partition("\nFronts for study")[0]
-    return re.findall(r"^  (?:-\w, )?--([a-z][a-z0-9-]*)", text, re.MULTILINE)
+    names = re.findall(r"^  (?:-\w, )?--([a-z][a-z0-9-]*)", text, re.MULTILINE)
+    return [name for name in names if name != "check-config"]
 
 
 def is_free(port):
