@@ -8,21 +8,16 @@ The packages of tests/libraries/package.json are installed into the build direct
 they cannot be, and all else has passed.
 """
 import os
-import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import redis
 
 from support.cluster import Cluster
-from support.program import PROGRAM
-
-HERE = Path(__file__).resolve().parent / "libraries"
-WORK = Path(os.environ.get("LOCKSTEP_BUILD") or Path(PROGRAM).parent, "libraries-test")
+from support.npm import WORK, copy_sources, install_packages
 
 DROP_TAGGED = """
 local keys = redis.call('SUNION', unpack(KEYS))
@@ -44,22 +39,10 @@ def output(*command, given=""):
     return run.stdout
 
 
-def install_packages():
-    lock, installed = HERE / "package-lock.json", WORK / "installed.json"
-    if installed.exists() and installed.read_bytes() == lock.read_bytes():
-        return
-    try:
-        output("npm", "ci", "--prefix", WORK, "--no-audit", "--no-fund", "--ignore-scripts", "--omit=optional",
-               "--prefer-offline")
-    except (AssertionError, OSError, subprocess.TimeoutExpired) as error:
-        raise unittest.SkipTest(f"npm cannot install the packages: {error}") from error
-    shutil.copy(lock, installed)
-
-
 class Libraries(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        shutil.copytree(HERE, WORK, dirs_exist_ok=True)
+        copy_sources()
         cls.cluster = Cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), "raft", "--request-timeout", "30s")
         cls.addClassCleanup(cls.cluster.end)
         cls.cluster.start()
@@ -137,7 +120,7 @@ class Libraries(unittest.TestCase):
 
     def test_hiredis(self):
         program = WORK / "hiredis_client"
-        output(os.environ.get("CC", "cc"), "-o", program, HERE / "hiredis_client.c", "-lhiredis")
+        output(os.environ.get("CC", "cc"), "-o", program, WORK / "hiredis_client.c", "-lhiredis")
         talk = {"RPUSH l a": ":1", "BLPOP l 0": "[ l a ]", "BLPOP l 0.01": "nil", "MULTI": "OK",
                 "ZINCRBY z 1.5 m": "QUEUED", "HGETALL z": "QUEUED", "EXEC": "[ 1.5 -WRONGTYPE ]",
                 "ZPOPMIN z": "[ m 1.5 ]", "EVAL return{1,{'a'},false} 0": "[ :1 [ a ] nil ]",
