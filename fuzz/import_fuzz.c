@@ -91,7 +91,7 @@ static void read_data(struct span bytes)
     struct rdb_file file;
     size_t from = 0;
     (void)rdb_file_saved_s(bytes);
-    if (bytes.size > 0 && bytes.data[0] != '*' && bytes.data[0] != '#') {
+    if (!aof_begins(bytes)) {
         rdb_file_open(&file, "", bytes);
         for (struct rdb_record record; rdb_file_next(&file, &record);)
             invariant(record.unsupported[0] != '\0' || rdb_record_is_library(&record) || record.db < KV_DATABASES,

@@ -271,7 +271,8 @@ class Moving(WithCluster):
         module = b"REDIS0009\x07\x03doc\x81" + bytes.fromhex("45e25238df912c03")
         for data, saying in [(b"", "is empty"), (good[:-1], "cut short"), (good[:-11], 'in the key "key"'),
                              (good.replace(b"value", b"valve"), "checksum"), (good + b"*1\r\n", "behind its end"),
-                             (gzip.compress(good), "no RDB file"), (b"REDIS0042" + good[9:], "version 42"),
+                             (gzip.compress(good), "no RDB file"), (b"# redis.conf\n", "no RDB file"),
+                             (b"REDIS0042" + good[9:], "version 42"),
                              (module, "\"doc\" has a module's type, ReJSON-RL"),
                              (self.file.read_bytes(), "database 16")]:
             self.file.write_bytes(data)

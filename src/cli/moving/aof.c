@@ -44,6 +44,11 @@ bool aof_take(struct span *rest, struct request_words *out)
     return skip_annotations(rest) && request_take(rest, out);
 }
 
+bool aof_begins(struct span file)
+{
+    return file.size == 0 || file.data[0] == '*' || (file.size >= 4 && memcmp(file.data, "#TS:", 4) == 0);
+}
+
 /* A length that is damaged can make all later commands look like one that is torn. */
 static bool ends_with_command(struct span tail, struct request_words *words)
 {
@@ -60,6 +65,18 @@ static bool ends_with_command(struct span tail, struct request_words *words)
     return false;
 }
 
+static _Noreturn void refuse_damage(const char *name, struct span bytes, size_t place)
+{
+    struct span rest = bytes_from(bytes, place);
+    size_t end = 1;
+    while (end < rest.size && isdigit(rest.data[end]))
+        end++;
+    bool converted = rest.data[0] == '*' && end < rest.size && rest.data[end] == '\n';
+    moving_fail("%s is damaged at byte %zu, where a command should be: %s. %s", name, place, moving_quoted(rest),
+                converted ? "Its line ends have been converted; copy it again as a binary file"
+                          : "Copy it again, or cut it off there with `redis-check-aof --fix`, which loses the rest");
+}
+
 struct span aof_check(const char *name, struct span file, size_t from, bool last)
 {
     struct aof_scan scan = {.scanned = from, .settled = from};
@@ -73,14 +90,12 @@ struct span aof_check(const char *name, struct span file, size_t from, bool last
             moving_say("checking %s: %zu %%", name, 100 * scan.scanned / bytes.size);
     }
     if (status == REQUEST_INVALID || ends_with_command(bytes_from(bytes, scan.scanned), &scan.words))
-        moving_fail("%s is damaged at byte %zu, where a command should be: %s. `redis-check-aof --fix` cuts the file "
-                    "off there",
-                    name, scan.scanned, moving_quoted(bytes_from(bytes, scan.scanned)));
+        refuse_damage(name, bytes, scan.scanned);
     if (scan.settled < file.size && !last)
         moving_fail("%s is cut short after byte %zu, and later files depend on it; copy the directory again", name,
                     scan.settled);
     if (scan.settled < file.size)
-        moving_say("%s ends in an unfinished %s; as in Redis, its last %zu bytes do not count", name,
+        moving_say("warning: %s ends in an unfinished %s; as in Redis, its last %zu bytes do not count", name,
                    scan.in_transaction ? "transaction" : "command", file.size - scan.settled);
     buffer_free(&scan.words.memory);
     return bytes_from(span_of(file.data, scan.settled), from);

@@ -25,6 +25,8 @@ enum request_status aof_scan_next(struct aof_scan *scan, struct span bytes);
 /* Takes the next command off bytes that have been scanned. False at their end. */
 bool aof_take(struct span *rest, struct request_words *out);
 
+/* True if a file is empty, or begins with a command or a timestamp. */
+bool aof_begins(struct span file);
 /* Checks the commands of a file, which begin at byte `from`, and returns those that count. Only in the last file of a
  * source may the end be torn. */
 struct span aof_check(const char *name, struct span file, size_t from, bool last);

@@ -25,7 +25,7 @@ static void *zeros(size_t count, size_t size)
 static size_t check_snapshot(struct input *input, const struct redis_file *file)
 {
     struct aof_scan scan = {0};
-    if (file->bytes.size == 0 || file->bytes.data[0] == '*' || file->bytes.data[0] == '#')
+    if (aof_begins(file->bytes))
         return 0;
     rdb_file_open(&input->snapshot, file->name, file->bytes);
     import_check_snapshot(&input->shard, &input->snapshot);
@@ -89,6 +89,7 @@ void import_files(struct import *import, char *const *paths, uint32_t count)
 {
     struct input *inputs = zeros(count, sizeof *inputs), *end = inputs + count;
     int64_t writes = 0;
+    bool copied = false;
     for (struct input *input = inputs; input < end; input++) {
         *input = (struct input){paths[input - inputs], .shard = {import, .alone = count == 1}};
         check(input);
@@ -96,10 +97,14 @@ void import_files(struct import *import, char *const *paths, uint32_t count)
             refuse_overlap(earlier, input);
     }
     import_begin_writing(import);
-    for (struct input *input = inputs; input < end; input++)
-        if (input->shard.version != 0)
-            import_copy_snapshot(&input->shard, &input->snapshot);
-    import_end_snapshots(import);
+    for (struct input *input = inputs; input < end; input++) {
+        if (input->shard.version == 0)
+            continue;
+        import_copy_snapshot(&input->shard, &input->snapshot);
+        copied = true;
+    }
+    if (copied)
+        import_end_snapshots(import);
     for (struct input *input = inputs; input < end; input++) {
         read_commands(input, false);
         writes += input->shard.writes;

@@ -4,6 +4,7 @@
 void import_check_snapshot(struct shard *shard, struct rdb_file *file)
 {
     struct import *import = shard->import;
+    int64_t libraries = 0;
     shard->version = file->reader.version;
     for (struct rdb_record record; rdb_file_next(file, &record);) {
         if (moving_progress_due())
@@ -11,7 +12,7 @@ void import_check_snapshot(struct shard *shard, struct rdb_file *file)
         if (!import_check_record(import, &record))
             continue;
         if (rdb_record_is_library(&record)) {
-            import->libraries++;
+            libraries++;
             continue;
         }
         import->key_count++;
@@ -19,6 +20,7 @@ void import_check_snapshot(struct shard *shard, struct rdb_file *file)
         if (!shard->alone)
             slots_add(&shard->slots, key_slot(record.name), key_slot(record.name));
     }
+    import->libraries = libraries > import->libraries ? libraries : import->libraries; /* each shard has them all */
 }
 
 void import_begin_writing(struct import *import)
@@ -38,7 +40,7 @@ void import_copy_snapshot(struct shard *shard, struct rdb_file *file)
             continue;
         if (rdb_record_is_library(&record)) { /* every shard of a Redis Cluster has a copy */
             batch_select(batch, 0);
-            requests_add(&batch->writes, "FUNCTION LOAD REPLACE %b", record.name);
+            requests_add(&batch->writes, shard->alone ? "FUNCTION LOAD %b" : "FUNCTION LOAD REPLACE %b", record.name);
             continue;
         }
         import_value(import, &record);
