@@ -13,8 +13,8 @@ static uint32_t crc16(struct span bytes)
     return crc;
 }
 
-/* What stands between the first { and the next } decides alone, if it is anything. */
-uint32_t key_slot(struct span key)
+/* If there is a tag between the first { and the next }, only the tag counts. */
+uint32_t slot_of_key(struct span key)
 {
     const uint8_t *open = key.size > 0 ? memchr(key.data, '{', key.size) : NULL;
     if (open != NULL) {
@@ -23,5 +23,5 @@ uint32_t key_slot(struct span key)
         if (close != NULL && close > tag)
             key = span_of(tag, (size_t)(close - tag));
     }
-    return crc16(key) % KEY_SLOTS;
+    return crc16(key) % SLOT_COUNT;
 }

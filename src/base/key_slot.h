@@ -4,8 +4,8 @@
 
 #include "base/bytes.h"
 
-enum { KEY_SLOTS = 16384 };
+enum { SLOT_COUNT = 16384 };
 
-uint32_t key_slot(struct span key);
+uint32_t slot_of_key(struct span key);
 
 #endif

@@ -82,7 +82,7 @@ static void note_slots(struct shard *shard, const struct command_spec *spec, con
     struct command_keys keys = command_keys_begin(inner != NULL ? inner : spec, (uint32_t)words->count - 1);
     for (size_t i = 1; i < words->count; i++)
         if (command_keys_take(&keys, words->at[i]))
-            slots_add(&shard->slots, key_slot(words->at[i]), key_slot(words->at[i]));
+            slots_add(&shard->slots, slot_of_key(words->at[i]), slot_of_key(words->at[i]));
 }
 
 /* Commands of arrays and of nearly all modules have their key first. */
@@ -160,7 +160,7 @@ static void delete_slots(struct batch *batch, int64_t db, const struct slots *sl
     for (const struct resp_value *keys; (keys = remote_scan(batch->remote, &scan)) != NULL; batch_commit(batch)) {
         batch_select(batch, db);
         for (size_t i = 0; i < keys->count; i++)
-            if (slots_have(slots, key_slot(answer_text(&keys->items[i]))))
+            if (slots_have(slots, slot_of_key(answer_text(&keys->items[i]))))
                 requests_add(&batch->writes, "UNLINK %b", answer_text(&keys->items[i]));
     }
 }

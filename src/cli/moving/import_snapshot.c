@@ -18,7 +18,7 @@ void import_check_snapshot(struct shard *shard, struct rdb_file *file)
         import->key_count++;
         import->keys[record.db]++;
         if (!shard->alone)
-            slots_add(&shard->slots, key_slot(record.name), key_slot(record.name));
+            slots_add(&shard->slots, slot_of_key(record.name), slot_of_key(record.name));
     }
     import->libraries = libraries > import->libraries ? libraries : import->libraries; /* each shard has them all */
 }

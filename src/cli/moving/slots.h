@@ -5,7 +5,7 @@
 #include "base/key_slot.h"
 
 struct slots {
-    uint64_t bits[KEY_SLOTS / 64];
+    uint64_t bits[SLOT_COUNT / 64];
 };
 
 static inline bool slots_have(const struct slots *slots, uint32_t slot)
@@ -16,7 +16,7 @@ static inline bool slots_have(const struct slots *slots, uint32_t slot)
 /* Both ends belong to the range. Numbers that are no slots are ignored. */
 static inline void slots_add(struct slots *slots, int64_t first, int64_t last)
 {
-    for (int64_t slot = first > 0 ? first : 0; slot <= last && slot < KEY_SLOTS; slot++)
+    for (int64_t slot = first > 0 ? first : 0; slot <= last && slot < SLOT_COUNT; slot++)
         slots->bits[slot / 64] |= UINT64_C(1) << slot % 64;
 }
 
@@ -24,7 +24,7 @@ static inline void slots_add(struct slots *slots, int64_t first, int64_t last)
 static inline uint32_t slots_intersect(struct slots *slots, const struct slots *other)
 {
     uint32_t count = 0;
-    for (size_t i = 0; i < KEY_SLOTS / 64; i++)
+    for (size_t i = 0; i < SLOT_COUNT / 64; i++)
         count += (uint32_t)__builtin_popcountll(slots->bits[i] &= other->bits[i]);
     return count;
 }

@@ -179,8 +179,8 @@ static void find_masters(struct shards *shards)
     if (shards->count == 0)
         moving_fail("%s is a node of a Redis Cluster, but knows no master that has slots", address);
     moving_say("%s is a node of a Redis Cluster; masters: %" PRIu32, address, shards->count);
-    if (covered < KEY_SLOTS)
-        moving_say("warning: %" PRId64 " of its slots have no master", KEY_SLOTS - covered);
+    if (covered < SLOT_COUNT)
+        moving_say("warning: %" PRId64 " of its slots have no master", SLOT_COUNT - covered);
     for (const struct source *source = shards->list; source < shards->list + shards->count; source++)
         if (!ask_role(source, source_address(source), true, why))
             moving_fail("every master is needed, at the address that CLUSTER SLOTS gives, and %s cannot be used: %s",

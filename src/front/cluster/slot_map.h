@@ -14,9 +14,10 @@
 #ifndef LOCKSTEP_FRONT_CLUSTER_SLOT_MAP_H
 #define LOCKSTEP_FRONT_CLUSTER_SLOT_MAP_H
 
+#include "base/key_slot.h"
 #include "front/front_internal.h"
 
-enum { SLOT_COUNT = 16384, SLOT_MAP_NODES_MAX = 65, SLOT_MAP_RANGES_MAX = 2 };
+enum { SLOT_MAP_NODES_MAX = 65, SLOT_MAP_RANGES_MAX = 2 };
 
 struct map_node {
     uint32_t id;
@@ -67,8 +68,5 @@ static inline bool map_node_is_master(const struct map_node *node)
 
 /* Is the peer connected, and was it heard lately? */
 bool slot_map_reaches(const struct front *front, const struct node_peer_status *peer);
-
-/* The hash slot of a key in Redis Cluster. */
-uint32_t slot_of_key(struct span key);
 
 #endif
