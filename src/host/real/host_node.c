@@ -353,8 +353,10 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->init = peer_count == 0 || options->gateway;
     node->founds = options->init;
     node->checks_members = true;
-    (void)members_find_tagged(&host->members, options->id, options->cluster_name, options->protocol, identity,
-                              &node->tagged_members); /* else it stays empty */
+    /* A node that joins is told the present members, which may be more than those that the tag was computed from. */
+    if (!host->joins)
+        (void)members_find_tagged(&host->members, options->id, options->cluster_name, options->protocol, identity,
+                                  &node->tagged_members); /* else it stays empty */
     node->holds_level = options->hold_level;
     node->detector = detector_find(options->detector);
     node->missing = host->missing;
