@@ -84,6 +84,8 @@ int reach_secure(struct reach *reach, int fd, const char *address, int timeout_m
     if (distrust)
         snprintf(why, why_size, "no TLS with %s: %s; check --%scacert and --%ssni", address, failure, reach->prefix,
                  reach->prefix);
+    else if (tls_stream_was_closed(stream))
+        snprintf(why, why_size, "no TLS with %s: %s; it is stopping, or this is not its tls-port", address, failure);
     else
         snprintf(why, why_size, "no TLS with %s: %s; check that this is its tls-port, and --%scert", address, failure,
                  reach->prefix);

@@ -76,6 +76,12 @@ static int connect_finish(struct resp_client *client, const struct socket_addres
     return -socket_error(client->fd);
 }
 
+bool resp_value_is_peer_port(const struct resp_value *value)
+{
+    static const char beginning[] = "ERR this port is for the other nodes";
+    return resp_value_is_error(value) && strncmp(value->text, beginning, sizeof beginning - 1) == 0;
+}
+
 /* Only an answer shows that the server has accepted our certificate. HELLO is open to who has not logged in. */
 static int secure(struct resp_client *client, struct reach *reach, const char *address, char *why, size_t why_size)
 {
@@ -84,10 +90,15 @@ static int secure(struct resp_client *client, struct reach *reach, const char *a
         return status;
     struct resp_value answer;
     status = resp_client_command(client, 1, (const char *const[]){"HELLO"}, &answer);
+    bool peer_port = resp_value_is_peer_port(&answer);
     resp_value_free(&answer);
+    if (peer_port) {
+        snprintf(why, why_size, "%s is a peer port, which is for the other nodes; clients have another one", address);
+        return ERROR_PERMISSION;
+    }
     if (status == ERROR_CLOSED)
         (void)tls_stream_receive(client->tls, (char[256]){0}, 256); /* the alert that says why */
-    const char *failure = tls_stream_failure(client->tls);
+    const char *failure = tls_stream_was_closed(client->tls) ? NULL : tls_stream_failure(client->tls);
     if (failure != NULL)
         snprintf(why, why_size, "no TLS with %s: %s; check --%scert", address, failure, reach->prefix);
     else if (status != OK)

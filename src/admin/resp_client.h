@@ -43,6 +43,9 @@ static inline bool resp_value_is_error(const struct resp_value *value)
     return value->type == '-' || value->type == '!';
 }
 
+/* Is this the error with which a node's peer port turns a client away? */
+bool resp_value_is_peer_port(const struct resp_value *value);
+
 /* The connection's file descriptor, for a caller that does its own waiting. */
 int resp_client_descriptor(const struct resp_client *client);
 /* Its TLS, for wire_send and wire_receive; NULL: it is plain. */

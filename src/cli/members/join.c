@@ -8,12 +8,15 @@
 
 #include <sodium.h>
 
+#include "admin/addresses.h"
 #include "admin/cluster.h"
 #include "base/error.h"
 #include "cli/members/census.h"
 #include "host/real/clock.h"
 #include "host/real/proof_sodium.h"
 #include "host/real/tls/tls_context.h"
+
+enum { PEER_PORT_MS = 1000 };
 
 static bool is_loopback(const char *text)
 {
@@ -79,6 +82,35 @@ static void take_over(const struct member_view *view, uint32_t node, struct join
     memcpy(out->gateways, view->gateways, sizeof out->gateways);
 }
 
+/* A peer port says what it is in plain text, whether it takes TLS or not. */
+static bool is_peer_port(const char *address)
+{
+    struct resp_client *client = NULL;
+    struct resp_value answer = {.type = '_'};
+    char why[CLUSTER_WHY_SIZE];
+    if (resp_client_connect(&client, &(struct reach){0}, address, PEER_PORT_MS, why, sizeof why) == OK)
+        (void)resp_client_command(client, 1, (const char *const[]){"PING"}, &answer);
+    bool found = resp_value_is_peer_port(&answer);
+    resp_value_free(&answer);
+    resp_client_close(client);
+    return found;
+}
+
+static bool names_peer_port(struct census *census)
+{
+    char address[CLUSTER_ADDRESS_SIZE];
+    for (const char *list = census->contact; addresses_next(&list, address, sizeof address);) {
+        if (!is_peer_port(address))
+            continue;
+        snprintf(census->why, sizeof census->why,
+                 "%s is a peer port, which is for the other nodes; give --join the address at which clients reach that "
+                 "node (its --listen or --tls-port)",
+                 address);
+        return true;
+    }
+    return false;
+}
+
 static enum asked attempt(struct census *census, const struct join_wish *wish, struct joining *out)
 {
     enum asked asked = census_take(census);
@@ -117,9 +149,13 @@ static int join_ask(const struct join_wish *wish, struct joining *out, char *why
         return ERROR_NO_MEMORY;
     census->contact = wish->contact;
     int64_t until_ns = clock_monotone_ns() + CENSUS_PATIENCE_S * NS_PER_S;
-    enum asked asked;
-    while ((asked = attempt(census, wish, out)) == ASKED_AGAIN && clock_monotone_ns() < until_ns)
+    enum asked asked = attempt(census, wish, out);
+    if (census->count == 0 && names_peer_port(census))
+        asked = ASKED_REFUSED;
+    while (asked == ASKED_AGAIN && clock_monotone_ns() < until_ns) {
         census_pause();
+        asked = attempt(census, wish, out);
+    }
     if (asked != ASKED_DONE)
         snprintf(why, why_size, "cannot join the cluster at %s: %s", wish->contact, census->why);
     free(census);

@@ -168,6 +168,13 @@ static void greet(struct link *link)
 static void refuse_tls(struct link *link)
 {
     char sentence[300];
+    if (tls_stream_was_closed(link->tls)) {
+        snprintf(sentence, sizeof sentence,
+                 "the connection with %s ended during the TLS handshake: that process stopped, or has tls-cluster no",
+                 link->address);
+        link_fail(link, sentence);
+        return;
+    }
     snprintf(sentence, sizeof sentence, "no TLS: %s; compare tls-cluster and the certificates of both",
              tls_stream_failure(link->tls));
     refuse(link, sentence);

@@ -25,7 +25,8 @@ struct tls_stream {
     bool drained;        /* this call has seen the socket empty */
     bool at_end;         /* of the socket */
     bool has_more;
-    int error; /* an errno that has ended it */
+    bool was_closed; /* it failed because the connection ended, and neither side objected to the other */
+    int error;       /* an errno that has ended it */
     char failure[160];
 };
 
@@ -152,6 +153,7 @@ static void fail(struct tls_stream *stream)
     const char *reason = tls_library_error();
     char *out = stream->failure;
     size_t size = sizeof stream->failure;
+    stream->was_closed = verdict == X509_V_OK && !alerted && (stream->at_end || stream->error != 0);
     if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
         snprintf(out, size, "its certificate is not for %.100s", name != NULL ? name : "that address");
     else if (verdict != X509_V_OK)
@@ -229,6 +231,11 @@ bool tls_stream_has_more(const struct tls_stream *stream)
 const char *tls_stream_failure(const struct tls_stream *stream)
 {
     return stream != NULL && stream->failure[0] != '\0' ? stream->failure : NULL;
+}
+
+bool tls_stream_was_closed(const struct tls_stream *stream)
+{
+    return stream != NULL && stream->was_closed;
 }
 
 bool tls_stream_is_certified(const struct tls_stream *stream)

@@ -43,6 +43,9 @@ ssize_t tls_stream_receive(struct tls_stream *stream, void *out, size_t room);
 bool tls_stream_has_more(const struct tls_stream *stream);
 /* Why TLS has failed; NULL if it has not, or there is no stream. */
 const char *tls_stream_failure(const struct tls_stream *stream);
+/* The failure is only that the connection ended, as it does when the other process stops. No certificate is to blame.
+ */
+bool tls_stream_was_closed(const struct tls_stream *stream);
 /* Whether there is a stream, and its other end has shown a certificate. */
 bool tls_stream_is_certified(const struct tls_stream *stream);
 /* Whether that certificate would pass TLS_DEMAND_NODE under another context, whatever the date. */
