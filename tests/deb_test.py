@@ -233,6 +233,8 @@ def the_page(packages):
             else:
                 for machine in three if where == "each" else [first]:
                     type_step(machine, script, three)
+        dashboard = dict(NAMED_STEP.findall(page))["dashboard"]
+        assert first.insist(f"TLS='{TLS}'\n{dashboard}").count('"uptime_ms"') == 3
         reload_takes_a_new_certificate(first)
         assert first.insist(trial.replace("hello", "again")).endswith("OK\nagain")
         assert "PONG" not in first.attempt(f"{ASK} -h {three[1].address} PING").stdout

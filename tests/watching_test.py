@@ -18,6 +18,7 @@ import termios
 
 import redis
 
+from support.ports import PEERS_ABOVE, free_ports
 from support.program import PROGRAM
 from support.waiting import until
 from watching_cluster import HERE, Network, Node, cluster, lockstep
@@ -239,10 +240,24 @@ def encrypted_and_taken_over(folder):
                "--tls-cert-file", f"{folder}/node-1.crt", "--tls-key-file", f"{folder}/node-1.key"]
     with node.running(*options):
         node.wait_ready()
-        assert node.get("/overview")[0] == 403 and 0 < metric(node, "tls_certificate_expires_in_seconds") <= 3 * 86400
+        assert node.get("/overview")[0] == 401 and 0 < metric(node, "tls_certificate_expires_in_seconds") <= 3 * 86400
         said = lockstep("doctor", "-p", node.spare_port, "--cacert", f"{folder}/ca.crt",
                         "--cert", f"{folder}/client.crt", "--key", f"{folder}/client.key")
         assert "the certificate of node 1 expires in 3.0 days" in said.stdout, said
+        for user in (["watcher", "on", ">word", "+@all"], ["open", "on", "nopass", "+@all"]):
+            subprocess.run(["redis-cli", "-p", str(node.spare_port), "--tls", "--cacert", f"{folder}/ca.crt", "--cert",
+                            f"{folder}/client.crt", "--key", f"{folder}/client.key", "ACL", "SETUSER", *user],
+                           check=True)
+        logins = ("default:any", "open:any", "watcher:wrong", "watcher:word")
+        assert [node.get("/overview", login=login)[0] for login in logins] == [401, 401, 401, 200]
+        for tls in ([], options[4:]):
+            peer = Node(folder)
+            with peer.running("--peers", f"1=127.0.0.1:{peer.spare_port},2=127.0.0.1:{peer.port + PEERS_ABOVE}", *tls,
+                              *(["--tls-cluster", "yes"] if tls else [])):
+                until("the peer port is open", lambda peer=peer: peer.get("/metrics")[0] == 200)
+                said = lockstep("server", "--data", f"{folder}/joins", "--join", f"127.0.0.1:{peer.spare_port}",
+                                "--listen", f"127.0.0.1:{(port := free_ports(1))}", *options, "--tls-port", port)
+                assert said.returncode == 2 and "is a peer port" in said.stderr, said
         with node.running(*options, "--take-over", "--requirepass", "word"):
             until("the new process has the port", lambda: node.get("/diagram", login=":word")[0] == 200)
 

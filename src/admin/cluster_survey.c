@@ -181,6 +181,9 @@ static json_t *missing_node(const struct visits *visits, const json_t *nodes, co
     const char *address = address_of(nodes, id_of(peer));
     const struct visit *visit = visit_at(visits, address);
     char why[CLUSTER_WHY_SIZE] = "it has not connected, so its address is not known";
+    EACH_VISIT (other, visits)
+        if (address[0] == '\0' && other->node != NULL && id_of(other->node) == id_of(peer))
+            visit = other;
     if (visit != NULL && visit->node != NULL && !belongs_to(visit->node, cluster))
         return foreign_node(id_of(peer), visit->node);
     if (visit != NULL && visit->node != NULL)

@@ -103,6 +103,8 @@ static void configuration_json(const struct front *front, uint32_t group, struct
     name_number(out, "instance", known ? roster.instance : 0);
     if (!known)
         return;
+    if (group == 0)
+        name_number(out, "highest_id", roster.highest);
     name_number(out, "k", roster.k);
     name_seats(out, "member_ids", &roster, SEAT_MEMBER);
     name_seats(out, "planned_ids", &roster, SEAT_PLANNED);

@@ -91,14 +91,31 @@ function memberFigures(member) {
 }
 
 function memberCard(member, { findings, groups }) {
-  const className = findings.find(({ node }) => node === member.node)?.severity ?? "";
+  const className = findings.find(({ node, name }) => node === member.node && name !== "no-quorum")?.severity ?? "";
   const role = pill(groups[0]?.leader === member.node ? "leads" : "", member.role);
   const head = element("h2", {}, `node ${member.node}`, element("small", {}, member.address), role);
   return element("article", { className }, head, ...(member.silent ? [empty(member.silent)] : memberFigures(member)));
 }
 
-function findingCard({ severity, kind, what, advice }) {
-  return element("article", { className: severity }, pill(severity, kind), " ", what, element("p", {}, advice));
+function remedyBlock({ when, steps }) {
+  const lines = steps.map(({ node, command }) => (node ? `${command}    # on node ${node}` : command));
+  return element("div", {}, element("p", {}, `${when}:`), element("code", {}, lines.join("\n")));
+}
+
+// The findings whose commands the user has opened. They stay open when the page is updated.
+const opened = new Set();
+
+function findingCard({ severity, name, node, what, advice, remedies, variables }) {
+  const card = element("article", { className: severity }, pill(severity, name), " ", what, element("p", {}, advice));
+  if (remedies.length === 0) return card;
+  const legend = Object.entries(variables).map(([word, meaning]) => element("p", {}, `$${word} is ${meaning}.`));
+  const key = `${name} ${node}`;
+  const parts = [element("summary", {}, "Commands"), ...remedies.map(remedyBlock), ...legend];
+  const details = element("details", { open: opened.has(key) }, ...parts);
+  details.dataset.key = key;
+  details.ontoggle = () => (details.open ? opened.add(key) : opened.delete(key));
+  card.append(details);
+  return card;
 }
 
 function groupTable(groups) {

@@ -41,7 +41,7 @@ static bool lacks_quorum(const struct question *question, const json_t *group, c
     json_t *fit = json_array();
     struct phrase unfit = {""};
     FOR_EACH (each, ids) {
-        uint32_t id = (uint32_t)json_number_value(each);
+        uint32_t id = id_in(each);
         const char *reason = id != question->node ? unfitness(question, group, id) : NULL;
         if (reason != NULL)
             phrase_add(&unfit, "%snode %u %s", unfit.text[0] != '\0' ? ", " : ": ", id, reason);

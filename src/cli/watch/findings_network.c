@@ -2,9 +2,12 @@
  *
  * A bad connection looks the same from both ends, so the blame goes by the pattern: a node all of whose connections are
  * bad is down or gray, and a bad connection between two others is a bad link. */
+#include <math.h>
 #include <stdio.h>
+#include <string.h>
 
-#include "cli/watch/findings.h"
+#include "cli/watch/quorums.h"
+#include "cli/watch/remedies.h"
 #include "cli/watch/survey.h"
 
 enum {
@@ -19,9 +22,14 @@ bool peer_is_heard(const json_t *peer)
            !(figure_holds(peer, "round_trips.count") && figure(peer, "last_heard_ms") > SILENT_MS);
 }
 
+bool node_hears(const json_t *node, uint32_t id)
+{
+    return figure_id(node, "node") == id || peer_is_heard(figure_find(figure_at(node, "peers"), "node", id));
+}
+
 struct link_fault link_fault(const json_t *node, const json_t *peer)
 {
-    struct link_fault fault = {""};
+    struct link_fault fault = {.text = ""};
     double usual_us = figure(peer, "round_trips.usual_us"), silent_ms = figure(peer, "last_heard_ms");
     if (!figure_holds(peer, "connected"))
         snprintf(fault.text, sizeof fault.text, "no connection");
@@ -31,6 +39,8 @@ struct link_fault link_fault(const json_t *node, const json_t *peer)
         snprintf(fault.text, sizeof fault.text, "the connection broke three times within a minute");
     else if (figure(peer, "round_trips.count") >= ROUND_TRIPS_MIN &&
              usual_us * ROUND_TRIPS_A_TIMEOUT > figure(node, "settings.election_timeout_us"))
+        fault.round_trip_us = usual_us;
+    if (fault.round_trip_us > 0)
         snprintf(fault.text, sizeof fault.text, "round trips take %s", amount_of_us(usual_us).text);
     return fault;
 }
@@ -72,42 +82,166 @@ static bool is_gray(const json_t *node, const struct standing *standing)
     return standing->good == 0 && standing->connected >= (survey_answered(node) ? 2u : 1u);
 }
 
-static bool is_down(const json_t *node, const struct standing *standing)
+bool node_is_down(const json_t *nodes, uint32_t id)
 {
-    return !survey_answered(node) && standing->connected == 0;
+    const json_t *node = figure_find(nodes, "node", id);
+    return node != NULL && !survey_answered(node) && figure_at(node, "foreign") == NULL &&
+           standing_of(nodes, node).connected == 0;
+}
+
+bool node_is_cut_off(const json_t *nodes, const json_t *node)
+{
+    if (!survey_answered(node))
+        return false;
+    FOR_EACH (peer, figure_at(node, "peers"))
+        if (!figure_holds(peer, "gateway") && figure_holds(peer, "connected"))
+            return false;
+    FOR_EACH (one, nodes)
+        FOR_EACH (other, nodes)
+            if (!figure_holds(one, "gateway") && !figure_holds(other, "gateway") && nodes_linked(one, other))
+                return true;
+    return false;
 }
 
 static bool is_blamed(const json_t *nodes, const json_t *node)
 {
     struct standing standing = standing_of(nodes, node);
-    return node != NULL && (is_gray(node, &standing) || is_down(node, &standing));
+    return node != NULL && (is_gray(node, &standing) || node_is_down(nodes, figure_id(node, "node")) ||
+                            node_is_cut_off(nodes, node) || figure_at(node, "foreign") != NULL);
 }
 
-static void look_at_standing(json_t *found, const json_t *nodes, const json_t *node)
+static const char *kind_of(const json_t *node)
+{
+    return figure_holds(node, "gateway") ? "gateway" : "node";
+}
+
+static void add_down(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    bool gateway = figure_holds(node, "gateway");
+    bool member = ids_have(figure_at(figure_find(exam->groups, "group", 0), "member_ids"), id);
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_DOWN, id, "%s %u is down: %s\nStart it again; its log says why it ended.%s",
+                          kind_of(node), id, figure_text(node, "silent"),
+                          gateway ? ""
+                                  : " With an empty directory it needs --join and --id, and a quorum of the others. "
+                                    "Without these options it could found a second cluster.")};
+    remedy_begin(advice, gateway ? "If it is still needed" : "If its data is intact");
+    step_start(advice, id, NULL);
+    if (gateway || !others_can_refill(exam, id))
+        return;
+    remedy_begin(advice, "If its disk is lost, give it an empty data directory");
+    step_rejoin(advice, id);
+    if (member) {
+        remedy_replace(advice, id, "If its machine is gone");
+    } else {
+        remedy_begin(advice, "If it is not needed");
+        step_lockstep(advice, "member cancel");
+        step_lockstep(advice, phrase_of("member remove %u", id).text);
+    }
+}
+
+/* A node demands TLS of its peers if it has "yes", and cannot offer it if it has "no". */
+static void remedy_same_tls(struct advice advice, const json_t *node, const json_t *other)
+{
+    const char *own = figure_text(node, "settings.tls_cluster"), *others = figure_text(other, "settings.tls_cluster");
+    bool differ = (strcmp(own, "yes") == 0 && strcmp(others, "no") == 0) ||
+                  (strcmp(own, "no") == 0 && strcmp(others, "yes") == 0);
+    if (!differ)
+        return;
+    remedy_begin(advice, "Node %u has tls-cluster %s, and node %u has %s%s", figure_id(node, "node"), own,
+                 figure_id(other, "node"), others,
+                 own[0] == 'n' && figure_at(node, "tls") == NULL
+                     ? ". First add its certificate, key and CA to its options"
+                     : "");
+    step_restart(advice, node, SETTINGS("tls-cluster", others));
+}
+
+static void add_cut_off(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    const json_t *other = NULL;
+    const char *trouble = figure_text(node, "trouble");
+    FOR_EACH (peer, figure_at(node, "peers")) {
+        const json_t *found = figure_find(exam->nodes, "node", figure_id(peer, "node"));
+        if (survey_answered(found) && !figure_holds(found, "gateway") && !node_is_cut_off(exam->nodes, found))
+            other = found;
+        if (survey_answered(found) && figure_text(peer, "trouble")[0] != '\0')
+            trouble = figure_text(peer, "trouble");
+    }
+    struct advice advice = {exam, finding_add(exam, FINDING_CUT_OFF, id,
+                                              "%s %u is up, but is connected with no other node%s%s\n"
+                                              "Undo what was changed at its last restart, or check the route and the "
+                                              "firewall for its peer port. Stop no other node until it is back.",
+                                              kind_of(node), id, trouble[0] != '\0' ? ": " : "", trouble)};
+    remedy_same_tls(advice, node, other);
+    if (!figure_holds(node, "gateway"))
+        remedy_replace(advice, id, "If it cannot be reconnected");
+}
+
+/* Twice the timeout that these round trips need, so that the finding does not return with the next slower one. */
+static void remedy_longer_timeouts(struct advice advice, double round_trip_us)
+{
+    double election_ms = ceil(2 * ROUND_TRIPS_A_TIMEOUT * round_trip_us / 1000);
+    remedy_begin(advice, "If the distance is the reason, give all nodes longer timeouts");
+    FOR_EACH (node, advice.exam->nodes) {
+        if (!survey_answered(node))
+            continue;
+        step_restart(advice, node,
+                     SETTINGS("election-timeout", phrase_of("%.0fms", election_ms).text, "request-timeout",
+                              phrase_of("%.0fms", 4 * election_ms).text));
+        step_lockstep(advice, "status --wait 10m");
+    }
+}
+
+static void add_gray(const struct exam *exam, const json_t *node, uint32_t id, const struct link_fault *fault)
+{
+    struct advice advice = {exam, finding_add(exam, FINDING_GRAY_PEER, id,
+                                              "%s %u is up, but no other node reaches it well: %s\n"
+                                              "Look for loss on its network (ping, ip -s link), and for a stopped "
+                                              "process, a hanging disk, swapping or CPU limits.",
+                                              kind_of(node), id, fault->text)};
+    if (fault->round_trip_us > 0) {
+        remedy_longer_timeouts(advice, fault->round_trip_us);
+    } else {
+        remedy_begin(advice, "If its process hangs");
+        step_kill(advice, node);
+        step_start(advice, id, NULL);
+    }
+    if (!figure_holds(node, "gateway"))
+        remedy_replace(advice, id, "If its machine or network cannot be mended");
+}
+
+static void add_not_asked(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    struct advice advice = {exam,
+                            finding_add(exam, FINDING_NOT_ASKED, id,
+                                        "%s %u is connected to the others, but could not be examined: %s\n"
+                                        "See that it is reached from here (--advertise) and takes the same login.",
+                                        kind_of(node), id, figure_text(node, "silent"))};
+    remedy_begin(advice, "If it advertises a wrong address");
+    step_restart(advice, node, SETTINGS("advertise", "$ADDRESS"));
+    remedy_begin(advice, "If CLIENT PAUSE holds back all its commands");
+    step_redis(advice, node, "CLIENT UNPAUSE");
+}
+
+static void look_at_standing(const struct exam *exam, const json_t *node)
 {
     uint32_t id = figure_id(node, "node");
-    const char *kind = figure_holds(node, "gateway") ? "gateway" : "node";
-    struct standing standing = standing_of(nodes, node);
-    if (is_down(node, &standing))
-        finding_add(found, FINDING_DOWN, id,
-                    "%s %u is down: %s\nStart it again; its log says why it ended. If its disk is lost, start it with "
-                    "an empty directory. If a member's machine is gone, see `lockstep member --help`.",
-                    kind, id, figure_text(node, "silent"));
+    struct standing standing = standing_of(exam->nodes, node);
+    if (figure_at(node, "foreign") != NULL)
+        return;
+    if (node_is_down(exam->nodes, id))
+        add_down(exam, node, id);
+    else if (node_is_cut_off(exam->nodes, node))
+        add_cut_off(exam, node, id);
     else if (is_gray(node, &standing))
-        finding_add(found, FINDING_GRAY_PEER, id,
-                    "%s %u is up, but no other node reaches it well: %s\n"
-                    "Look for loss on its network (ping, ip -s link), and for a stopped process, a hanging disk, "
-                    "swapping or CPU limits. If it is just far away, up to 300 ms of round trip need no other options.",
-                    kind, id, standing.fault.text);
+        add_gray(exam, node, id, &standing.fault);
     else if (!survey_answered(node))
-        finding_add(found, FINDING_NOT_ASKED, id,
-                    "%s %u is connected to the others, but could not be examined: %s\n"
-                    "See that it is reached from here (--advertise) and takes the same login.",
-                    kind, id, figure_text(node, "silent"));
+        add_not_asked(exam, node, id);
 }
 
-static void look_at_link(json_t *found, const json_t *nodes, const json_t *node, const json_t *peer)
+static void look_at_link(const struct exam *exam, const json_t *node, const json_t *peer)
 {
+    const json_t *nodes = exam->nodes;
     uint32_t id = figure_id(node, "node"), peer_id = figure_id(peer, "node");
     const json_t *other = figure_find(nodes, "node", peer_id);
     const json_t *back = figure_find(figure_at(other, "peers"), "node", id);
@@ -115,17 +249,25 @@ static void look_at_link(json_t *found, const json_t *nodes, const json_t *node,
     bool told_by_other = peer_id < id && back != NULL && link_fault(other, back).text[0] != '\0';
     if (fault.text[0] == '\0' || told_by_other || is_blamed(nodes, node) || is_blamed(nodes, other))
         return;
-    const char *trouble = figure_text(peer, "trouble");
-    finding_add(found, FINDING_BAD_LINK, id,
-                "between nodes %u and %u: %s%s%s\nCheck the route and the firewall between them, and --peers of both.",
-                id, peer_id, fault.text, trouble[0] != '\0' ? "; " : "", trouble);
+    /* The last failure to connect says nothing about a connection that exists. */
+    const char *trouble = figure_holds(peer, "connected") ? "" : figure_text(peer, "trouble");
+    struct advice advice = {exam, finding_add(exam, FINDING_BAD_LINK, id,
+                                              "between nodes %u and %u: %s%s%s\n"
+                                              "Check the route and the firewall between them, and --peers of both.",
+                                              id, peer_id, fault.text, trouble[0] != '\0' ? "; " : "", trouble)};
+    if (fault.round_trip_us > 0)
+        remedy_longer_timeouts(advice, fault.round_trip_us);
+    if (!figure_holds(peer, "connected"))
+        remedy_same_tls(advice, other, node);
+    if (!figure_holds(peer, "gateway"))
+        remedy_replace(advice, peer_id, phrase_of("If the network of node %u cannot be mended", peer_id).text);
 }
 
-void findings_of_network(json_t *found, const json_t *nodes)
+void findings_of_network(const struct exam *exam)
 {
-    FOR_EACH (node, nodes) {
-        look_at_standing(found, nodes, node);
+    FOR_EACH (node, exam->nodes) {
+        look_at_standing(exam, node);
         FOR_EACH (peer, figure_at(node, "peers"))
-            look_at_link(found, nodes, node, peer);
+            look_at_link(exam, node, peer);
     }
 }

@@ -2,86 +2,208 @@
 #include <math.h>
 #include <string.h>
 
-#include "cli/watch/findings.h"
+#include "cli/watch/remedies.h"
+#include "cli/watch/survey.h"
 
 static const double NEARLY = 0.9;
+static const double FULL = 0.97;
+/* Parts of a node's memory limit: what its data may take, and a maxmemory that lets eviction begin before that. */
+static const double DATA_SHARE = 1.0 / 2, SAFE_SHARE = 3.0 / 8;
 
-static void look_at_timeouts(json_t *found, const json_t *nodes, const json_t *node, uint32_t id)
+static struct phrase as_milliseconds(double us)
 {
-    double election_us = figure(node, "settings.election_timeout_us");
-    double request_us = figure(node, "settings.request_timeout_us"), heartbeat_us = 0;
-    if (request_us < 2 * election_us)
-        finding_add(found, FINDING_SETTING, id,
-                    "request-timeout of node %u is %s, but with an election-timeout of %s a failover can take longer: "
-                    "its clients get errors instead of a pause\nRaise --request-timeout to %s, or lower "
-                    "--election-timeout.",
-                    id, amount_of_us(request_us).text, amount_of_us(election_us).text,
-                    amount_of_us(4 * election_us).text);
-    if (figure_holds(node, "gateway"))
-        return;
-    FOR_EACH (other, nodes)
-        if (!figure_holds(other, "gateway"))
-            heartbeat_us = fmax(heartbeat_us, figure(other, "settings.heartbeat_us"));
-    if (election_us < 2 * heartbeat_us)
-        finding_add(found, FINDING_SETTING, id,
-                    "election-timeout of node %u is %s, but another node's heartbeat is %s: as a leader that one is "
-                    "taken for dead\nGive all nodes the same --heartbeat and --election-timeout.",
-                    id, amount_of_us(election_us).text, amount_of_us(heartbeat_us).text);
+    return phrase_of("%.0fms", ceil(us / 1000));
 }
 
-static void look_at_memory(json_t *found, const json_t *nodes, const json_t *node, uint32_t id)
+static struct phrase as_megabytes(double bytes)
+{
+    return phrase_of("%.0fmb", ceil(bytes / 0x1p20));
+}
+
+static void look_at_request_timeout(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double election_us = figure(node, "settings.election_timeout_us");
+    double request_us = figure(node, "settings.request_timeout_us");
+    if (!(request_us < 2 * election_us))
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_REQUEST_TIMEOUT, id,
+                          "request-timeout of node %u is %s, but with an election-timeout of %s a failover can take "
+                          "longer: its clients get errors instead of a pause\nRaise --request-timeout to %s, or lower "
+                          "--election-timeout.",
+                          id, amount_of_us(request_us).text, amount_of_us(election_us).text,
+                          amount_of_us(4 * election_us).text)};
+    remedy_begin(advice, "To raise it");
+    step_restart(advice, node, SETTINGS("request-timeout", as_milliseconds(4 * election_us).text));
+}
+
+static void look_at_election_timeout(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double election_us = figure(node, "settings.election_timeout_us");
+    const json_t *slowest = node;
+    FOR_EACH (other, exam->nodes)
+        if (!figure_holds(other, "gateway") &&
+            figure(other, "settings.heartbeat_us") > figure(slowest, "settings.heartbeat_us"))
+            slowest = other;
+    double heartbeat_us = figure(slowest, "settings.heartbeat_us");
+    if (figure_holds(node, "gateway") || !(election_us < 2 * heartbeat_us))
+        return;
+    struct advice advice = {
+        exam,
+        finding_add(exam, FINDING_ELECTION_TIMEOUT, id,
+                    "election-timeout of node %u is %s, but the heartbeat of node %u is %s: as a leader that one "
+                    "is taken for dead\nGive all nodes the same --heartbeat and --election-timeout.",
+                    id, amount_of_us(election_us).text, figure_id(slowest, "node"), amount_of_us(heartbeat_us).text)};
+    remedy_begin(advice, "To give node %u the timing of node %u", figure_id(slowest, "node"), id);
+    step_restart(advice, slowest,
+                 SETTINGS("heartbeat", as_milliseconds(figure(node, "settings.heartbeat_us")).text, "election-timeout",
+                          as_milliseconds(election_us).text));
+}
+
+/* That of its container, or of --memory-limit. An older release tells only the size of its machine. */
+static double memory_of(const json_t *node)
+{
+    return fmin(figure(node, "settings.memory_limit_bytes"), figure(node, "info.total_system_memory"));
+}
+
+static bool holds_data(const json_t *node)
+{
+    return survey_answered(node) && !figure_holds(node, "gateway");
+}
+
+/* The highest maxmemory that fits every node. */
+static double safe_maxmemory(const json_t *nodes)
+{
+    double memory = INFINITY;
+    FOR_EACH (node, nodes)
+        if (holds_data(node))
+            memory = fmin(memory, memory_of(node));
+    return SAFE_SHARE * memory;
+}
+
+static void set_maxmemory_everywhere(struct advice advice, double bytes)
+{
+    FOR_EACH (node, advice.exam->nodes)
+        if (holds_data(node))
+            step_set(advice, node, "maxmemory", as_megabytes(bytes).text);
+}
+
+static void look_at_memory_limit(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double limit = figure(node, "info.maxmemory"), memory = memory_of(node);
+    if (!(limit > memory || (limit == 0 && figure(node, "info.used_memory_rss") > NEARLY * memory)))
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
+                          "maxmemory of node %u is %s, but its machine, container or --memory-limit allows the whole "
+                          "process only %s\nLower maxmemory to less than half of that, or give the node more memory.",
+                          id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text)};
+    remedy_begin(advice, "To lower it on all nodes");
+    set_maxmemory_everywhere(advice, safe_maxmemory(exam->nodes));
+}
+
+static void advise_on_memory(struct advice advice, const json_t *node, double used)
+{
+    const json_t *nodes = advice.exam->nodes;
+    double wanted = fmax(2 * used, 0x1p24);
+    if (wanted <= safe_maxmemory(nodes)) {
+        remedy_begin(advice, "If all data must stay");
+        set_maxmemory_everywhere(advice, wanted);
+    } else {
+        remedy_begin(advice, "If all data must stay, first give each machine or container %s of memory for its node",
+                     amount_of_bytes(wanted / SAFE_SHARE).text);
+        FOR_EACH (other, nodes) {
+            if (!holds_data(other))
+                continue;
+            step_restart(advice, other,
+                         SETTINGS("memory-limit", as_megabytes(wanted / SAFE_SHARE).text, "maxmemory",
+                                  as_megabytes(wanted).text));
+            step_lockstep(advice, "status --wait 10m");
+        }
+    }
+    remedy_begin(advice, "If the data is a cache, from which any key may be evicted");
+    step_set(advice, node, "maxmemory-policy", "allkeys-lru");
+    if (!figure_holds(node, "info.maxmemory"))
+        set_maxmemory_everywhere(advice, safe_maxmemory(nodes));
+}
+
+static void look_at_memory_used(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double limit = figure(node, "info.maxmemory"), used = figure(node, "info.used_memory_dataset");
-    double machine = figure(node, "info.total_system_memory");
-    if (limit > machine || (limit == 0 && figure(node, "info.used_memory_rss") > NEARLY * machine))
-        finding_add(found, FINDING_SETTING, id,
-                    "maxmemory of node %u lets it outgrow its machine's %s: it is killed before it refuses a write\n"
-                    "CONFIG SET maxmemory to about half of that.",
-                    id, amount_of_bytes(machine).text);
-    if (!(limit > 0))
+    bool by_maxmemory = limit > 0 && !(limit > memory_of(node));
+    bool evicts = limit > 0 && strcmp(figure_text(node, "info.maxmemory_policy"), "noeviction") != 0;
+    if (!by_maxmemory)
+        limit = DATA_SHARE * memory_of(node);
+    /* Without maxmemory it is the groups that refuse writes, each at its own limit. */
+    bool full = figure_holds(node, "memory_full") || (!by_maxmemory && !evicts && used > FULL * limit);
+    if (!full && (evicts || !(used > NEARLY * limit)))
         return;
-    if (used > NEARLY * limit && strcmp(figure_text(node, "info.maxmemory_policy"), "noeviction") == 0)
-        finding_add(
-            found, FINDING_SETTING, id,
-            "maxmemory of node %u is %s, its data takes %s, and nothing is evicted: at the limit writes get OOM\n"
-            "Raise maxmemory, delete keys, or choose a maxmemory-policy.",
-            id, amount_of_bytes(limit).text, amount_of_bytes(used).text);
-    FOR_EACH (other, nodes) {
+    json_t *finding = finding_add(exam, full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
+                                  "node %u has room for %s of data (%s), holds %s, and evicts nothing: %s writes "
+                                  "get OOM\nRaise maxmemory, delete keys, or choose a maxmemory-policy.",
+                                  id, amount_of_bytes(limit).text, by_maxmemory ? "maxmemory" : "half of its memory",
+                                  amount_of_bytes(used).text, full ? "its" : "at the limit");
+    advise_on_memory((struct advice){exam, finding}, node, used);
+}
+
+static void look_at_memory_of_others(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double limit = figure(node, "info.maxmemory");
+    FOR_EACH (other, limit > 0 ? exam->nodes : NULL) {
         double others = figure(other, "info.maxmemory");
-        if (figure_holds(other, "gateway") || !(others == 0 || others > limit))
+        if (!holds_data(other) || !(others == 0 || others > limit))
             continue;
-        finding_add(found, FINDING_SETTING, id,
-                    "maxmemory of node %u is %s, but node %u lets in more, and all hold the same data\n"
-                    "Give all nodes the same maxmemory.",
-                    id, amount_of_bytes(limit).text, figure_id(other, "node"));
+        struct advice advice = {
+            exam, finding_add(exam, FINDING_MAXMEMORY_DIFFERS, id,
+                              "maxmemory of node %u is %s, but node %u lets in more, and all hold the same data\n"
+                              "Give all nodes the same maxmemory.",
+                              id, amount_of_bytes(limit).text, figure_id(other, "node"))};
+        remedy_begin(advice, "To use the value of node %u", figure_id(other, "node"));
+        step_set(advice, node, "maxmemory", amount_of_count(others).text);
         return;
     }
 }
 
-static void look_at_others(json_t *found, const json_t *node, uint32_t id)
+static void look_at_clients(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double clients = figure(node, "info.connected_clients"), clients_max = figure(node, "info.maxclients");
-    if (clients > NEARLY * clients_max)
-        finding_add(found, FINDING_SETTING, id,
-                    "maxclients of node %u is %.0f, and %.0f are connected\n"
-                    "Raise maxclients and ulimit -n, or find who keeps connections open (CLIENT LIST).",
-                    id, clients_max, clients);
-    if (figure_holds(node, "settings.record"))
-        finding_add(found, FINDING_SETTING, id,
-                    "record is set at node %u: the recording grows without limit\nRestart it without --record.", id);
-    if (figure_holds(node, "disk.in_memory") && !figure_holds(node, "gateway"))
-        finding_add(found, FINDING_SETTING, id,
-                    "data of node %u is %.300s, on tmpfs: a reboot loses it\nMove the directory to a disk.", id,
-                    figure_text(node, "disk.directory"));
+    if (!(clients > NEARLY * clients_max))
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MAXCLIENTS, id,
+                          "maxclients of node %u is %.0f, and %.0f are connected\n"
+                          "Raise maxclients and ulimit -n, or find who keeps connections open (CLIENT LIST).",
+                          id, clients_max, clients)};
+    remedy_begin(advice, "If the clients need that many connections");
+    step_set(advice, node, "maxclients", amount_of_count(2 * clients_max).text);
 }
 
-void findings_of_settings(json_t *found, const json_t *nodes)
+static void look_at_recording(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    FOR_EACH (node, nodes) {
+    if (!figure_holds(node, "settings.record"))
+        return;
+    struct advice advice = {
+        exam,
+        finding_add(exam, FINDING_RECORDING, id,
+                    "record is set at node %u: the recording grows without limit\nRestart it without --record.", id)};
+    remedy_begin(advice, "When you have recorded enough");
+    step_restart(advice, node, SETTINGS("record", ""));
+}
+
+void findings_of_settings(const struct exam *exam)
+{
+    FOR_EACH (node, exam->nodes) {
         uint32_t id = figure_id(node, "node");
-        if (json_array_size(figure_at(node, "peers")) > 0)
-            look_at_timeouts(found, nodes, node, id);
-        look_at_memory(found, nodes, node, id);
-        look_at_others(found, node, id);
+        if (json_array_size(figure_at(node, "peers")) > 0) {
+            look_at_request_timeout(exam, node, id);
+            look_at_election_timeout(exam, node, id);
+        }
+        if (holds_data(node)) {
+            look_at_memory_limit(exam, node, id);
+            look_at_memory_used(exam, node, id);
+            look_at_memory_of_others(exam, node, id);
+        }
+        look_at_clients(exam, node, id);
+        look_at_recording(exam, node, id);
     }
 }

@@ -190,6 +190,23 @@ static void write_metric(FILE *out, const struct metric *metric, const json_t *f
     }
 }
 
+static bool has_labels(enum finding finding, const char *kind, const char *severity)
+{
+    return strcmp(finding_kind(finding), kind) == 0 && strcmp(finding_severity(finding), severity) == 0;
+}
+
+/* Findings with the same kind and severity share one sample, which is written for the first of them. */
+static void write_findings(FILE *out, const json_t *findings, enum finding first)
+{
+    for (enum finding earlier = 0; earlier < first; earlier++)
+        if (has_labels(earlier, finding_kind(first), finding_severity(first)))
+            return;
+    unsigned count = 0;
+    FOR_EACH (finding, findings)
+        count += has_labels(first, figure_text(finding, "kind"), figure_text(finding, "severity"));
+    write_sample(out, "findings", "", LABELS("kind", finding_kind(first), "severity", finding_severity(first)), count);
+}
+
 void metrics_write(FILE *out, const json_t *figures, const json_t *findings)
 {
     struct amount id = amount_of_count(figure(figures, "node"));
@@ -199,13 +216,8 @@ void metrics_write(FILE *out, const json_t *figures, const json_t *findings)
         LABELS("node", id.text, "cluster", figure_text(figures, "cluster"), "version", figure_text(figures, "version")),
         1);
     write_head(out, "findings", "gauge", "What lockstep doctor finds by this node's figures alone");
-    for (enum finding kind = 0; kind < FINDING_COUNT; kind++) {
-        unsigned count = 0;
-        FOR_EACH (finding, findings)
-            count += strcmp(figure_text(finding, "kind"), finding_name(kind)) == 0;
-        write_sample(out, "findings", "", LABELS("kind", finding_name(kind), "severity", finding_severity(kind)),
-                     count);
-    }
+    for (enum finding finding = 0; finding < FINDING_COUNT; finding++)
+        write_findings(out, findings, finding);
     for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++)
         write_metric(out, &metrics[i], figures);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <time.h>
 
 #include "base/error.h"
@@ -20,14 +21,18 @@ static const char HTML[] = "text/html; charset=utf-8";
 
 /* ---- who may see it ---- */
 
+/* A connection within one machine comes from loopback, or from the very address that it goes to, as through an SSH
+ * tunnel that ends at that address. */
 static bool comes_from_this_machine(const struct page *page)
 {
-    const struct sockaddr *from =
-        MHD_get_connection_info(page->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
-    struct socket_address address = {.size = from->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6)
-                                                                         : sizeof(struct sockaddr_in)};
-    memcpy(&address.storage, from, address.size);
-    return socket_address_is_loopback(&address);
+    int fd = MHD_get_connection_info(page->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    struct socket_address from = {.size = sizeof from.storage}, to = {.size = sizeof to.storage};
+    if (getpeername(fd, (struct sockaddr *)&from.storage, &from.size) != 0 ||
+        getsockname(fd, (struct sockaddr *)&to.storage, &to.size) != 0)
+        return false;
+    socket_address_set_port(&from, 0);
+    socket_address_set_port(&to, 0);
+    return socket_address_is_loopback(&from) || memcmp(&from.storage, &to.storage, from.size) == 0;
 }
 
 /* Any web site can let its own name stand for this machine, and read the answers through its visitor's browser. */
@@ -46,13 +51,10 @@ static const char *objection(const struct page *page)
     const struct entrance *entrance = &page->look.entrance;
     bool near = comes_from_this_machine(page);
     if (entrance->reach.tls && !near)
-        return "this node takes clients by TLS only, and its dashboard is not encrypted: reach it on 127.0.0.1, through "
+        return "this node takes clients by TLS only, and its dashboard is not encrypted: reach it from its own machine, through "
                "an SSH tunnel or a proxy that adds TLS, or use `lockstep top`";
-    if (entrance->wants_password)
+    if (entrance->wants_password || entrance->wants_certificate)
         return NULL;
-    if (entrance->wants_certificate)
-        return "this node knows its clients by certificates, which the dashboard cannot check: set a password, or use "
-               "`lockstep top`";
     if (page->watch->options->protected_mode && (!near || uses_foreign_name(page)))
         return "this node is in protected mode and has no password, so its dashboard is shown only on its own machine, "
                "as localhost or 127.0.0.1: set a password, or start it with --protected-mode no";
@@ -79,6 +81,34 @@ bool page_wait_for_turn(sem_t *turns)
     return sem_timedwait(turns, &(struct timespec){.tv_sec = time(NULL) + TURN_S}) == 0;
 }
 
+/* Where certificates alone keep strangers out, the node would let the browser in on the strength of its own
+ * certificate. So the browser must name a user that has a password. */
+static enum cluster_outcome demand_password(struct page *page, struct cluster_login login, char why[CLUSTER_WHY_SIZE])
+{
+    const struct entrance *entrance = &page->look.entrance;
+    if (entrance->wants_password || !entrance->wants_certificate)
+        return CLUSTER_OK;
+    snprintf(why, CLUSTER_WHY_SIZE,
+             "this node knows its clients by certificates, which the dashboard cannot check, so it needs a user with a "
+             "password: ACL SETUSER watcher on >PASSWORD +info +lockstep|status +lockstep|probe");
+    if (login.user == NULL || login.user[0] == '\0')
+        return CLUSTER_DENIED;
+    struct cluster_link link;
+    struct resp_value answer;
+    cluster_link_init(&link, page_login(page, NULL, NULL), entrance->address);
+    enum cluster_outcome outcome = cluster_ask(&link, (const char *const[]){"ACL", "GETUSER", login.user, NULL},
+                                               &answer);
+    cluster_close(&link);
+    bool guarded = false;
+    for (size_t i = 0; i + 1 < answer.count; i += 2)
+        if (answer.items[i].text != NULL && strcmp(answer.items[i].text, "passwords") == 0)
+            guarded = answer.items[i + 1].count > 0;
+    resp_value_free(&answer);
+    if (outcome != CLUSTER_OK)
+        memcpy(why, link.why, CLUSTER_WHY_SIZE);
+    return outcome != CLUSTER_OK ? outcome : guarded ? CLUSTER_OK : CLUSTER_DENIED;
+}
+
 typedef unsigned survey_writer(struct page *page, const struct cluster_login *login, const json_t *nodes);
 
 static unsigned with_survey(struct page *page, survey_writer *write)
@@ -92,8 +122,10 @@ static unsigned with_survey(struct page *page, survey_writer *write)
     char why[CLUSTER_WHY_SIZE], *password = NULL;
     char *user = MHD_basic_auth_get_username_password(page->connection, &password);
     struct cluster_login login = page_login(page, user, password);
-    json_t *nodes;
-    enum cluster_outcome outcome = cluster_survey(login, page->look.entrance.address, survey_node, &nodes, why);
+    json_t *nodes = NULL;
+    enum cluster_outcome outcome = demand_password(page, login, why);
+    if (outcome == CLUSTER_OK)
+        outcome = cluster_survey(login, page->look.entrance.address, survey_node, &nodes, why);
     sem_post(&page->watch->surveys);
     unsigned status = outcome == CLUSTER_OK
                           ? write(page, &login, nodes)

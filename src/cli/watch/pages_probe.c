@@ -38,7 +38,7 @@ static json_t *own_findings(const struct page *page)
 static const char *found(const json_t *findings, enum finding kind)
 {
     FOR_EACH (finding, findings)
-        if (strcmp(figure_text(finding, "kind"), finding_name(kind)) == 0)
+        if (strcmp(figure_text(finding, "kind"), finding_kind(kind)) == 0)
             return figure_text(finding, "what");
     return NULL;
 }

@@ -70,9 +70,14 @@ const char *member_defect(const json_t *node, const json_t *group)
     return NULL;
 }
 
+bool node_is_empty(const json_t *node)
+{
+    return strcmp(figure_text(json_array_get(figure_at(node, "groups"), 0), "role"), "waiting") == 0;
+}
+
 static bool hears(const json_t *node, const json_t *other)
 {
-    return peer_is_heard(figure_find(figure_at(node, "peers"), "node", figure_id(other, "node")));
+    return node != other && node_hears(node, figure_id(other, "node"));
 }
 
 bool nodes_linked(const json_t *node, const json_t *other)
@@ -82,10 +87,10 @@ bool nodes_linked(const json_t *node, const json_t *other)
 
 static uint32_t linked_with(const json_t *nodes, const json_t *ids, const json_t *id)
 {
-    const json_t *node = figure_find(nodes, "node", (uint32_t)json_number_value(id));
+    const json_t *node = figure_find(nodes, "node", id_in(id));
     uint32_t count = 1;
     FOR_EACH (other, ids)
-        count += nodes_linked(node, figure_find(nodes, "node", (uint32_t)json_number_value(other)));
+        count += nodes_linked(node, figure_find(nodes, "node", id_in(other)));
     return count;
 }
 

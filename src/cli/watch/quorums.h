@@ -12,6 +12,13 @@ const json_t *group_at(const json_t *node, const json_t *group);
  * caller frees it. */
 json_t *groups_of(const json_t *nodes);
 
+/* An element of an array of ids. */
+static inline uint32_t id_in(const json_t *number)
+{
+    double id = json_number_value(number);
+    return id > 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
+}
+
 /* Does an array of numbers, such as a group's "member_ids", contain this id? */
 bool ids_have(const json_t *ids, uint32_t id);
 
@@ -21,6 +28,9 @@ uint32_t group_quorum(const json_t *group);
 /* Why the member on this node cannot store and acknowledge a write, as in "does not answer"; NULL if it can. `node` is
  * NULL for a member that the survey did not find. */
 const char *member_defect(const json_t *node, const json_t *group);
+
+/* The node has started with an empty directory, and has not found its cluster yet. */
+bool node_is_empty(const json_t *node);
 
 /* Are both nodes connected with each other, and has each heard the other recently? */
 bool nodes_linked(const json_t *node, const json_t *other);

@@ -140,7 +140,7 @@ static json_t *members_by_claim(const json_t *nodes, const json_t *group)
     return ids;
 }
 
-void survey_complete(json_t *nodes)
+void survey_complete(const json_t *nodes)
 {
     FOR_EACH (node, nodes)
         FOR_EACH (group, figure_at(node, "groups"))

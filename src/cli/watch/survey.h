@@ -12,10 +12,16 @@ enum { SURVEY_TIMEOUT_MS = 1500 };
  * too old for that, or the user lacks the permission. */
 enum cluster_outcome survey_member(struct cluster_link *link, json_t **out);
 /* Gives each group "member_ids" where a node did not tell them, from the nodes that say that they are members. */
-void survey_complete(json_t *nodes);
+void survey_complete(const json_t *nodes);
 
 /* A cluster_reader: the same as survey_member, with the node's "info" and its "slow" commands. */
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out);
+
+/* The node's data directory, as an absolute path unless the node is of an older release. */
+static inline const char *data_path(const json_t *node)
+{
+    return figure_text(node, figure_at(node, "disk.path") != NULL ? "disk.path" : "disk.directory");
+}
 
 static inline bool survey_answered(const json_t *node)
 {

@@ -44,5 +44,9 @@ void terminal_finding(FILE *out, const json_t *finding)
 {
     const char *severity = figure_text(finding, "severity");
     terminal_styled(out, strcmp(severity, "critical") == 0 ? "1;31" : "1;33", severity);
-    fprintf(out, " %s: %s\n", figure_text(finding, "kind"), figure_text(finding, "what"));
+    const char *kind = figure_text(finding, "kind"), *name = figure_text(finding, "name");
+    fprintf(out, " %s: %s", kind, figure_text(finding, "what"));
+    if (strcmp(kind, name) != 0)
+        fprintf(out, " [%s]", name);
+    fputc('\n', out);
 }

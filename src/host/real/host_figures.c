@@ -1,11 +1,61 @@
 /* What LOCKSTEP STATUS says that only the host knows: its disk, and how it was set up. */
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "base/memory_limit.h"
 #include "front/front_figures.h"
 #include "front/front_text.h"
 #include "host/real/clients.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+
+static void print_text(struct buffer *out, const char *name, const char *text)
+{
+    front_print(out, ",\"%s\":", name);
+    front_print_json(out, span_string(text != NULL ? text : ""));
+}
+
+/* `doctor` prints commands with these paths, which are not run in this process's working directory. Links stay. */
+static void print_path(struct buffer *out, const char *name, const char *path)
+{
+    char here[PATH_MAX], whole[2 * PATH_MAX];
+    if (path == NULL || path[0] == '\0')
+        return;
+    bool relative = path[0] != '/' && getcwd(here, sizeof here) != NULL;
+    snprintf(whole, sizeof whole, "%s%s%s", relative ? here : "", relative ? "/" : "", path);
+    for (size_t length = strlen(whole); length > 1 && whole[length - 1] == '/'; length--)
+        whole[length - 1] = '\0';
+    print_text(out, name, whole);
+}
+
+/* The directory of lockstep.conf, if the node runs as the packaged service does: under systemd, and with that file. */
+static void print_service(const struct real_host *host, struct buffer *out)
+{
+    const char *file = host->options.config_file, *slash = file != NULL ? strrchr(file, '/') : NULL;
+    char directory[PATH_MAX];
+    if (slash == NULL || strcmp(slash, "/lockstep.conf") != 0 || getenv("NOTIFY_SOCKET") == NULL)
+        return;
+    snprintf(directory, sizeof directory, "%.*s", (int)(slash - file), file);
+    print_text(out, "service_directory", directory);
+}
+
+/* The settings that `doctor` needs for its advice. */
+static void print_setup(const struct real_host *host, struct buffer *out)
+{
+    uint64_t memory = memory_limit(), assumed = host->node_options.memory_bytes;
+    front_print(out, ",\"memory_limit_bytes\":%" PRIu64, assumed != 0 && assumed < memory ? assumed : memory);
+    print_text(out, "tls_cluster",
+               host->tls->cluster == TLS_YES  ? "yes"
+               : host->tls->cluster == TLS_NO ? "no"
+                                              : "optional");
+    print_path(out, "tls_cert_file", host->tls->texts[TLS_CERT_FILE]);
+    print_path(out, "tls_key_file", host->tls->texts[TLS_KEY_FILE]);
+    print_service(host, out);
+}
 
 static void print_disk(const struct real_host *host, struct buffer *out)
 {
@@ -14,6 +64,7 @@ static void print_disk(const struct real_host *host, struct buffer *out)
     int64_t now_ns = clock_monotone_ns();
     front_print(out, ",\"disk\":{\"directory\":");
     front_print_json(out, span_string(host->options.data));
+    print_path(out, "path", host->options.data);
     front_print(out, ",\"bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"in_memory\":%s,\"full\":%s",
                 real_disk_total(host->disk), space.free_bytes, space.in_memory ? "true" : "false",
                 host->full_told ? "true" : "false");
@@ -67,7 +118,9 @@ void host_print_figures(void *context, struct buffer *out)
         print_backup(host, out);
     front_print(out,
                 ",\"log_lines_dropped\":%" PRIu64 ",\"settings\":{\"heartbeat_us\":%" PRId64
-                ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s}",
+                ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s",
                 host->report.dropped, options->heartbeat_ns / NS_PER_US, options->election_timeout_ns / NS_PER_US,
                 options->request_timeout_ns / NS_PER_US, host->record.file >= 0 ? "true" : "false");
+    print_setup(host, out);
+    front_print(out, "}");
 }

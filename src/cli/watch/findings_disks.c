@@ -1,0 +1,113 @@
+/* Findings about a node's disk (findings.h). */
+#include <math.h>
+
+#include "cli/watch/remedies.h"
+#include "cli/watch/tally.h"
+
+enum {
+    DISK_SLOW_US = 25000,
+    DISK_STALLED_US = 1000000,
+    DISK_REMEMBERED_MS = 600000, /* an idle disk is judged by its last writes for so long */
+    ROOM_LITTLE_PERCENT = 10,
+    ROOM_AMPLE_GIB = 4,
+    LOG_ROOM_MIN = 1 << 20,
+    SEGMENT_BYTES = 8 << 20,
+};
+
+bool disk_is_stalled(const json_t *node)
+{
+    return figure(node, "disk.waiting_us") > DISK_STALLED_US;
+}
+
+/* A log that refuses what does not fit keeps its last bytes for ever. */
+bool disk_is_full(const json_t *node)
+{
+    return figure_holds(node, "disk.full") ||
+           (figure(node, "disk.log_room_bytes") < LOG_ROOM_MIN && figure(node, "disk.free_bytes") < SEGMENT_BYTES);
+}
+
+static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    static const char advice[] = "See what else uses that device (iostat -x 1) and whether it fails (dmesg); give the "
+                                 "directory an SSD of its own.";
+    const char *directory = figure_text(node, "disk.directory");
+    double usual_us = figure(node, "disk.writes.usual_us"), worst_us = figure(node, "disk.writes.worst_us");
+    json_t *finding;
+    if (disk_is_stalled(node))
+        finding = finding_add(exam, FINDING_STALLED_DISK, id,
+                              "node %u has been waiting for %s for a write to %.300s\n%s", id,
+                              amount_of_us(figure(node, "disk.waiting_us")).text, directory, advice);
+    else if (usual_us > DISK_SLOW_US && figure(node, "disk.writes.age_ms") < DISK_REMEMBERED_MS)
+        finding = finding_add(exam, FINDING_SLOW_DISK, id, "node %u takes %s for a durable write to %.300s\n%s", id,
+                              amount_of_us(usual_us).text, directory, advice);
+    else if (worst_us > DISK_STALLED_US)
+        finding = finding_add(exam, FINDING_SLOW_DISK, id,
+                              "node %u took %s for one write to %.300s within the last minute\n%s", id,
+                              amount_of_us(worst_us).text, directory, advice);
+    else
+        return;
+    if (disk_is_stalled(node) && others_can_refill(exam, id))
+        remedy_rebuild((struct advice){exam, finding}, node, "If the disk does not recover");
+    else
+        remedy_move((struct advice){exam, finding}, node, "If the disk stays slow");
+}
+
+/* Of the three findings about space, a node gets only the most serious. */
+static json_t *finding_of_room(const struct exam *exam, const json_t *node, uint32_t id, const json_t *unsaved)
+{
+    const char *directory = figure_text(node, "disk.directory");
+    double free_bytes = figure(node, "disk.free_bytes"), bytes = figure(node, "disk.bytes");
+    double little_bytes = fmin(bytes * ROOM_LITTLE_PERCENT / 100, ROOM_AMPLE_GIB * 0x1p30);
+    bool for_checkpoint = !(free_bytes < figure(node, "info.used_memory_dataset"));
+    if (disk_is_full(node))
+        return finding_add(exam, FINDING_FULL_DIRECTORY, id,
+                           "node %u refuses writes: there is no room in %.300s (%s free)\n"
+                           "Make room on that file system, or lift its quota or ulimit -f; the node goes on by itself. "
+                           "Delete none of its files.",
+                           id, directory, amount_of_bytes(free_bytes).text);
+    if (json_array_size(unsaved) > 0)
+        return finding_add(exam, FINDING_CHECKPOINT_FAILED, id,
+                           "node %u could not write its last checkpoint of %s to %.300s (%s free), so its log keeps "
+                           "growing\nMake room on that file system. The node's log gives the error.",
+                           id, tally_groups(unsaved).text, directory, amount_of_bytes(free_bytes).text);
+    if (!(bytes > 0 && (free_bytes < little_bytes || !for_checkpoint)))
+        return NULL;
+    return finding_add(
+        exam, FINDING_LITTLE_ROOM, id,
+        "node %u has %s of %s left for %.300s%s\n"
+        "Make room on that file system, enlarge it, or lower --log-size. Delete none of the node's files.",
+        id, amount_of_bytes(free_bytes).text, amount_of_bytes(bytes).text, directory,
+        for_checkpoint ? "" : ", less than a checkpoint of its data may take");
+}
+
+static void look_at_room(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    json_t *unsaved = json_array();
+    FOR_EACH (group, figure_at(node, "groups"))
+        if (figure_holds(group, "checkpoint_failed"))
+            json_array_append(unsaved, group);
+    json_t *finding = finding_of_room(exam, node, id, unsaved);
+    if (finding != NULL)
+        remedy_move((struct advice){exam, finding}, node, "If no room can be made");
+    json_decref(unsaved);
+}
+
+static void look_at_medium(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    if (!figure_holds(node, "disk.in_memory") || figure_holds(node, "gateway"))
+        return;
+    json_t *finding =
+        finding_add(exam, FINDING_TMPFS, id,
+                    "data of node %u is %.300s, on tmpfs: a reboot loses it\nMove the directory to a disk.", id,
+                    figure_text(node, "disk.directory"));
+    remedy_move((struct advice){exam, finding}, node, "If the data matters");
+}
+
+void findings_of_disks(const struct exam *exam)
+{
+    FOR_EACH (node, exam->nodes) {
+        look_at_writes(exam, node, figure_id(node, "node"));
+        look_at_room(exam, node, figure_id(node, "node"));
+        look_at_medium(exam, node, figure_id(node, "node"));
+    }
+}

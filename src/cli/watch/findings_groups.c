@@ -1,0 +1,217 @@
+/* Findings about groups that cannot serve (findings.h). Groups with the same problem share one finding. */
+#include <string.h>
+
+#include "cli/watch/quorums.h"
+#include "cli/watch/remedies.h"
+#include "cli/watch/survey.h"
+#include "cli/watch/tally.h"
+
+enum { DROPS_MAX = 20, ELECTION_LONG_US = 10000000 };
+
+/* Why a member does not count towards its group's quorum; NULL if it does, or may. A node that the others hear is
+ * presumed to work, even if it could not be examined. */
+static const char *absence(const json_t *nodes, const json_t *group, uint32_t id)
+{
+    const json_t *node = figure_find(nodes, "node", id);
+    if (survey_answered(node) || figure_at(node, "foreign") != NULL)
+        return node_is_cut_off(nodes, node) ? "is cut off" : member_defect(node, group);
+    FOR_EACH (other, nodes)
+        if (survey_answered(other) && node_hears(other, id))
+            return NULL;
+    return node == NULL ? "is not connected" : node_is_down(nodes, id) ? "is down" : "does not answer";
+}
+
+/* Writes why the group has no quorum; false if it has one. */
+static bool lacks_quorum(const json_t *nodes, const json_t *group, struct phrase *why)
+{
+    json_t *present = json_array();
+    bool all_examined = true;
+    FOR_EACH (id, figure_at(group, "member_ids")) {
+        const char *reason = absence(nodes, group, id_in(id));
+        if (reason != NULL) {
+            phrase_add(why, "%snode %u %s", why->text[0] != '\0' ? ", " : "", id_in(id), reason);
+            continue;
+        }
+        json_array_append(present, id);
+        all_examined = all_examined && survey_answered(figure_find(nodes, "node", id_in(id)));
+    }
+    uint32_t quorum = group_quorum(group);
+    bool lacks = json_array_size(present) < quorum;
+    if (!lacks && all_examined && quorum_linked(nodes, present, quorum) < quorum) {
+        phrase_add(why, "%s%s cannot reach each other", why->text[0] != '\0' ? ", and " : "",
+                   tally_nodes(present).text);
+        lacks = true;
+    }
+    json_decref(present);
+    return lacks;
+}
+
+bool group_has_quorum(const json_t *nodes, const json_t *group)
+{
+    return !lacks_quorum(nodes, group, &(struct phrase){""});
+}
+
+static const json_t *first_member(const json_t *nodes, const json_t *group)
+{
+    FOR_EACH (node, nodes)
+        if (group_at(node, group) != NULL)
+            return node;
+    return NULL;
+}
+
+/* The members whose data may be gone: those that are down, and those that answer but have nothing to vote with. */
+static json_t *possibly_lost(const json_t *nodes, const json_t *group)
+{
+    json_t *ids = json_array();
+    FOR_EACH (id, figure_at(group, "member_ids")) {
+        const json_t *node = figure_find(nodes, "node", id_in(id));
+        if (node_is_down(nodes, id_in(id)) || (survey_answered(node) && !figure_holds(group_at(node, group), "voter")))
+            json_array_append(ids, id);
+    }
+    return ids;
+}
+
+static void advise_on_loss(struct advice advice, const json_t *groups)
+{
+    const json_t *nodes = advice.exam->nodes, *group = json_array_get(groups, 0);
+    const json_t *first = figure_find(advice.exam->groups, "group", 0);
+    json_t *lost = possibly_lost(nodes, group);
+    struct phrase when = phrase_of("If the data of %s is lost for good", tally_nodes(lost).text);
+    bool fatal = json_array_size(lost) + group_quorum(group) > json_array_size(figure_at(group, "member_ids"));
+    remedy_start_down(advice, lost);
+    if (fatal && json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
+        remedy_recover(advice, when.text);
+    if (fatal && first != NULL && group_has_quorum(nodes, first)) {
+        remedy_begin(advice, "%s, and you can do without the keys of %s", when.text, tally_groups(groups).text);
+        for (size_t i = 0; i < json_array_size(groups) && i < DROPS_MAX; i++) {
+            const char *name = figure_text(json_array_get(groups, i), "name");
+            step_redis(advice, first_member(nodes, group), phrase_of("GROUP.DROP %s", shell_word(name).text).text);
+        }
+    }
+    json_decref(lost);
+}
+
+/* Groups with other members fail for other reasons, but once `default` has no quorum the cause is the same for all. */
+static void look_at_quorums(const struct exam *exam)
+{
+    json_t *tally = json_object();
+    struct phrase of_default = {""};
+    FOR_EACH (group, exam->groups) {
+        struct phrase why = {""};
+        if (!lacks_quorum(exam->nodes, group, &why))
+            continue;
+        if (figure_id(group, "group") == 0)
+            of_default = why;
+        tally_add(tally, of_default.text[0] != '\0' ? of_default.text : why.text, group);
+    }
+    TALLY_EACH (why, groups, tally) {
+        uint32_t id = figure_id(first_member(exam->nodes, json_array_get(groups, 0)), "node");
+        json_t *finding = finding_add(exam, FINDING_NO_QUORUM, id,
+                                      "there is no quorum, and so no writes, in %s: %s\n"
+                                      "Bring back or reconnect a quorum of the members; then nothing is lost. Use "
+                                      "`lockstep recover` only if their data is gone for good.",
+                                      tally_groups(groups).text, why);
+        advise_on_loss((struct advice){exam, finding}, groups);
+    }
+    json_decref(tally);
+}
+
+/* Does another finding explain why this member cannot serve? */
+static bool is_explained(const struct exam *exam, const json_t *node, const json_t *own)
+{
+    const json_t *group = figure_find(exam->groups, "group", figure_id(own, "group"));
+    if (group != NULL && !group_has_quorum(exam->nodes, group))
+        return true;
+    if (node_is_cut_off(exam->nodes, node) || figure_holds(node, "leaves") ||
+        (!figure_holds(node, "gateway") && member_defect(node, own) != NULL))
+        return true;
+    FOR_EACH (other, exam->nodes) {
+        uint32_t leader = figure_id(group_at(other, own), "leader");
+        if (leader != 0 && !node_hears(node, leader))
+            return true;
+    }
+    return false;
+}
+
+static void add_no_leader(const struct exam *exam, const json_t *node, const json_t *groups)
+{
+    uint32_t id = figure_id(node, "node");
+    double election_us = figure(node, "settings.election_timeout_us");
+    struct advice advice = {exam, finding_add(exam, FINDING_NO_LEADER, id,
+                                              "node %u knows no leader of %s, although a quorum is up\n"
+                                              "An election should be over after a few election timeouts (%s), so ask "
+                                              "again first.",
+                                              id, tally_groups(groups).text, amount_of_us(election_us).text)};
+    remedy_begin(advice, "If it lasts, restart the node");
+    step_restart(advice, node, election_us > ELECTION_LONG_US ? SETTINGS("election-timeout", "2s") : NULL);
+}
+
+static void add_no_read(const struct exam *exam, const json_t *node, const json_t *groups)
+{
+    uint32_t id = figure_id(node, "node");
+    struct advice advice = {exam, finding_add(exam, FINDING_NO_READ, id,
+                                              "a read through node %u fails in %s, although it knows a leader: %s\n"
+                                              "The node may be catching up, or its disk or network is slow. Look at "
+                                              "the other findings first, and ask again.",
+                                              id, tally_groups(groups).text,
+                                              figure_text(json_array_get(groups, 0), "read_failure"))};
+    remedy_begin(advice, "If it lasts, restart the node, which renews its connections");
+    step_restart(advice, node, NULL);
+}
+
+static void look_at_service(const struct exam *exam, const json_t *node)
+{
+    json_t *leaderless = json_array(), *unread = json_array();
+    FOR_EACH (own, figure_at(node, "groups")) {
+        bool no_leader = figure_holds(own, "ordered") && figure_id(own, "leader") == 0;
+        if ((no_leader || figure_at(own, "read_failure") != NULL) && !is_explained(exam, node, own))
+            json_array_append(no_leader ? leaderless : unread, own);
+    }
+    if (json_array_size(leaderless) > 0)
+        add_no_leader(exam, node, leaderless);
+    if (json_array_size(unread) > 0)
+        add_no_read(exam, node, unread);
+    json_decref(leaderless);
+    json_decref(unread);
+}
+
+static void look_at_pause(const struct exam *exam, const json_t *node)
+{
+    uint32_t id = figure_id(node, "node");
+    if (!figure_holds(node, "writes_paused_ms"))
+        return;
+    struct advice advice = {exam, finding_add(exam, FINDING_PAUSED, id,
+                                              "node %u holds back all writes for another %s, because of CLIENT PAUSE\n"
+                                              "Wait, or end the pause.",
+                                              id, amount_of_us(figure(node, "writes_paused_ms") * 1000).text)};
+    remedy_begin(advice, "If the pause is no longer needed");
+    step_redis(advice, node, "CLIENT UNPAUSE");
+}
+
+bool cluster_is_unformed(const json_t *nodes)
+{
+    FOR_EACH (node, nodes)
+        if (!figure_holds(node, "gateway") && !node_is_empty(node))
+            return false;
+    return strstr(figure_text(json_array_get(nodes, 0), "waits"), "start one of them with --init") != NULL;
+}
+
+void findings_of_groups(const struct exam *exam)
+{
+    if (cluster_is_unformed(exam->nodes)) {
+        const json_t *first = json_array_get(exam->nodes, 0);
+        struct advice advice = {exam, finding_add(exam, FINDING_NOT_FORMED, figure_id(first, "node"),
+                                                  "all nodes have empty data directories, and none has --init\n"
+                                                  "If they should have data, check --data and the mounts, or restore a "
+                                                  "backup.")};
+        remedy_begin(advice, "If this is a new cluster");
+        step_stop(advice, first);
+        step_start(advice, figure_id(first, "node"), SETTINGS("init", "yes"));
+        return;
+    }
+    look_at_quorums(exam);
+    FOR_EACH (node, exam->nodes) {
+        look_at_service(exam, node);
+        look_at_pause(exam, node);
+    }
+}

@@ -1,0 +1,366 @@
+/* Remedies, and the steps of which they consist (remedies.h). */
+#include "cli/watch/remedies.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "admin/reach.h"
+#include "cli/watch/quorums.h"
+#include "cli/watch/survey.h"
+#include "cli/watch/tally.h"
+
+enum { COMMAND_SIZE = 4096 };
+
+/* The package reads the files of conf.d in the order of their names, and the last value of a setting holds. */
+static const char SETTINGS_FILE[] = "conf.d/zz-repair.conf";
+
+static const struct {
+    const char *name, *meaning;
+} variables[] = {
+    {"OPTIONS", "the options with which that node is usually started; a new node needs no --id and no --peers"},
+    {"PID", "the id of that node's process"},
+    {"NEW_DIRECTORY", "the absolute path of an empty directory on a good disk with enough space"},
+    {"ADDRESS", "the HOST:PORT at which clients reach that node"},
+    {"CA_DIRECTORY", "the directory that `lockstep certificates` made; if it is on another machine, run that command "
+                     "there and copy the files over"},
+    {"CONNECTION", "the participant's settings, as in the option --participant"},
+};
+
+void remedy_begin(struct advice advice, const char *when, ...)
+{
+    char text[COMMAND_SIZE];
+    va_list arguments;
+    va_start(arguments, when);
+    vsnprintf(text, sizeof text, when, arguments);
+    va_end(arguments);
+    json_array_append_new(figure_at(advice.finding, "remedies"),
+                          json_pack("{s:o, s:[]}", "when", printable(text, strlen(text)), "steps"));
+}
+
+void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
+{
+    char text[COMMAND_SIZE];
+    va_list arguments;
+    va_start(arguments, command);
+    vsnprintf(text, sizeof text, command, arguments);
+    va_end(arguments);
+    const json_t *remedies = figure_at(advice.finding, "remedies");
+    json_array_append_new(figure_at(json_array_get(remedies, json_array_size(remedies) - 1), "steps"),
+                          json_pack("{s:I, s:o}", "node", (json_int_t)node, "command", printable(text, strlen(text))));
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
+        if (strstr(text, phrase_of("$%s", variables[i].name).text) != NULL)
+            json_object_set_new(figure_at(advice.finding, "variables"), variables[i].name,
+                                json_string(variables[i].meaning));
+}
+
+struct phrase shell_word(const char *text)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=.,:/@";
+    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
+        return phrase_of("%s", text);
+    struct phrase word = {"'"};
+    /* The closing quote must fit, even if the text does not. */
+    for (; *text != '\0' && strlen(word.text) < sizeof word.text / 2; text++)
+        phrase_add(&word, *text == '\'' ? "'\\%c'" : "%c", *text);
+    phrase_add(&word, "'");
+    return word;
+}
+
+/* ---- reaching the cluster ---- */
+
+/* The options for TLS and the user with which this process reaches the cluster. redis-cli has the same ones. */
+static struct phrase login_options(void)
+{
+    const struct reach *reach = reach_of_process();
+    const char *const options[] = {"cacert", reach->cacert, "cert", reach->cert, "key", reach->key,
+                                   "sni",    reach->sni,    "user", reach->user};
+    struct phrase phrase = phrase_of("%s", reach_has_tls(reach) ? " --tls" : "");
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i += 2)
+        if (options[i + 1] != NULL)
+            phrase_add(&phrase, " --%s %s", options[i], shell_word(options[i + 1]).text);
+    return phrase;
+}
+
+/* The address that the other nodes know works on all machines, unlike the one that this process may have been given. */
+static const char *public_address(const json_t *nodes, const json_t *node)
+{
+    FOR_EACH (other, nodes) {
+        const json_t *peer = figure_find(figure_at(other, "peers"), "node", figure_id(node, "node"));
+        if (figure_text(peer, "client_address")[0] != '\0')
+            return figure_text(peer, "client_address");
+    }
+    return figure_text(node, "address");
+}
+
+static struct phrase live_addresses(const json_t *nodes, uint32_t except)
+{
+    struct phrase list = {""};
+    FOR_EACH (node, nodes)
+        if (survey_answered(node) && figure_id(node, "node") != except && !figure_holds(node, "gateway"))
+            phrase_add(&list, "%s%s", list.text[0] != '\0' ? "," : "", public_address(nodes, node));
+    return list;
+}
+
+static struct phrase lockstep_command(const json_t *nodes, const char *words)
+{
+    struct phrase list = {""};
+    FOR_EACH (node, nodes)
+        if (survey_answered(node))
+            phrase_add(&list, "%s%s", list.text[0] != '\0' ? "," : "", figure_text(node, "address"));
+    return phrase_of("lockstep %s -a %s%s", words, shell_word(list.text).text, login_options().text);
+}
+
+void step_lockstep(struct advice advice, const char *words)
+{
+    remedy_step(advice, 0, "%s", lockstep_command(advice.exam->nodes, words).text);
+}
+
+static struct phrase host_of(const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    int length = colon != NULL ? (int)(colon - address) : 0, brackets = address[0] == '[' && length >= 2;
+    return phrase_of("%.*s", length - 2 * brackets, address + brackets);
+}
+
+void step_redis(struct advice advice, const json_t *node, const char *words)
+{
+    const char *address = figure_text(node, "address"), *colon = strrchr(address, ':');
+    remedy_step(advice, 0, "redis-cli -h %s -p %s%s %s", shell_word(host_of(address).text).text,
+                shell_word(colon != NULL ? colon + 1 : "").text, login_options().text, words);
+}
+
+/* ---- processes ---- */
+
+/* The configuration directory of the packaged service; "" if the node runs in another way. A node that does not answer
+ * is assumed to run like the others. */
+static const char *service_directory(const json_t *nodes, const json_t *node)
+{
+    FOR_EACH (other, survey_answered(node) ? NULL : nodes)
+        if (figure_text(other, "settings.service_directory")[0] != '\0')
+            node = other;
+    return figure_text(node, "settings.service_directory");
+}
+
+static const json_t *node_of(struct advice advice, uint32_t id)
+{
+    return figure_find(advice.exam->nodes, "node", id);
+}
+
+static bool is_service(struct advice advice, const json_t *node)
+{
+    return service_directory(advice.exam->nodes, node)[0] != '\0';
+}
+
+/* A variable, after at most a participant's name. A path that merely contains such a word is none. */
+static bool is_variable(const char *value)
+{
+    value += strspn(value, "abcdefghijklmnopqrstuvwxyz0123456789_ ");
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
+        if (value[0] == '$' && strcmp(value + 1, variables[i].name) == 0)
+            return true;
+    return false;
+}
+
+static struct phrase value_word(const char *value)
+{
+    return is_variable(value) ? phrase_of("\"%s\"", value) : shell_word(value);
+}
+
+static void write_settings(struct advice advice, uint32_t id, const char *const *settings)
+{
+    struct phrase file = phrase_of("%s/%s", service_directory(advice.exam->nodes, node_of(advice, id)), SETTINGS_FILE);
+    for (; settings != NULL && settings[0] != NULL; settings += 2)
+        remedy_step(advice, id, "printf '%s \"%%s\"\\n' %s >>%s", settings[0], value_word(settings[1]).text,
+                    shell_word(file.text).text);
+}
+
+static void run_node(struct advice advice, uint32_t id, const char *const *settings, bool running)
+{
+    const json_t *node = node_of(advice, id);
+    if (is_service(advice, node) && !figure_holds(node, "gateway")) {
+        write_settings(advice, id, settings);
+        remedy_step(advice, id, "systemctl %s lockstep", running ? "restart" : "start");
+        return;
+    }
+    struct phrase options = {""};
+    for (; settings != NULL && settings[0] != NULL; settings += 2)
+        phrase_add(&options, " --%s %s", settings[0], value_word(settings[1]).text);
+    remedy_step(advice, id, "lockstep %s $OPTIONS%s%s &", figure_holds(node, "gateway") ? "gateway" : "server",
+                options.text, running ? " --take-over" : "");
+    if (running && survey_answered(node)) /* the next step must not find the old process */
+        remedy_step(advice, id, "tail --pid=%.0f -f /dev/null", figure(node, "pid"));
+}
+
+void step_start(struct advice advice, uint32_t node, const char *const *settings)
+{
+    run_node(advice, node, settings, false);
+}
+
+void step_restart(struct advice advice, const json_t *node, const char *const *settings)
+{
+    run_node(advice, figure_id(node, "node"), settings, true);
+}
+
+void step_set(struct advice advice, const json_t *node, const char *name, const char *value)
+{
+    step_redis(advice, node, phrase_of("CONFIG SET %s %s", name, value).text);
+    if (is_service(advice, node))
+        write_settings(advice, figure_id(node, "node"), SETTINGS(name, value));
+}
+
+static void end_process(struct advice advice, const json_t *node, const char *signal)
+{
+    struct amount pid = survey_answered(node) ? amount_of_count(figure(node, "pid")) : (struct amount){"$PID"};
+    remedy_step(advice, figure_id(node, "node"), "kill%s %s && tail --pid=%s -f /dev/null", signal, pid.text, pid.text);
+}
+
+void step_stop(struct advice advice, const json_t *node)
+{
+    if (is_service(advice, node))
+        remedy_step(advice, figure_id(node, "node"), "systemctl stop lockstep");
+    else
+        end_process(advice, node, "");
+}
+
+void step_kill(struct advice advice, const json_t *node)
+{
+    if (is_service(advice, node))
+        remedy_step(advice, figure_id(node, "node"), "systemctl kill -s KILL lockstep; systemctl stop lockstep");
+    else
+        end_process(advice, node, " -KILL");
+}
+
+void step_rejoin(struct advice advice, uint32_t node)
+{
+    step_start(advice, node,
+               SETTINGS("join", live_addresses(advice.exam->nodes, node).text, "id", amount_of_count(node).text));
+}
+
+/* ---- whole remedies ---- */
+
+void remedy_start_down(struct advice advice, const json_t *ids)
+{
+    json_t *down = json_array();
+    FOR_EACH (id, ids)
+        if (node_is_down(advice.exam->nodes, id_in(id)))
+            json_array_append(down, id);
+    if (json_array_size(down) > 0)
+        remedy_begin(advice, "If the data of %s is intact", tally_nodes(down).text);
+    FOR_EACH (id, down)
+        step_start(advice, id_in(id), NULL);
+    json_decref(down);
+}
+
+bool others_can_refill(const struct exam *exam, uint32_t node)
+{
+    const json_t *first = figure_find(exam->groups, "group", 0);
+    uint32_t able = 0;
+    FOR_EACH (id, figure_at(first, "member_ids"))
+        able += id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), first) == NULL;
+    return first != NULL && able > 0 && able >= group_quorum(first);
+}
+
+/* Ids are never used again, and gateways have theirs too. */
+static uint32_t unused_id(const json_t *nodes)
+{
+    uint32_t id = 0;
+    FOR_EACH (node, nodes) {
+        uint32_t highest = figure_id(json_array_get(figure_at(node, "groups"), 0), "highest_id");
+        id = highest > id ? highest : id;
+        if (!figure_holds(node, "gateway") && figure_id(node, "node") > id)
+            id = figure_id(node, "node");
+    }
+    do
+        id++;
+    while (figure_find(nodes, "node", id) != NULL);
+    return id;
+}
+
+void remedy_replace(struct advice advice, uint32_t node, const char *when)
+{
+    if (!others_can_refill(advice.exam, node))
+        return;
+    const json_t *nodes = advice.exam->nodes;
+    uint32_t fresh = unused_id(nodes);
+    remedy_begin(advice, "%s, replace it with a new machine, which becomes node %u", when, fresh);
+    step_start(advice, fresh, SETTINGS("join", live_addresses(nodes, node).text, "id", amount_of_count(fresh).text));
+    remedy_step(advice, 0, "until %s | grep -q '^%u .* yes$'; do sleep 1; done",
+                lockstep_command(nodes, "member list").text, fresh);
+    step_lockstep(advice, phrase_of("member replace %u %u", node, fresh).text);
+}
+
+/* The packaged service may write only to the directories that its unit names. */
+static void allow_new_directory(struct advice advice, const json_t *node)
+{
+    uint32_t id = figure_id(node, "node");
+    if (!is_service(advice, node))
+        return;
+    remedy_step(advice, id, "chown -R lockstep: \"$NEW_DIRECTORY\"; mkdir -p /etc/systemd/system/lockstep.service.d");
+    remedy_step(advice, id,
+                "printf '[Unit]\\nRequiresMountsFor=%%s\\n[Service]\\nReadWritePaths=%%s\\n' \"$NEW_DIRECTORY\" "
+                "\"$NEW_DIRECTORY\" >/etc/systemd/system/lockstep.service.d/data.conf");
+    remedy_step(advice, id, "systemctl daemon-reload");
+}
+
+void remedy_move(struct advice advice, const json_t *node, const char *when)
+{
+    uint32_t id = figure_id(node, "node");
+    remedy_begin(advice, "%s, move the data to another disk", when);
+    step_stop(advice, node);
+    remedy_step(advice, id, "cp -a %s/. \"$NEW_DIRECTORY\"", shell_word(data_path(node)).text);
+    allow_new_directory(advice, node);
+    step_start(advice, id, SETTINGS("data", "$NEW_DIRECTORY"));
+}
+
+void remedy_rebuild(struct advice advice, const json_t *node, const char *when)
+{
+    uint32_t id = figure_id(node, "node");
+    remedy_begin(advice, "%s, let the node fetch its data from the others, onto another disk", when);
+    step_kill(advice, node);
+    allow_new_directory(advice, node);
+    step_start(advice, id,
+               SETTINGS("data", "$NEW_DIRECTORY", "join", live_addresses(advice.exam->nodes, id).text, "id",
+                        amount_of_count(id).text));
+}
+
+static bool has_data(const json_t *node)
+{
+    return survey_answered(node) && !figure_holds(node, "gateway") && !node_is_empty(node);
+}
+
+/* The new directory is made inside the old one, because a service may be able to write nowhere else. */
+void remedy_recover(struct advice advice, const char *when)
+{
+    const json_t *nodes = advice.exam->nodes, *first = figure_find(advice.exam->groups, "group", 0), *heir = NULL;
+    FOR_EACH (node, nodes)
+        if (heir == NULL && has_data(node))
+            heir = node;
+    if (heir == NULL)
+        return;
+    uint32_t id = figure_id(heir, "node");
+    struct phrase data = shell_word(data_path(heir)), survivors = data;
+    remedy_begin(
+        advice,
+        "%s, and must never return, recover a cluster of one node, which you can then grow with --join. Writes "
+        "that no remaining node has are lost, so first compare with your backup",
+        when);
+    FOR_EACH (node, nodes)
+        if (survey_answered(node))
+            step_stop(advice, node);
+    FOR_EACH (node, nodes) {
+        if (node == heir || !has_data(node))
+            continue;
+        struct phrase source = phrase_of("%s:%s", host_of(public_address(nodes, node)).text, data_path(node));
+        remedy_step(advice, id, "scp -r %s %s/survivor-%u", shell_word(source.text).text, data.text,
+                    figure_id(node, "node"));
+        phrase_add(&survivors, " %s/survivor-%u", data.text, figure_id(node, "node"));
+    }
+    bool byzantine = strcmp(figure_text(first, "protocol"), "pbft") == 0; /* which needs four nodes */
+    remedy_step(advice, id, "lockstep recover %s --former-nodes %s --nodes 1%s --data %s/recovered", survivors.text,
+                tally_ids(figure_at(first, "member_ids"), ",").text, byzantine ? " --protocol raft" : "", data.text);
+    remedy_step(advice, id, "chown -R --reference=%s %s/recovered", data.text, data.text);
+    step_start(advice, id,
+               SETTINGS("data", phrase_of("%s/recovered/node-1", data_path(heir)).text, "id", "1", "peers", "", "join",
+                        "", "protocol", byzantine ? "raft" : figure_text(first, "protocol")));
+}
