@@ -143,7 +143,7 @@ def masters_of(port):
 
 
 def named_by(port):
-    slots = ask(port, "CLUSTER", "SLOTS")
+    slots = ask(port, "cluster", "slots")  # in capitals, it could be taken for phpredis
     return {node[1] for entry in slots for node in entry[2:]} if isinstance(slots, list) else set()
 
 

@@ -210,8 +210,9 @@ void config_redis_finish(struct config_lines *lines, struct host_options *host)
     }
     struct config_line *clustered = config_redis_last(lines, "cluster-enabled");
     if (is_yes(clustered) && host->peers == NULL && host->join == NULL)
-        clustered->warning = "cluster-enabled only chooses what clients are told; without `peers` or `join` this node is "
-                             "a cluster of one, with all slots";
+        clustered->warning =
+            "cluster-enabled only chooses what clients are told; without `peers` or `join` this node is "
+            "a cluster of one, with all slots";
     struct config_line *second = config_redis_last(lines, "tls-client-key-file-pass");
     const char **passphrase = &host->tls[TLS_KEY_FILE_PASS];
     if (second == NULL || second->value[0] == '\0')

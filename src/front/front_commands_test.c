@@ -425,7 +425,7 @@ static void test_cluster(void **state)
     f.w.node->protocol.traits.needs_leader = true;
     f.w.node->leaderless = true;
     HAS("CLUSTER INFO", "cluster_state:fail\r\n");
-    ASK("CLUSTER SLOTS", "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:7002\r\n" NODE_TWO); /* not itself */
+    HAS("CLUSTER SLOTS", ":7002\r\n" NODE_TWO "*4\r\n"); /* it is not the master itself */
     ASK("CLUSTER MYID", "$40\r\n0000000000000000000000000000000000000001\r\n");
     ASK("CLUSTER KEYSLOT a{b}c", ":3300\r\n");
     ASK("CLUSTER KEYSLOT 123456789", ":12739\r\n");

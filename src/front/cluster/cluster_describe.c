@@ -97,6 +97,27 @@ static uint32_t shard_nodes(const struct front_call *call, const struct slot_map
     return count;
 }
 
+/* phpredis gives no name. It opens a connection only to send this command, in capitals, after AUTH if it must. */
+static bool looks_like_phpredis(const struct connection *connection)
+{
+    return connection->commands <= (front_has_password(connection->front) ? 1 : 0) && connection->last_upper &&
+           !connection->resp3 && connection->library_name == NULL && connection->name == NULL;
+}
+
+/* phpredis loads the map again only when a MOVED names a replica that it knows. Otherwise it keeps the old master
+ * beside the new one, and counts keys twice. So it is told of the replicas that are down, too. Version 5 even crashes
+ * at such a MOVED if the master had no replica, so the spare master stands in if there is none. */
+static uint32_t add_replicas_for_phpredis(const struct slot_map *map, const struct map_node *nodes[SLOT_MAP_NODES_MAX],
+                                          uint32_t count)
+{
+    for (const struct map_node *node = map->nodes + 1; node < map->nodes + map->node_count; node++)
+        if (!node->usable && node->port != 0 && node->id != map->spare)
+            nodes[count++] = node;
+    if (count == 1 && map->range_count > 1)
+        nodes[count++] = slot_map_node(map, map->spare);
+    return count;
+}
+
 void cluster_slots(struct front_call *call, struct buffer *reply)
 {
     struct slot_map map;
@@ -106,6 +127,8 @@ void cluster_slots(struct front_call *call, struct buffer *reply)
     for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++) {
         const struct map_node *nodes[SLOT_MAP_NODES_MAX];
         uint32_t count = shard_nodes(call, &map, range->master, true, nodes);
+        if (range == map.ranges && map.spare != 0 && looks_like_phpredis(call->connection))
+            count = add_replicas_for_phpredis(&map, nodes, count);
         (void)reply_array(reply, 2 + count);
         (void)reply_integer(reply, range->first);
         (void)reply_integer(reply, range->last);

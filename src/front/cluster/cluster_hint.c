@@ -81,6 +81,8 @@ const char *cluster_hint(const struct front_call *call)
     slot_map_of(connection, &map);
     uint32_t slot = slot_of_key(call_argument(call, (uint32_t)spec->first_key));
     const struct map_node *owner = slot_map_owner(&map, slot);
+    if (slot == SLOT_COUNT - 1) /* the spare master has no replicas, so phpredis would crash (cluster_describe.c) */
+        return NULL;
     if (owner == NULL || owner->self || (map.has_quorum && !map.serves)) /* the last: an election will soon change it */
         return NULL;
     bool is_cut_off = !map.has_quorum && cluster_mode_of(connection) == CLIENT_MODE_CLUSTER;

@@ -96,10 +96,11 @@ static bool has_leader(const struct slot_map *map, const struct node_group_statu
     return !status->spec->protocol->traits.needs_leader || (leader != NULL && leader->reached);
 }
 
-/* If this node is in a minority, the majority is among the nodes that it does not reach. */
-static void mark_usable(const struct front *front, struct slot_map *map)
+/* During an election this node stays in the map, because clients forget the nodes that are not in it, and could be
+ * left with a single address. If it is in a minority, the majority is among the nodes that it does not reach. */
+static void mark_usable(const struct front *front, struct slot_map *map, const struct node_group_status *status)
 {
-    map->nodes[0].usable = map->serves && route_is_member(&front->access, 0, map->nodes[0].id);
+    map->nodes[0].usable = map->has_quorum && !status->adopting && route_is_member(&front->access, 0, map->nodes[0].id);
     for (struct map_node *node = map->nodes + 1; node < map->nodes + map->node_count; node++)
         node->usable = node->port != 0 && node->reached == map->has_quorum;
 }
@@ -124,7 +125,8 @@ static uint32_t choose_spare(const struct slot_map *map)
 
 static uint64_t merit(const struct slot_map *map, const struct map_node *node, uint32_t leader)
 {
-    uint64_t reasons = 4U * node->in_all_groups + 2U * (node->id != map->spare) + (node->id == leader);
+    bool may_serve = !node->self || map->serves;
+    uint64_t reasons = 8U * node->in_all_groups + 4U * may_serve + 2U * (node->id != map->spare) + (node->id == leader);
     return reasons << 32 | (UINT32_MAX - node->id);
 }
 
@@ -183,7 +185,7 @@ void slot_map_of(const struct connection *asker, struct slot_map *out)
             out->nodes[out->node_count++] = peer_node(asker, &peer);
     out->serves = out->has_quorum && has_leader(out, &status) && !status.adopting;
     find_who_is_in_all_groups(front, out);
-    mark_usable(front, out);
+    mark_usable(front, out, &status);
     out->nodes[0].usable |= out->node_count == 1; /* the clients of a cluster of one can only wait for it */
     if (cluster_mode_of(asker) == CLIENT_MODE_CLUSTER)
         out->spare = choose_spare(out);

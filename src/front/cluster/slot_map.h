@@ -3,8 +3,9 @@
  *
  * Every node serves every key of its groups, so the map is advice. Its *main master* owns the slots. That is a node
  * which is in all groups with keys, and if possible the leader of `default`, so that writes take the shortest way. The
- * other nodes are its replicas. Nodes that reach each other make the same map. A node that cannot serve leaves itself
- * out, because clients ask for the map at the node that has just refused them.
+ * other nodes are its replicas. Nodes that reach each other make the same map. Clients ask for the map at the node
+ * that has just refused them. So a node without a quorum leaves itself out, and one without a leader names another
+ * node as the main master.
  *
  * Some clients remember only masters, and are lost when the only one dies. So in cluster mode one more node, the *spare
  * master*, owns the last slot. Clients merge KEYS, SCAN and DBSIZE over the masters, so the spare master reports no
