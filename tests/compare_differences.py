@@ -258,8 +258,8 @@ def alphabet_with_zero_bytes(words):
 
 @detour("WATCH")
 def watched_consumer_groups(words):
-    """Here a change of a stream's groups is one of its key."""
-    return [] if words[1].startswith(b"stream") else [words]
+    """Here a change of a stream's groups or iids is one of its key."""
+    return [] if words[1].startswith((b"stream", b"feed")) else [words]
 
 
 @detour("INCRBYFLOAT HINCRBYFLOAT")

@@ -10,6 +10,7 @@ import re
 
 from compare_differences import Server, normal, sent_for
 from compare_grammar import FAMILIES, KINDS, draw, has_family
+from compare_streams import KEYS_OF
 from support.resp import Client, Error
 
 # What is done with the commands of the families.
@@ -45,7 +46,8 @@ def draw_step(rng, families, ways):
     step = draw(rng, families)
     if len(step) > 1:
         return step
-    key = rng.choice([family for family in families if family in KINDS] or KINDS).encode()
+    kinds = [KEYS_OF.get(family, family) for family in families if family in KINDS or family in KEYS_OF]
+    key = rng.choice(kinds or KINDS).encode()
     if way == "multi":
         queue = [words for _ in range(rng.randrange(5)) for words in draw(rng, families) if len(words) > 1]
         return [[b"MULTI"], *queue, [b"EXEC" if rng.random() < 0.9 else b"DISCARD"]]

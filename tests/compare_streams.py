@@ -50,4 +50,7 @@ FAMILIES = {
     3 XINFO STREAM feed [FULL]""",
 }
 
+# The keys of these families that are dumped, restored and watched.
+KEYS_OF = {"references": "stream", "idempotent": "feed"}
+
 SINCE = {family: {"redis": (8, 8)} for family in FAMILIES}

@@ -14,7 +14,9 @@ clocks were fifty years ahead, and a group's time never goes back, so none of th
 format-6.tar.xz has level 7, and was made in the same way: grants of memory, a record of ONCE over two groups, and a
 transaction that went over its budget.
 format-7.tar.xz has level 8: groups with settings, and their registers.
-A later format gets an archive of its own in the same way, and a line in ARCHIVES; those before it stay.
+format-8.tar.xz has level 9: the commands of Redis 8.8 and Valkey 9.1, the state that they give streams, and clients
+that are blocked until they can claim an entry.
+A later format gets an archive of its own in the same way, and a place in ARCHIVES; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
 """
@@ -44,7 +46,7 @@ from support.resp import Client
 from support.waiting import until
 from transactions_test import until_waiting
 
-ARCHIVES = {"format-1": 1, "format-2": 2, "format-3": 3, "format-4": 4, "format-5": 5, "format-6": 6, "format-7": 7}
+ARCHIVES = {f"format-{version}": version for version in range(1, 9)}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
@@ -90,15 +92,44 @@ TYPED = [
     ("CONFIG SET set-max-listpack-entries 2; SADD @ a b c", "OBJECT ENCODING @", "hashtable"),
 ]
 
+# The same for level 9, in database 5. The IDs of idempotent entries count on from one that is in the future.
+FAR_MS = 1000 * FAR_AHEAD
+QUEUE = "XADD @ 1 a 1; XADD @ 2 a 2; XADD @ 3 a 3; XGROUP CREATE @ g 0; XREADGROUP GROUP g c COUNT 2 STREAMS @ >"
+FEED = f"XADD @ {FAR_MS}-1 a 1"
+RESTORED = """EVAL 'return redis.call("RESTORE", KEYS[1], 0, redis.call("DUMP", KEYS[1]), "REPLACE")' 1 @"""
+OWNERS = """EVAL 'local t = {} for i, e in ipairs(redis.call("XPENDING", KEYS[1], "g", "-", "+", 9)) do
+    t[i] = e[1] .. "/" .. e[2] .. "/" .. e[4] end return t' 1 @"""
+REDIS_8 = [
+    (f"MSETEX 2 @ a @:other b NX EXAT {FAR_AHEAD}", "EXPIRETIME @:other", f"{FAR_AHEAD}"),
+    ("SET @ a; SET @ b IFNE x; SET @ c IFNE b; SET @ d IFDNE 0000000000000000", "GET @", "d"),
+    ("MSET @ a @:other a; DELEX @ IFEQ b; DELEX @:other IFEQ a", "MGET @ @:other", "a None"),
+    ("INCREX @ BYINT 7; INCREX @ BYINT 7 UBOUND 9 SATURATE", "GET @", "9"),
+    ("MSET @:x g @:y c; BITOP ONE @ @:x @:y", "BITPOS @ 1", "5"),
+    ("ZADD @:x 5 a 6 b; ZADD @:y 7 b; ZUNIONSTORE @ 2 @:x @:y AGGREGATE COUNT", "ZRANGE @ 0 -1 WITHSCORES", "a 1 b 2"),
+    ("GEOADD @:x 1 1 in 9 1 out; GEOSEARCHSTORE @ @:x BYPOLYGON 3 0 0 4 0 0 4", "ZRANGE @ 0 -1", "in"),
+    (f"{QUEUE}; XACKDEL @ g ACKED IDS 1 1; XDELEX @ ACKED IDS 2 2 3", "XRANGE @ - +", "2-0 a 2 3-0 a 3"),
+    (f"{QUEUE}; XACK @ g 2; XADD @ ACKED MAXLEN 0 4 a 4", "XRANGE @ - +", "1-0 a 1 3-0 a 3 4-0 a 4"),
+    (f"{QUEUE}; XTRIM @ MINID 2 DELREF", OWNERS, "2-0/c/1"),
+    (f"{QUEUE}; XNACK @ g SILENT IDS 2 2 1; XREADGROUP GROUP g d CLAIM 0 COUNT 1 STREAMS @ >", OWNERS,
+     "1-0//0 2-0/d/1"),
+    (f"{QUEUE}; XNACK @ g FAIL IDS 1 3 RETRYCOUNT 4 FORCE; {RESTORED}", OWNERS, "1-0/c/1 2-0/c/1 3-0//4"),
+    (f"{QUEUE}; XADD @ MAXLEN 1 4 a 4; XREADGROUP GROUP g c STREAMS @ >", "XINFO GROUPS @",
+     "name g consumers 1 pending 3 last-delivered-id 4-0 entries-read 4 lag 0"),
+    (f"{FEED}; XCFGSET @ IDMP-MAXSIZE 7; XADD @ IDMP p i * a 2", "XADD @ IDMP p i * a 3", f"{FAR_MS}-2"),
+    (f"{FEED}; XADD @ IDMPAUTO p * a 2 b 3; {RESTORED}", "XADD @ IDMPAUTO p * b 3 a 2", f"{FAR_MS}-2"),
+    (f"{FEED}; XIDMPRECORD @ p i {FAR_MS}-1", "XADD @ IDMP p i * a 2", f"{FAR_MS}-1"),
+    ("CONFIG SET stream-idmp-duration 900", "CONFIG GET stream-idmp-duration", "stream-idmp-duration 900"),
+]
+
 
 def flat(answer: object) -> str:
     return " ".join(map(flat, answer)) if isinstance(answer, list) else str(answer)
 
 
-def typed(port: int, when: str, write: bool) -> None:
-    with redis.Redis("127.0.0.1", port, db=3, socket_timeout=30, decode_responses=True) as client:
+def typed(port: int, when: str, write: bool, redis_8: bool = False) -> None:
+    with redis.Redis("127.0.0.1", port, db=5 if redis_8 else 3, socket_timeout=30, decode_responses=True) as client:
         client.response_callbacks.clear()
-        for number, (writes, question, expected) in enumerate(TYPED):
+        for number, (writes, question, expected) in enumerate(REDIS_8 if redis_8 else TYPED):
             for line in [*writes.split("; "), question] if write else [question]:
                 found = flat(client.execute_command(*shlex.split(line.replace("@", f"{when}{number}"))))
             assert found == expected, f"port {port}, {when}: {question} is {found!r}, not {expected!r}"
@@ -138,6 +169,27 @@ def settings_are_there() -> None:
     for name in ("before", "after"):
         assert "votes=2,1,1 R=2 W=3" in client(f"GROUP.INFO votes-{name}")
         assert client(f"GET votes:{name}:key") == "stored"
+
+
+def wait_to_claim(when: str) -> Client:
+    """Stays blocked, with a time at which the service is to try again."""
+    client, watcher = Client(PORT + 1), Client(PORT + 1)
+    take = [f"XGROUP CREATE claimed:{when} g 0 MKSTREAM", f"XADD claimed:{when} 1 a 1",
+            f"XREADGROUP GROUP g first STREAMS claimed:{when} >"]
+    assert client("SELECT 5", *take)[:3] == ["OK", "OK", "1-0"] and watcher("SELECT 5") == "OK"
+    client.send(f"XREADGROUP GROUP g heir BLOCK 0 CLAIM {1000 * YEAR_S} STREAMS claimed:{when} >")
+    until("the client is blocked", lambda: "heir" in flat(watcher(f"XINFO CONSUMERS claimed:{when} g")))
+    return client
+
+
+def redis_8_is_there() -> None:
+    client = Client(PORT + 1)
+    assert client("SELECT 5") == "OK"
+    for name in ("before", "after"):
+        for port in wait_served("raft"):
+            typed(port, name, write=False, redis_8=True)
+        [[_, [entry]]] = client(f"XREADGROUP GROUP g last CLAIM 0 STREAMS claimed:{name} >")
+        assert (entry[0], entry[3]) == ("1-0", 1), entry
 
 
 def users_are_there() -> None:
@@ -281,6 +333,8 @@ def make(root: str, protocol: str) -> None:
             typed(PORT + 1, "before", write=True)
             operate(protocol, "before")
             write_register("before")
+            typed(PORT + 1, "before", write=True, redis_8=True)
+            blocked = [wait_to_claim("before")]
             pids, transactions = cluster.pids(), Unfinished()
             transactions.begin("before")
             assert all(Client(PORT + node)("SAVE") == "OK" for node in range(3))
@@ -288,6 +342,8 @@ def make(root: str, protocol: str) -> None:
             operate(protocol, "after")
             write_register("after")
             typed(PORT + 1, "after", write=True)
+            typed(PORT + 1, "after", write=True, redis_8=True)
+            blocked.append(wait_to_claim("after"))
             transactions.begin("after")
         time.sleep(1)  # until the others have heard of the end
         transactions.commit_half(pids[3])
@@ -369,6 +425,8 @@ def opens_whole(root: str, protocol: str, version: int) -> None:
             bounds_have_held()
         if version >= 7:
             settings_are_there()
+        if version >= 8:
+            redis_8_is_there()
         more = {"new": b"1", "order:new": b"2", "text": b"changed"}
         with connect(PORT) as client:
             for key, value in more.items():
@@ -426,6 +484,27 @@ def stays_at_its_level(root: str, _protocol: str, _version: int) -> None:
         cluster.kill()
 
 
+def streams_wait_for_level_9(root: str, _protocol: str, _version: int) -> None:
+    """Their new commands, options and settings name the level. A group that is created after it has risen begins at
+    the old level, and must still inherit all settings."""
+    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
+        cluster = Up(root, PORT)
+    try:
+        wait_served("raft")
+        client, setting = Client(PORT + 1), "CONFIG SET stream-idmp-maxsize 7"
+        for line in ("XNACK s g FAIL IDS 1 1", "XADD s IDMP p i * a 1", "XTRIM s MAXLEN 0 ACKED", setting,
+                     "XREADGROUP GROUP g c BLOCK 1 CLAIM 0 STREAMS s >"):
+            until(f"{line} names the level", lambda each=line: "needs level 9" in str(client(each)))
+        until("the level is raised", lambda: client("LOCKSTEP RAISE") == 9 and client(setting) == "OK")
+        create = "GROUP.CREATE late PROTOCOL raft PREFIX late:"
+        until("a group is made", lambda: "late" in client(create, "GROUP.LIST")[1])
+        until("the group has inherited the setting", lambda: "idmp-maxsize 7 " in flat(
+            client("DEL late:s", "XADD late:s 1 a 1", "XINFO STREAM late:s")))
+        cluster.stop()
+    finally:
+        cluster.kill()
+
+
 def count_in_both_groups(stop: threading.Event, acknowledged: list[int]) -> None:
     """`first` is always written before `order:second`, so it is never behind, and at most one ahead."""
     client = Client(PORT)
@@ -471,7 +550,7 @@ def is_saved_before_the_level_rises(root: str, protocol: str, _version: int) -> 
 
 
 def check(archive: str, protocol: str, version: int) -> None:
-    held = [stays_at_its_level] * (version == 4)
+    held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
     held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
     for part in [opens_whole, opens_alone, *held]:
         if part is opens_alone and protocol == "pbft":
