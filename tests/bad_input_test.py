@@ -246,7 +246,7 @@ def strangers(cluster):
     cases = [
         (cluster.nodes[0], b"GET / HTTP/1.1\r\nHost: x\r\n\r\n" + b"y" * 100, "no lockstep greeting"),
         (cluster.nodes[1], greeting(2, version=2), "belongs to another cluster"),
-        (cluster.nodes[2], greeting(2, version=9, oldest=9), "while this build speaks up to"),
+        (cluster.nodes[2], greeting(2, version=99, oldest=99), "while this build speaks up to"),
     ]
     for node, data, words in cases:
         _, closed = exchange(node.peer_port, data)
