@@ -187,6 +187,14 @@ class RedisConf(unittest.TestCase):
         self.assertGreater(int(client("CONFIG GET client-output-buffer-max")[1]), 512 << 20)
         self.assertEqual(client(["SET", "large", bytes(66 << 20)], "STRLEN large"), ["OK", 66 << 20])
 
+    def test_a_maxmemory_that_cannot_hold_is_logged(self):
+        node = self.node
+        node.write("main.conf", "memory-limit 128mb\nmaxmemory 1g\n")
+        client = node.start(*node.flags)
+        until("the log says so", lambda: "in effect, not 1000000000" in node.text("log"))
+        self.assertEqual(client("CONFIG SET maxmemory 2g"), "OK")
+        until("the log says so again", lambda: "in effect, not 2000000000" in node.text("log"))
+
     def test_no_form_of_a_file_loses_its_password(self):
         text = "# settings\nmaxmemory 100mb\nrequirepass secret\n"
         self.node.write("main.conf", "include other.conf")

@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "node/node_maxmemory.h"
 
 enum { INTERVAL_S = 10, LOOK_MS = 100, SILENT_S = 3, FULL_S = 2, WRONG_CLOCK_S = 2 };
 
@@ -101,6 +102,18 @@ void host_tell_findings(struct real_host *host)
     const char *finding = node_finding(host->node, host->findings_told);
     for (; finding != NULL; finding = node_finding(host->node, ++host->findings_told))
         report(&host->report, REPORT_WARNING, "node %" PRIu32 ": %s", host->options.id, finding);
+}
+
+/* Once for each value, whether the configuration or CONFIG SET has given it. */
+static void tell_maxmemory(struct real_host *host)
+{
+    struct node_maxmemory limit = node_maxmemory(host->node);
+    if (limit.held < limit.wanted && limit.wanted != host->maxmemory_told)
+        report(&host->report, REPORT_WARNING,
+               "maxmemory is %" PRIu64 " bytes in effect, not %" PRIu64 ": node %" PRIu32 " has too little memory for "
+               "more. Lower maxmemory, or give the node more memory (--memory-limit, or the limit of its container)",
+               limit.held, limit.wanted, host->options.id);
+    host->maxmemory_told = limit.wanted;
 }
 
 /* True: the log finds no room because the process can open no file, which to the node looks like a full disk. */
@@ -202,6 +215,7 @@ void host_complain(struct real_host *host)
     int64_t now_ns = clock_monotone_ns();
     if (now_ns < host->complain_at_ns)
         return;
+    tell_maxmemory(host);
     host->complain_at_ns = now_ns + LOOK_MS * NS_PER_MS;
     host_tls_watch(host, now_ns);
     groups_log_turn(&host->groups_log, &host->report, host->node, now_ns);

@@ -108,7 +108,8 @@ struct real_host {
 
     struct client_host more_hosts[CLIENT_HOSTS_MAX];
     uint32_t more_host_count;
-    bool only_checks; /* real_host_check: no port is tried, since the running node has them */
+    uint64_t maxmemory_told; /* the value that was last compared with the node's memory */
+    bool only_checks;        /* real_host_check: no port is tried, since the running node has them */
 
     struct group_spec spec;
     struct node_options node_options;

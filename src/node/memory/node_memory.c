@@ -4,6 +4,7 @@
  * several say it. One proposal of a member is on its way at a time. */
 #include "base/time.h"
 #include "node/memory/memory_internal.h"
+#include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
 enum { EVICT_EVERY_MS = 1, REPORT_EVERY_MS = 100 };
@@ -27,13 +28,18 @@ static struct member *largest_that_evicts(const struct node *node)
     return largest;
 }
 
+/* A cache is to evict before its writes meet the bound. */
+struct node_maxmemory node_maxmemory(const struct node *node)
+{
+    uint64_t wanted = grants_of(node)->maxmemory, most = node_data_share(node) / 8 * 7;
+    return (struct node_maxmemory){wanted, wanted > most + 8 ? most : wanted};
+}
+
 enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
     grants_of(node)->maxmemory = bytes_max;
-    /* A cache is to evict before its writes meet the bound. */
-    if (bytes_max > node_data_share(node) / 8 * 7 + 8)
-        bytes_max = node_data_share(node) / 8 * 7;
+    bytes_max = node_maxmemory(node).held;
     uint64_t bytes = node->resting_bytes;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         upkeep_of(member)->evicting = false;
