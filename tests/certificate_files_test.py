@@ -126,7 +126,7 @@ class Certificates(unittest.TestCase):
         shutil.copyfile("first.crt", "secret/tls.crt")
         until("the pair is taken up", lambda: self.shown() == "first")
         self.assertEqual(self.state()["reload_error"], "")
-        self.assertEqual(text("log").count("keeps the certificates"), 1)
+        self.assertEqual(text("log").count("does not belong"), 1)
 
     def test_expiry_and_renewal(self):
         issue("short", 3)

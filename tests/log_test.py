@@ -54,11 +54,14 @@ class InCluster(Case):
         leader.kill()
         until("a write succeeds", lambda: ask(witness.port, "SET", "a", "1") == "OK", cluster.healed_s)
         until("the next leader is logged", lambda: events(witness.log, "leader")[-1]["leader"] != leader.number)
-        lost, regained = count(witness.log, "quorum-lost"), count(witness.log, "quorum-regained")
+
+        def last_of_quorum():
+            return [None, *re.findall(r'"event":"quorum-(\w+)"', "".join(lines(witness.log)))][-1]
+
         other.kill()
-        until("the lost quorum is logged", lambda: count(witness.log, "quorum-lost") > lost)
+        until("the lost quorum is logged", lambda: last_of_quorum() == "lost")
         other.start()
-        until("the regained quorum is logged", lambda: count(witness.log, "quorum-regained") > regained)
+        until("the regained quorum is logged", lambda: last_of_quorum() == "regained")
 
     def test_raft(self):
         self.story(self.cluster("raft"))
