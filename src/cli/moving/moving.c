@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "base/address_space.h"
+#include "base/escape.h"
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "cli/cli.h"
@@ -45,15 +46,26 @@ void moving_begin_small(const char *subcommand)
     begin(subcommand, size < HEAP_BYTES ? size : HEAP_BYTES);
 }
 
+/* A sentence may quote what a server or a file has said, such as an error with the name of a library. */
+__attribute__((format(printf, 2, 0))) static void print_escaped(FILE *out, const char *format, va_list arguments)
+{
+    enum { SENTENCE_SIZE = 8192 };
+    char text[SENTENCE_SIZE], escaped[ESCAPED_SIZE(SENTENCE_SIZE)], *rest = text;
+    vsnprintf(text, sizeof text, format, arguments);
+    for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+        (void)escape_text(escaped, sizeof escaped, span_string(line), "");
+        fprintf(out, "%s\n", escaped);
+    }
+}
+
 void moving_fail(const char *format, ...)
 {
     va_list arguments;
     flockfile(stderr); /* for good: of several threads that fail at once, only one may call exit */
     va_start(arguments, format);
     fprintf(stderr, "lockstep %s: ", name);
-    vfprintf(stderr, format, arguments);
+    print_escaped(stderr, format, arguments);
     va_end(arguments);
-    fputc('\n', stderr);
     const char *left = left_behind;
     if (left != NULL)
         fprintf(stderr, "lockstep %s: %s\n", name, left);
@@ -69,9 +81,8 @@ void moving_say(const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    vprintf(format, arguments);
+    print_escaped(stdout, format, arguments);
     va_end(arguments);
-    putchar('\n');
     fflush(stdout);
     said_ns = uv_hrtime();
 }
