@@ -15,6 +15,7 @@ from support.resp import Error
 
 RULES = collections.defaultdict(list)
 DETOURS = collections.defaultdict(list)
+NESTED_MULTI = [b"multi"]  # its case tells it from one that begins a transaction
 SCORED = """ZADD ZINCRBY ZSCORE ZMSCORE ZRANGE ZREVRANGE ZRANGEBYSCORE ZREVRANGEBYSCORE ZUNION ZINTER ZDIFF ZPOPMIN
     ZPOPMAX ZMPOP BZPOPMIN BZPOPMAX BZMPOP ZRANDMEMBER ZSCAN"""
 
@@ -191,6 +192,12 @@ def bad_expiry_without_a_string(words):
     return [[b"SET", *words[1:2], b"a", b"KEEPTTL"], words]
 
 
+@detour("multi", only="redis")
+def nested_multi(words):
+    """Redis goes on with the transaction. lockstep aborts it, as Valkey does."""
+    return []
+
+
 @rule("MSETEX", of=Error, only="valkey")
 def bad_count_of_pairs(words, answer):
     """Valkey has other texts."""
@@ -291,7 +298,9 @@ def order_of_a_scan(words, answer):
 
 @rule("EVAL")
 def order_of_a_lua_table(words, answer):
-    """XINFO's maps lose theirs in a script that speaks RESP3."""
+    """The maps of XINFO and LCS lose theirs in a script that speaks RESP3."""
+    if words[3] == b"LCS" and isinstance(answer, list):
+        return in_order(answer, 2)
     if words[3] != b"XINFO" or not isinstance(answer, list):
         return answer
     parts = [order_of_a_lua_table(words, part) for part in answer]

@@ -8,7 +8,7 @@ import collections
 import random
 import re
 
-from compare_differences import Server, normal, sent_for
+from compare_differences import NESTED_MULTI, Server, normal, sent_for
 from compare_grammar import FAMILIES, KINDS, draw, has_family
 from compare_streams import KEYS_OF
 from support.resp import Client, Error
@@ -50,6 +50,8 @@ def draw_step(rng, families, ways):
     key = rng.choice(kinds or KINDS).encode()
     if way == "multi":
         queue = [words for _ in range(rng.randrange(5)) for words in draw(rng, families) if len(words) > 1]
+        if rng.random() < 0.05:
+            queue.insert(rng.randint(0, len(queue)), NESTED_MULTI)
         return [[b"MULTI"], *queue, [b"EXEC" if rng.random() < 0.9 else b"DISCARD"]]
     if way == "watch":
         return [[b"WATCH", key + b"1"], *step, [b"MULTI"], [b"DBSIZE"], [b"EXEC"]]

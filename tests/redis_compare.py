@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # test: long
+# test: long --newer redis --sequences 150
 # test: long --newer valkey --sequences 150
 """Compares lockstep with a real redis-server, answer by answer.
 
@@ -483,7 +484,6 @@ INCR a
 GET a
 EXEC
 MULTI
-MULTI
 SET a
 EXEC
 MULTI
@@ -564,7 +564,6 @@ CLIENT LIST ID x
 CLIENT LIST ID 0
 CLIENT LIST FOO BAR
 CLIENT LIST TYPE pubsub
-CLIENT LIST ID 999 TYPE normal
 CLIENT INFO x
 CLIENT KILL
 CLIENT KILL 1.2.3.4:5

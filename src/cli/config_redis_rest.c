@@ -56,9 +56,7 @@ static const struct directives noted[] = {
      "active-defrag-cycle-us hash-seed key-memory-histograms latency-tracking-info-percentiles "
      "extended-redis-compatibility lua-replicate-commands list-max-ziplist-entries list-max-ziplist-value "
      "array-slice-size array-sparse-kmax array-sparse-kmin vset-force-single-threaded-execution "
-     "slowlog-entry-max-argc slowlog-entry-max-string-len "
-     "commandlog-execution-slower-than commandlog-slow-execution-max-len commandlog-large-reply-max-len "
-     "commandlog-large-request-max-len commandlog-reply-larger-than commandlog-request-larger-than ",
+     "slowlog-entry-max-argc slowlog-entry-max-string-len ",
      NULL, CONFIG_REDIS_INTERNALS},
 };
 

@@ -53,6 +53,10 @@ struct service_tally {
     void (*command)(void *context, uint16_t op, bool executed, bool failed);
     void (*error)(void *context, struct span beginning); /* of one that no client is answered with */
     void (*denied)(void *context, struct span user, unsigned kind, struct span object); /* service/users/user.h */
+    /* For SLOWLOG. Nothing but the call of `slow` may depend on a time. The first two may be called on any thread. */
+    int64_t (*clock_ns)(void *context, uint16_t op); /* stands still for a command that is always quick */
+    int64_t (*slow_ns)(void *context);               /* a command that takes so long is slow */
+    void (*slow)(void *context, struct span command, int64_t took_ns);
 };
 
 struct service_out {

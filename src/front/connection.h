@@ -190,6 +190,7 @@ struct connection {
     uint32_t heavy_words; /* of long commands, since nothing of it was with the node */
     struct growth growth;
     bool no_touch, no_evict;
+    bool takes_redirects; /* it has said CLIENT CAPA redirect */
     bool readonly;
     uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */
     bool silent;         /* CLIENT REPLY OFF */

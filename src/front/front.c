@@ -23,9 +23,7 @@
 enum {
     SWEEP_PLACES = 16,      /* connections looked at in a turn */
     PIECES_KEPT_MAX = 4096, /* places of arguments that are kept for the next use */
-    SLOWLOG_LEN = 128,
 };
-static const int64_t SLOWLOG_SLOWER_NS = 10 * NS_PER_MS;
 static const int64_t IDLE_NS = 2 * NS_PER_S;            /* then memory is given back */
 static const int64_t TIMEOUT_LOOK_NS = 100 * NS_PER_MS; /* how often the sweep looks for idle clients */
 
@@ -90,7 +88,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
     reserve_init(front);
     front_stats_init(front);
     listening_init(front);
-    front->slowlog = (struct slowlog){.count_max = SLOWLOG_LEN, .slower_ns = SLOWLOG_SLOWER_NS};
+    front_commandlog_init(front);
     resp_scratch_init(&front->parse, heap);
     buffer_init(&front->value, heap);
     buffer_init(&front->text, heap);
@@ -120,7 +118,7 @@ void front_destroy(struct front *front)
     }
     tx_free_all(front);
     outside_free(front);
-    front_slowlog_trim(front, 0);
+    front_commandlog_free(front);
     front_histograms_free(front);
     sentinel_free(front);
     listening_free(front);

@@ -114,6 +114,18 @@ static bool command_of(struct connection *connection, const struct slot *slot, s
     return command_by_op(out->op) != NULL;
 }
 
+static void note_answered(struct connection *connection, const struct slot *slot, enum command_log_kind kind,
+                          int64_t amount)
+{
+    struct command command;
+    if (!command_of(connection, slot, &command))
+        return;
+    struct buffer room = {.heap = connection->front->heap};
+    front_wrapper_flatten(&command, &room);
+    front_commandlog_note(connection, kind, &command, slot->upper, amount);
+    buffer_free(&room);
+}
+
 static void count_answer(struct connection *connection, uint32_t sequence, const struct slot *slot,
                          const struct answer *answer)
 {
@@ -133,13 +145,10 @@ static void count_answer(struct connection *connection, uint32_t sequence, const
     front_count_command(front, slot->op, fate, took_ns);
     if (slot->meaning == MEANING_EXEC)
         count_transaction(front, answer);
-    struct command command;
-    if (took_ns < front->slowlog.slower_ns || fate == FATE_REJECTED || !command_of(connection, slot, &command))
-        return;
-    struct buffer room = {.heap = front->heap};
-    front_wrapper_flatten(&command, &room);
-    front_slowlog_note(connection, &command, slot->upper ? NAME_UPPER : NAME_LOWER, took_ns);
-    buffer_free(&room);
+    if (took_ns >= front->command_logs[LOG_OF_SLOW].threshold && fate != FATE_REJECTED)
+        note_answered(connection, slot, LOG_OF_SLOW, took_ns);
+    if ((int64_t)answer->bytes.size >= front->command_logs[LOG_OF_REPLIES].threshold && fate != FATE_REJECTED)
+        note_answered(connection, slot, LOG_OF_REPLIES, (int64_t)answer->bytes.size);
 }
 
 /* A script has just ended. This reply is its own, unless its request had timed out. */

@@ -1,8 +1,7 @@
 /* CLIENT and its subcommands. The line of CLIENT LIST has the fields of Valkey 8. */
-#include "base/number.h"
 #include "base/time.h"
 #include "front/cluster/cluster.h"
-#include "front/front_internal.h"
+#include "front/front_client_filter.h"
 #include "front/front_text.h"
 
 void front_client_id(struct front_call *call, struct buffer *reply)
@@ -77,18 +76,6 @@ static const char *text_or_empty(const char *text)
     return text == NULL ? "" : text;
 }
 
-static void print_flags(const struct connection *connection, struct buffer *out)
-{
-    size_t begin = out->size;
-    bool blocked = connection->held || connection->wait != NULL || connection->stall == STALL_TIME;
-    listener_print_flags(connection, out);
-    front_print(out, "%s%s%s%s%s%s", front_multi_open(connection) ? "x" : "", blocked ? "b" : "",
-                connection->ending ? "A" : "", connection->readonly ? "r" : "", connection->no_evict ? "e" : "",
-                connection->no_touch ? "T" : "");
-    if (out->size == begin)
-        front_print(out, "N");
-}
-
 void front_client_describe(const struct connection *connection, struct buffer *out)
 {
     const struct front *front = connection->front;
@@ -99,7 +86,7 @@ void front_client_describe(const struct connection *connection, struct buffer *o
                 (unsigned long long)connection->caller.id, connection->peer, connection->local, connection->place,
                 text_or_empty(connection->name), (long long)((front->now_ns - connection->created_ns) / NS_PER_S),
                 (long long)((front->now_ns - connection->active_ns) / NS_PER_S));
-    print_flags(connection, out);
+    client_print_flags(connection, out);
     front_print(out, " db=%d sub=%u psub=%u ssub=%u ", connection->caller.db, listener_count(connection, TOPIC_CHANNEL),
                 listener_count(connection, TOPIC_PATTERN), listener_count(connection, TOPIC_SHARD));
     front_print(
@@ -114,8 +101,9 @@ void front_client_describe(const struct connection *connection, struct buffer *o
     front_print(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s", (long long)listener_redirect(connection),
                 connection->resp3 ? 3 : 2, text_or_empty(connection->library_name),
                 text_or_empty(connection->library_version));
-    front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu", (unsigned long long)connection->bytes_in,
-                (unsigned long long)connection->bytes_out, (unsigned long long)connection->commands);
+    front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu capa=%s",
+                (unsigned long long)connection->bytes_in, (unsigned long long)connection->bytes_out,
+                (unsigned long long)connection->commands, connection->takes_redirects ? "r" : "");
 }
 
 void front_client_info(struct front_call *call, struct buffer *reply)
@@ -138,62 +126,17 @@ static struct connection *walk(struct front *front, uint32_t *at)
     return NULL;
 }
 
-static bool id_listed(const struct front_call *call, uint32_t first, uint64_t id)
-{
-    uint64_t wanted;
-    for (uint32_t i = first; i < call->words.count; i++)
-        if (front_number(call_argument(call, i), &wanted) && wanted == id)
-            return true;
-    return false;
-}
-
-static bool is_client_type(struct span word)
-{
-    return front_same(word, "normal") || front_same(word, "master") || front_same(word, "replica") ||
-           front_same(word, "slave") || front_same(word, "pubsub");
-}
-
-/* All are of the empty one. */
-static bool is_of_type(const struct connection *connection, struct span type)
-{
-    return type.size == 0 || front_same(type, listener_subscribes(connection) ? "pubsub" : "normal");
-}
-
-static void unknown_type(const struct front_call *call, struct span type, struct buffer *reply)
-{
-    unknown(call, "ERR Unknown client type", type, reply);
-}
-
-/* CLIENT LIST [TYPE type] or [ID id …]. */
 void front_client_list(struct front_call *call, struct buffer *reply)
 {
-    bool by_id = false;
-    struct span type = {0};
-    if (call->words.count == 4 && front_same(call_argument(call, 2), "TYPE")) {
-        if (!is_client_type(call_argument(call, 3))) {
-            unknown_type(call, call_argument(call, 3), reply);
-            return;
-        }
-        type = call_argument(call, 3);
-    } else if (call->words.count >= 4 && front_same(call_argument(call, 2), "ID")) {
-        by_id = true;
-        int64_t id;
-        for (uint32_t i = 3; i < call->words.count; i++) {
-            if (!number_parse_i64(call_argument(call, i), &id)) {
-                (void)reply_error(reply, "ERR Invalid client ID");
-                return;
-            }
-        }
-    } else if (call->words.count != 2) {
-        (void)reply_error(reply, "ERR syntax error");
+    struct client_filter filter = {0};
+    if (!client_filter_read(call, &filter, reply))
         return;
-    }
     struct buffer *text = &call->front->text;
     buffer_clear(text);
     uint32_t at = 0;
     struct connection *connection;
     while ((connection = walk(call->front, &at)) != NULL) {
-        if (!is_of_type(connection, type) || (by_id && !id_listed(call, 3, connection->caller.id)))
+        if (!client_filter_passes(call, &filter, connection))
             continue;
         front_client_describe(connection, text);
         (void)buffer_append(text, "\n", 1);
@@ -203,33 +146,14 @@ void front_client_list(struct front_call *call, struct buffer *reply)
 
 /* ---- killing ---- */
 
-struct kill_filter {
-    struct span address, local_address, type, user;
-    uint64_t id;
-    uint64_t age_s; /* at least */
-    bool by_address, by_local_address, by_id, by_age, skip_me;
-};
-
-static bool kill_matches(const struct front_call *call, const struct kill_filter *filter,
-                         const struct connection *connection)
-{
-    int64_t age_s = (call->front->now_ns - connection->created_ns) / NS_PER_S;
-    return is_of_type(connection, filter->type) && !(filter->skip_me && connection == call->connection) &&
-           (filter->user.size == 0 || span_equal(filter->user, connection_user(connection))) &&
-           !(filter->by_id && connection->caller.id != filter->id) &&
-           !(filter->by_address && !span_equal(filter->address, span_string(connection->peer))) &&
-           !(filter->by_local_address && !span_equal(filter->local_address, span_string(connection->local))) &&
-           !(filter->by_age && (uint64_t)age_s < filter->age_s);
-}
-
 /* The own connection still gets its answer. */
-static uint64_t kill_all(const struct front_call *call, const struct kill_filter *filter)
+static uint64_t kill_all(const struct front_call *call, const struct client_filter *filter)
 {
     uint64_t count = 0;
     uint32_t at = 0;
     struct connection *connection;
     while ((connection = walk(call->front, &at)) != NULL) {
-        if (!kill_matches(call, filter, connection))
+        if (!client_filter_passes(call, filter, connection))
             continue;
         count++;
         if (connection == call->connection)
@@ -240,75 +164,20 @@ static uint64_t kill_all(const struct front_call *call, const struct kill_filter
     return count;
 }
 
-/* One filter and its value; false: `reply` has the error. */
-static bool kill_filter_read(const struct front_call *call, uint32_t at, struct kill_filter *filter,
-                             struct buffer *reply)
-{
-    struct span name = call_argument(call, at), value = call_argument(call, at + 1);
-    if (front_same(name, "ID")) {
-        filter->by_id = front_number(value, &filter->id) && filter->id > 0;
-        if (!filter->by_id)
-            (void)reply_error(reply, "ERR client-id should be greater than 0");
-        return filter->by_id;
-    }
-    if (front_same(name, "MAXAGE")) {
-        int64_t age_s = 0;
-        bool parsed = number_parse_i64(value, &age_s);
-        filter->by_age = parsed && age_s >= 0;
-        filter->age_s = (uint64_t)age_s;
-        if (!filter->by_age)
-            (void)reply_error(reply, parsed ? "ERR maxage should be greater than 0"
-                                            : "ERR maxage is not an integer or out of range");
-        return filter->by_age;
-    }
-    if (front_same(name, "ADDR")) {
-        filter->by_address = true;
-        filter->address = value;
-    } else if (front_same(name, "LADDR")) {
-        filter->by_local_address = true;
-        filter->local_address = value;
-    } else if (front_same(name, "TYPE") && is_client_type(value)) {
-        filter->type = value;
-    } else if (front_same(name, "TYPE")) {
-        unknown_type(call, value, reply);
-        return false;
-    } else if (front_same(name, "USER")) {
-        filter->user = value;
-        if (users_find(&call->front->rights.users, value) == NULL) {
-            unknown(call, "ERR No such user", value, reply);
-            return false;
-        }
-    } else if (front_same(name, "SKIPME") && (front_same(value, "yes") || front_same(value, "no"))) {
-        filter->skip_me = front_same(value, "yes");
-    } else {
-        (void)reply_error(reply, "ERR syntax error");
-        return false;
-    }
-    return true;
-}
-
 /* CLIENT KILL address, or CLIENT KILL filter value … */
 void front_client_kill(struct front_call *call, struct buffer *reply)
 {
-    struct kill_filter filter = {0};
-    if (call->words.count == 3) {
-        filter.by_address = true;
-        filter.address = call_argument(call, 2);
-        if (kill_all(call, &filter) > 0)
-            (void)reply_simple(reply, "OK");
-        else
-            (void)reply_error(reply, "ERR No such client");
+    struct client_filter filter = {.skips_caller = call->words.count > 3};
+    if (call->words.count > 3) {
+        if (client_filter_read(call, &filter, reply))
+            (void)reply_integer(reply, (int64_t)kill_all(call, &filter));
         return;
     }
-    if (call->words.count % 2 != 0) {
-        (void)reply_error(reply, "ERR syntax error");
-        return;
-    }
-    filter.skip_me = true;
-    for (uint32_t at = 2; at < call->words.count; at += 2)
-        if (!kill_filter_read(call, at, &filter, reply))
-            return;
-    (void)reply_integer(reply, (int64_t)kill_all(call, &filter));
+    filter.wanted[FILTER_ADDR] = (struct client_filter_values){.first = 2, .count = 1};
+    if (kill_all(call, &filter) > 0)
+        (void)reply_simple(reply, "OK");
+    else
+        (void)reply_error(reply, "ERR No such client");
 }
 
 /* ---- the rest ---- */
@@ -334,6 +203,14 @@ void front_client_no_touch(struct front_call *call, struct buffer *reply)
     switch_set(call, &call->connection->no_touch, reply);
 }
 
+/* Capabilities that are not known are ignored, so that newer clients can name theirs. */
+void front_client_capa(struct front_call *call, struct buffer *reply)
+{
+    for (uint32_t place = 2; place < call->words.count; place++)
+        call->connection->takes_redirects |= front_same(call_argument(call, place), "redirect");
+    (void)reply_simple(reply, "OK");
+}
+
 void front_client_reply(struct front_call *call, struct buffer *reply)
 {
     struct connection *connection = call->connection;
@@ -357,16 +234,19 @@ void front_client_help(struct front_call *call, struct buffer *reply)
 {
     static const char *const lines[] = {
         "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+        "CAPA <capability> [<capability> ...]",
+        "    Tells what the client can handle.",
         "GETNAME",
         "    Name of this connection.",
         "ID",
         "    Number of this connection.",
         "INFO",
         "    Describes this connection.",
-        "KILL <ip:port> | <option> <value> [<option> <value> ...]",
-        "    Closes connections. Options: ADDR, LADDR, ID, TYPE, USER, MAXAGE, SKIPME (yes|no).",
-        "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB) | ID id [id ...]]",
-        "    Describes connections, one a line.",
+        "KILL <ip:port> | <filter> <value> [<filter> <value> ...]",
+        "    Closes connections. Filters: MAXAGE, IDLE, SKIPME (yes|no), and also with NOT- in front:",
+        "    ID (one or more), TYPE, ADDR, LADDR, IP, USER, NAME, LIB-NAME, LIB-VER, DB, FLAGS, CAPA.",
+        "LIST [<filter> <value> ...]",
+        "    Describes connections, one a line. It has the filters of KILL.",
         "NO-EVICT (ON|OFF)",
         "    Whether maxmemory-clients spares this connection.",
         "NO-TOUCH (ON|OFF)",

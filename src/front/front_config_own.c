@@ -19,8 +19,8 @@ enum parameter {
     PARAMETER_TRACKED_MAX,
     PARAMETER_PIPELINE_MAX,
     PARAMETER_SAVE,
-    PARAMETER_SLOWLOG_SLOWER,
-    PARAMETER_SLOWLOG_LEN,
+    PARAMETER_LOG_THRESHOLD,
+    PARAMETER_LOG_LEN,
     PARAMETER_LATENCY,
     PARAMETER_PASSWORD,
     PARAMETER_MAXMEMORY,
@@ -48,8 +48,14 @@ static const struct own_parameter {
     {"tracking-table-max-keys", PARAMETER_TRACKED_MAX},
     {"client-pipeline-max", PARAMETER_PIPELINE_MAX},
     {"save", PARAMETER_SAVE},
-    {"slowlog-log-slower-than", PARAMETER_SLOWLOG_SLOWER},
-    {"slowlog-max-len", PARAMETER_SLOWLOG_LEN},
+    {"slowlog-log-slower-than", PARAMETER_LOG_THRESHOLD},
+    {"slowlog-max-len", PARAMETER_LOG_LEN},
+    {"commandlog-execution-slower-than", PARAMETER_LOG_THRESHOLD},
+    {"commandlog-slow-execution-max-len", PARAMETER_LOG_LEN},
+    {"commandlog-request-larger-than", PARAMETER_LOG_THRESHOLD},
+    {"commandlog-large-request-max-len", PARAMETER_LOG_LEN},
+    {"commandlog-reply-larger-than", PARAMETER_LOG_THRESHOLD},
+    {"commandlog-large-reply-max-len", PARAMETER_LOG_LEN},
     {"latency-monitor-threshold", PARAMETER_LATENCY},
     {"maxmemory", PARAMETER_MAXMEMORY},
     {"database-scope", PARAMETER_SCOPE},
@@ -70,6 +76,38 @@ static const char *own_name(const struct front *front, uint32_t place)
 {
     (void)front;
     return place < OWN_COUNT ? own_parameters[place].name : NULL;
+}
+
+/* The log of commands that a parameter is about. That of slow commands has two names for each parameter. */
+static enum command_log_kind log_of(uint32_t place)
+{
+    const char *name = own_parameters[place].name;
+    return strstr(name, "request") != NULL ? LOG_OF_REQUESTS
+           : strstr(name, "reply") != NULL ? LOG_OF_REPLIES
+                                           : LOG_OF_SLOW;
+}
+
+/* In microseconds or bytes; -1 turns the log off. */
+static int64_t log_threshold(const struct front *front, enum command_log_kind kind)
+{
+    int64_t threshold = front->command_logs[kind].threshold;
+    return threshold == INT64_MAX ? -1 : threshold / command_log_unit(kind);
+}
+
+static bool log_threshold_set(struct front *front, enum command_log_kind kind, struct span text, bool commit, char *why)
+{
+    int64_t value, most = (INT64_MAX - 1) / command_log_unit(kind);
+    if (!number_parse_i64(text, &value)) {
+        snprintf(why, WHY_SIZE_MAX, "argument couldn't be parsed into an integer");
+        return false;
+    }
+    if (value < -1 || value > most) {
+        snprintf(why, WHY_SIZE_MAX, "argument must be between -1 and %lld inclusive", (long long)most);
+        return false;
+    }
+    if (commit)
+        front->command_logs[kind].threshold = value < 0 ? INT64_MAX : value * command_log_unit(kind);
+    return true;
 }
 
 static void own_print(struct front *front, uint32_t place, struct buffer *out)
@@ -135,12 +173,11 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     case PARAMETER_PIPELINE_MAX:
         number = options->pipeline_max;
         break;
-    case PARAMETER_SLOWLOG_SLOWER:
-        front_print(out, "%lld",
-                    front->slowlog.slower_ns == INT64_MAX ? -1LL : (long long)(front->slowlog.slower_ns / NS_PER_US));
+    case PARAMETER_LOG_THRESHOLD:
+        front_print(out, "%lld", (long long)log_threshold(front, log_of(place)));
         return;
-    case PARAMETER_SLOWLOG_LEN:
-        number = front->slowlog.count_max;
+    case PARAMETER_LOG_LEN:
+        number = front->command_logs[log_of(place)].count_max;
         break;
     case PARAMETER_LATENCY:
         number = front->latency.threshold_ms;
@@ -323,27 +360,14 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         if (ok && commit)
             front->options.pipeline_max = (uint32_t)number;
         return ok;
-    case PARAMETER_SLOWLOG_SLOWER: {
-        int64_t us;
-        if (!number_parse_i64(value, &us)) {
-            snprintf(why, WHY_SIZE_MAX, "argument couldn't be parsed into an integer");
-            return false;
-        }
-        if (us < -1 || us > INT64_MAX / NS_PER_US) {
-            snprintf(why, WHY_SIZE_MAX, "argument must be between -1 and %lld inclusive",
-                     (long long)(INT64_MAX / NS_PER_US));
-            return false;
-        }
-        if (commit)
-            front->slowlog.slower_ns = us < 0 ? INT64_MAX : us * NS_PER_US;
-        return true;
-    }
-    case PARAMETER_SLOWLOG_LEN:
+    case PARAMETER_LOG_THRESHOLD:
+        return log_threshold_set(front, log_of(place), value, commit, why);
+    case PARAMETER_LOG_LEN:
         ok = in_range(value, parsed, number, 0, 1 << 20, why);
-        if (ok && commit)
-            front->slowlog.count_max = (uint32_t)number;
-        if (ok && commit)
-            front_slowlog_trim(front, (uint32_t)number);
+        if (ok && commit) {
+            front->command_logs[log_of(place)].count_max = (uint32_t)number;
+            front_commandlog_trim(front, log_of(place), (uint32_t)number);
+        }
         return ok;
     case PARAMETER_LATENCY:
         ok = in_range(value, parsed, number, 0, INT32_MAX, why);

@@ -57,6 +57,17 @@ static void test_below_the_level(void **state)
     ASK("SELECT 0\r\nSET a 1", "+OK\r\n+OK\r\n");
 }
 
+static void test_below_the_level_of_redis_8(void **state)
+{
+    (void)state;
+    world.node->level = world.node->agreed_level = LEVEL_REDIS_8 - 1;
+    HAS("INCREX a", "-TRYAGAIN this needs level 9");
+    HAS("ONCE token MSETEX 1 a b", "-TRYAGAIN this needs level 9");
+    HAS("MULTI\r\nSET a 1\r\nDELEX a\r\nEXEC", "-EXECABORT");
+    assert_int_equal(world.node->executed_updates, 0);
+    ASK("CLIENT CAPA redirect\r\nCOMMANDLOG LEN large-reply\r\nSET a 1", "+OK\r\n:0\r\n+OK\r\n");
+}
+
 static void test_who_is_behind_asks_once(void **state)
 {
     (void)state;
@@ -106,6 +117,7 @@ int main(void)
         TEST(test_select_counts_from_exec_on),
         TEST(test_an_answer_is_not_taken_for_the_next_transaction),
         TEST(test_below_the_level),
+        TEST(test_below_the_level_of_redis_8),
         TEST(test_who_is_behind_asks_once),
         TEST(test_a_client_leaves_during_an_errand),
         TEST(test_a_question_that_is_not_answered_leaves_no_command_in_doubt),

@@ -53,6 +53,7 @@ static bool read_here(struct front_call *call, uint32_t group)
     front->listening.reader = NULL;
     if (!done || await_is_deferred(buffer_span(&front->value)))
         return false;
+    call->reply_size = (uint32_t)front->value.size;
     connection_answer_new(connection, buffer_span(&front->value));
     if (connection->listener != NULL && handover_lags(front))
         listen_outdated(connection);
@@ -308,16 +309,10 @@ static void count_here(struct front_call *call, bool failed, int64_t took_ns)
                         : failed       ? FATE_FAILED
                                        : FATE_DONE,
                         took_ns);
-    struct command command;
-    if (call->connection->broken)
-        return; /* its words are gone */
-    if (took_ns < front->slowlog.slower_ns || call->rejected || (call->spec->flags & CMD_SKIP_SLOWLOG) != 0)
-        return;
-    struct resp_command shown = call->words;
-    shown.count = front_words_shown(call);
-    buffer_clear(&front->other);
-    if (front_encode(&front->other, call->spec->op, 0, &shown, 0) && command_open(buffer_span(&front->other), &command))
-        front_slowlog_note(call->connection, &command, NAME_GIVEN, took_ns);
+    if (took_ns >= front->command_logs[LOG_OF_SLOW].threshold)
+        front_commandlog_call(call, LOG_OF_SLOW, took_ns);
+    if ((int64_t)call->reply_size >= front->command_logs[LOG_OF_REPLIES].threshold)
+        front_commandlog_call(call, LOG_OF_REPLIES, (int64_t)call->reply_size);
 }
 
 /* Can a command of the service go straight to the group of its keys? */
@@ -367,6 +362,8 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     connection->commands += outcome == FRONT_DONE;
     if (outcome == FRONT_DONE && command->count > LIGHT_WORDS)
         connection->heavy_words += command->count - LIGHT_WORDS;
+    if (outcome == FRONT_DONE && (int64_t)command->size >= front->command_logs[LOG_OF_REQUESTS].threshold)
+        front_commandlog_call(&call, LOG_OF_REQUESTS, (int64_t)command->size);
     if (outcome == FRONT_DONE && connection->errand != NULL)
         errand_free(connection);
     if (outcome == FRONT_DONE && call.spec != NULL && !call.collected && connection->pending == pending)

@@ -7,6 +7,7 @@
  *     connection_free.c    what each feature holds of a connection that has ended
  *     front_preview.c      what other threads can do for a command
  *     front_resolve.c      a parsed command: its line of the table, its arity
+ *     front_absent.c       the reason, if lockstep leaves it out
  *     front_table.c        its function, if the front executes it
  *     front_execute.c      its way: checks, and then to that function or to the node
  *     front_submit.c       what those functions use: encoding, order, refusals
@@ -15,10 +16,10 @@
  *     front_trial.c        writes that are tried as reads
  *     front_connection.c   PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE
  *     front_login.c        AUTH; the password
- *     front_client.c       CLIENT
+ *     front_client*.c      CLIENT
  *     front_info.c         INFO
  *     front_stats.c        what is counted for it
- *     front_slowlog.c      SLOWLOG
+ *     front_commandlog.c   SLOWLOG COMMANDLOG
  *     front_status.c       ROLE TIME LOCKSTEP LOLWUT MODULE
  *     front_member.c       who else is there, for INFO ROLE WAIT
  *     front_command.c      COMMAND
@@ -129,10 +130,12 @@ struct latency {
     struct latency_series series[LATENCY_EVENT_COUNT];
 };
 
-struct slowlog {
-    struct slow_entry *youngest, *oldest;
+enum command_log_kind { LOG_OF_SLOW, LOG_OF_REQUESTS, LOG_OF_REPLIES, COMMAND_LOG_KINDS };
+
+struct command_log {
+    struct logged_command *youngest, *oldest;
     uint32_t count, count_max;
-    int64_t slower_ns; /* what takes so long is noted; INT64_MAX: nothing */
+    int64_t threshold; /* nanoseconds or bytes; a command that reaches it is noted; INT64_MAX: none is */
     uint64_t next_id;
 };
 
@@ -201,7 +204,7 @@ struct front {
     uint32_t mark_place;
     uint64_t memory_at_start, memory_peak;
     struct service_figures figures_before; /* CONFIG RESETSTAT */
-    struct slowlog slowlog;
+    struct command_log command_logs[COMMAND_LOG_KINDS];
     struct latency latency;
     struct probes probes;
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
@@ -242,6 +245,7 @@ struct front_call {
     bool rejected;                   /* before anything was executed */
     bool collected;                  /* by a transaction, for later */
     bool untyped;                    /* a CONFIG SET below LEVEL_TYPES, with nothing to tell the groups */
+    uint32_t reply_size;             /* of a reply that was made at once, for COMMANDLOG */
 };
 
 static inline struct span call_argument(const struct front_call *call, uint32_t place)
@@ -345,13 +349,22 @@ void front_memory_look(struct front *front);
 void front_stats_init(struct front *front);
 void front_stats_reset(struct front *front);
 
-/* front_slowlog.c */
+/* front_commandlog.c */
 front_plain front_slowlog_get, front_slowlog_len, front_slowlog_reset, front_slowlog_help;
-enum slow_name { NAME_GIVEN /* among the arguments */, NAME_LOWER, NAME_UPPER };
-void front_slowlog_note(struct connection *connection, const struct command *command, enum slow_name name,
-                        int64_t took_ns);
+front_plain front_commandlog_get, front_commandlog_len, front_commandlog_reset;
+/* Clients see a log's amounts divided by this: as microseconds or as bytes. */
+int64_t command_log_unit(enum command_log_kind kind);
+void front_commandlog_init(struct front *front);
+void front_commandlog_free(struct front *front);
+/* Each notes a command whose `amount` has reached the log's threshold: by the words that its client has sent, */
+void front_commandlog_call(const struct front_call *call, enum command_log_kind kind, int64_t amount);
+/* as it was encoded for the service, with its name in upper or lower case, */
+void front_commandlog_note(struct connection *connection, enum command_log_kind kind, const struct command *command,
+                           bool upper, int64_t amount);
+/* or as a script has called it. The entry gets its client when the script itself is noted. */
+void front_commandlog_scripted(struct front *front, const struct command *command, int64_t took_ns);
 /* Forgets the oldest entries above that number. */
-void front_slowlog_trim(struct front *front, uint32_t count_max);
+void front_commandlog_trim(struct front *front, enum command_log_kind kind, uint32_t count_max);
 
 /* connection.c: after something was answered, a connection that stopped for it goes on in front_turn. */
 void front_unstall(struct connection *connection);
@@ -575,7 +588,7 @@ const char *front_database_read(struct span text, uint8_t *db);
 /* front_client.c */
 front_plain front_client_id, front_client_setname, front_client_getname, front_client_setinfo, front_client_list,
     front_client_info, front_client_kill, front_client_no_evict, front_client_reply, front_client_help;
-front_plain front_client_no_touch;
+front_plain front_client_no_touch, front_client_capa;
 /* Appends its line of CLIENT LIST. */
 void front_client_describe(const struct connection *connection, struct buffer *out);
 /* A name that CLIENT LIST can print. False: it has characters that would break the line. */

@@ -217,8 +217,9 @@ struct span front_explain_error(struct connection *connection, uint16_t op, stru
     if (!failed_for_new_option(&command, error) || node_birth_level(front->node) >= LEVEL_REDIS_8 ||
         known_group_has_level(&front->access, connection->caller.group, LEVEL_REDIS_8))
         return error;
-    /* A gateway does not see the level, so it cannot tell which of the two causes it is. */
-    return span_string(route_is_gateway(&front->access)
+    /* A gateway does not see the level, so it cannot tell which of the two causes it is. ONCE has recorded the error
+     * under its token, so trying again would not help. */
+    return span_string(route_is_gateway(&front->access) || op == OP_ONCE
                            ? "-ERR syntax error, or the group is below level 9, which this option needs\r\n"
                            : "-" NEEDS_REDIS_8 "\r\n");
 }

@@ -103,7 +103,7 @@ static enum front_outcome no_memory(struct front_call *call)
 enum front_outcome front_multi(struct front_call *call)
 {
     if (front_multi_open(call->connection))
-        return answer(call, "ERR MULTI calls can not be nested");
+        return front_refuse(call, "ERR Command 'multi' not allowed inside a transaction");
     struct transaction *transaction = front_transaction_of(call->connection);
     if (transaction == NULL)
         return no_memory(call);

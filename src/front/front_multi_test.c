@@ -91,8 +91,11 @@ static void test_abort(void **state)
     ASK("MULTI\r\nINCR a\r\nEXEC x\r\nEXEC",
         "+OK\r\n+QUEUED\r\n-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command\r\n"
         "-ERR EXEC without MULTI\r\n");
-    ASK("MULTI\r\nMULTI\r\nWATCH a\r\nSET a 1\r\nEXEC",
-        "+OK\r\n-ERR MULTI calls can not be nested\r\n-ERR WATCH inside MULTI is not allowed\r\n+QUEUED\r\n*1\r\n+OK\r\n");
+    ASK("MULTI\r\nMULTI\r\nSET a 1\r\nEXEC",
+        "+OK\r\n-ERR Command 'multi' not allowed inside a transaction\r\n+QUEUED\r\n"
+        "-EXECABORT Transaction discarded because of previous errors.\r\n");
+    ASK("MULTI\r\nWATCH a\r\nSET a 1\r\nEXEC",
+        "+OK\r\n-ERR WATCH inside MULTI is not allowed\r\n+QUEUED\r\n*1\r\n+OK\r\n");
     assert_int_equal(f.w.node->executed_updates, 1);
     end(&f);
 }

@@ -1,4 +1,5 @@
 /* From words to a line of the command table. */
+#include "front/front_absent.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
@@ -14,6 +15,13 @@ static void unknown_command(struct front *front, const struct resp_command *word
     struct buffer *text = &front->text;
     buffer_clear(text);
     struct span name = cut(resp_argument(words, 0), 128);
+    const char *reason = front_absent_reason(name);
+    if (reason != NULL) {
+        front_print(text, "ERR unknown command '%.*s', which is not supported: %s", (int)name.size,
+                    (const char *)name.data, reason);
+        (void)resp_error_write(reply, buffer_span(text));
+        return;
+    }
     front_print(text, "ERR unknown command '%.*s', with args beginning with: ", (int)name.size,
                 (const char *)name.data);
     size_t begun = text->size;

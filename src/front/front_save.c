@@ -56,7 +56,10 @@ enum front_outcome front_save(struct front_call *call)
 
 void front_bgsave(struct front_call *call, struct buffer *reply)
 {
-    if (call->words.count > 2 || (call->words.count == 2 && !front_same(call_argument(call, 1), "schedule"))) {
+    if (call->words.count == 2 && front_same(call_argument(call, 1), "cancel")) {
+        (void)reply_error(reply, "ERR BGSAVE CANCEL is not supported: a node needs its checkpoints to shorten its log, "
+                                 "and serves its clients while it writes one");
+    } else if (call->words.count > 2 || (call->words.count == 2 && !front_same(call_argument(call, 1), "schedule"))) {
         (void)reply_error(reply, "ERR syntax error");
     } else if (route_is_gateway(&call->front->access)) {
         (void)reply_error(reply, NO_DATA);

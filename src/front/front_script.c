@@ -25,9 +25,27 @@ static void note_denial(void *front, struct span user, unsigned kind, struct spa
     rights_log(front, NULL, user, (enum denial_kind)kind, object);
 }
 
+static int64_t clock_for(void *front, uint16_t op)
+{
+    return front_takes_long(front, op) ? front_clock_ns(front, 0) : 0;
+}
+
+static int64_t slow_ns(void *context)
+{
+    const struct front *front = context;
+    return front->command_logs[LOG_OF_SLOW].threshold;
+}
+
+static void note_slow(void *front, struct span bytes, int64_t took_ns)
+{
+    struct command command;
+    if (command_open(bytes, &command))
+        front_commandlog_scripted(front, &command, took_ns);
+}
+
 struct service_tally front_script_tally(struct front *front)
 {
-    return (struct service_tally){front, count_command, count_error, note_denial};
+    return (struct service_tally){front, count_command, count_error, note_denial, clock_for, slow_ns, note_slow};
 }
 
 /* A script that declares keys runs in the group of one of them, and `default` knows its own borders. */

@@ -95,6 +95,7 @@ enum front_outcome front_execute_plain(struct front_call *call, front_plain *pla
         connection_break(call->connection);
         return FRONT_DONE;
     }
+    call->reply_size = (uint32_t)reply->size;
     connection_answer_new(call->connection, buffer_span(reply));
     return FRONT_DONE;
 }

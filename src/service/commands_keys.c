@@ -29,7 +29,7 @@ uint32_t command_counted_step(const struct command_spec *spec)
 static void announce(struct command_keys *keys, int64_t count)
 {
     uint32_t step = command_counted_step(keys->spec);
-    keys->malformed = count < 0 || count > (keys->argc - keys->place) / step;
+    keys->malformed = count < 0 || count > (keys->argc - keys->place + step - 1) / step;
     keys->more_first = keys->place + 1;
     keys->more_end = keys->more_first + (keys->malformed ? 0 : (uint32_t)count * step);
 }

@@ -20,7 +20,7 @@ static bool tells_of_node(const struct command_spec *spec)
 {
     static const uint16_t ops[] = {OP_PING, OP_ECHO, OP_INFO, OP_ROLE, OP_TIME, OP_LOCKSTEP_STATUS, OP_READONLY,
                                    OP_COMMAND, OP_CLIENT_ID, OP_CLIENT_SETNAME, OP_CLIENT_SETINFO, OP_CLUSTER,
-                                   OP_SLOWLOG_GET, OP_LOCKSTEP_JOURNAL, OP_LOCKSTEP_PROBE, OP_MEMBER_LIST};
+                                   OP_CLIENT_CAPA, OP_SLOWLOG_GET, OP_COMMANDLOG_GET, OP_LOCKSTEP_JOURNAL, OP_LOCKSTEP_PROBE, OP_MEMBER_LIST};
     for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
         if (spec->op == ops[i] || (spec->parent == ops[i] && !looks_at_keys(spec->op)))
             return true;

@@ -1,5 +1,6 @@
 /* From rules as people write them to those that the service takes (rights.h): passwords become hashes, sizes numbers,
  * and the words of a selector one rule. */
+#include "front/front_absent.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 
@@ -56,12 +57,11 @@ bool rule_next(struct rule_reader *reader, struct span *rule)
 /* Rules may name what only Redis has, so that its files can be loaded. */
 static bool is_of_redis(struct span name)
 {
-    static const char *const patterns[] = {"asking", "pfdebug", "pfselftest", "replconf", "restore-asking",
-                                           "cluster|?*", "debug|?*", "memory|malloc-stats", "module|loadex", "module|unload"};
+    static const char *const patterns[] = {"cluster|?*", "debug|?*", "hotkeys|?*"};
     for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
         if (front_glob(span_string(patterns[i]), name))
             return true;
-    return false;
+    return front_absent_reason(name) != NULL;
 }
 
 const char *rule_check_command(struct span rule)
@@ -72,7 +72,7 @@ const char *rule_check_command(struct span rule)
         for (unsigned place = 0; command_acl_text(place) != NULL; place++)
             if (front_same(span_from(name, 1), command_acl_text(place)))
                 return NULL;
-        return unknown;
+        return front_absent_category(span_from(name, 1)) ? NULL : unknown;
     }
     if (front_command_named(name) != NULL || is_of_redis(name))
         return NULL;

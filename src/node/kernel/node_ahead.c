@@ -31,10 +31,10 @@ struct ahead {
 
 /* What a service has done, or a call that it has made on the way there. Two runs of bytes follow it. */
 struct note {
-    enum { NOTE_UPDATE, NOTE_READ, NOTE_LINE, NOTE_COMMAND, NOTE_ERROR, NOTE_DENIAL } kind;
+    enum { NOTE_UPDATE, NOTE_READ, NOTE_LINE, NOTE_COMMAND, NOTE_ERROR, NOTE_DENIAL, NOTE_SLOW } kind;
     bool missed, reports, needs_voice, departed; /* as in service_out */
     bool executed, failed;                       /* as in service_tally */
-    uint64_t number;                             /* index, number of the read, op, or kind of denial */
+    uint64_t number;                             /* index, number of the read, op, kind of denial, or time */
     int64_t tick_at_ns;
     size_t sizes[2];
 };
@@ -75,6 +75,23 @@ static void note_denial(void *ahead, struct span user, unsigned kind, struct spa
     note_add(ahead, (struct note){.kind = NOTE_DENIAL, .number = kind}, user, object);
 }
 
+static int64_t door_clock_ns(void *context, uint16_t op)
+{
+    const struct service_tally *tally = &((struct ahead *)context)->member->node->doors[0].tally;
+    return tally->clock_ns != NULL ? tally->clock_ns(tally->context, op) : 0;
+}
+
+static int64_t door_slow_ns(void *context)
+{
+    const struct service_tally *tally = &((struct ahead *)context)->member->node->doors[0].tally;
+    return tally->slow_ns != NULL ? tally->slow_ns(tally->context) : INT64_MAX;
+}
+
+static void note_slow(void *ahead, struct span command, int64_t took_ns)
+{
+    note_add(ahead, (struct note){.kind = NOTE_SLOW, .number = (uint64_t)took_ns}, command, (struct span){0});
+}
+
 static void pass_on(const struct note *note, struct span first, struct span second, const struct service_out *out)
 {
     const struct service_tally *tally = out->tally;
@@ -86,6 +103,8 @@ static void pass_on(const struct note *note, struct span first, struct span seco
         tally->error(tally->context, first);
     else if (note->kind == NOTE_DENIAL && tally->denied != NULL)
         tally->denied(tally->context, first, (unsigned)note->number, second);
+    else if (note->kind == NOTE_SLOW && tally->slow != NULL)
+        tally->slow(tally->context, first, (int64_t)note->number);
 }
 
 /* A large answer ends its job. Its note is freed before the answer is copied once more, for the client; the notices
@@ -157,7 +176,8 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
                               .built_max = member->node->answer_bytes_max,
                               .tick_at_ns = ahead->tick_at_ns,
                               .log = &(struct service_log){ahead, note_line},
-                              .tally = &(struct service_tally){ahead, note_command, note_error, note_denial},
+                              .tally = &(struct service_tally){ahead, note_command, note_error, note_denial,
+                                                               door_clock_ns, door_slow_ns, note_slow},
                               .notices_wanted = member->node->notices_wanted,
                               .voice = !delivery->read && parts_give_voice(member) ? &mute : NULL};
     size_t refused = heap_refused(member->service_heap);

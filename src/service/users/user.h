@@ -73,6 +73,7 @@ struct user_draft {
     /* Does "+get" or "-client|id" name a command? NULL, or why not. Members of two builds might disagree on that, so
      * the service leaves it NULL. */
     const char *(*check_command)(struct span rule);
+    bool before_redis_8; /* the group is below LEVEL_REDIS_8, where members refuse "alldbs" */
     bool overflows;
     size_t size;
     uint8_t bytes[USER_SIZE_MAX];

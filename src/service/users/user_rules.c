@@ -133,6 +133,16 @@ static const char *add_commands(struct user_draft *draft, unsigned place, struct
     return NULL;
 }
 
+/* Valkey writes "alldbs" into the rules of every user that it does not keep to some databases. */
+static const char *apply_databases(struct span rule)
+{
+    if (command_word_is(rule, "alldbs"))
+        return NULL;
+    if (command_word_is(rule, "resetdbs") || (rule.size >= 3 && command_word_is(span_of(rule.data, 3), "db=")))
+        return "Permissions for single databases are not supported. Use key patterns, or -select and +select|N";
+    return syntax_error;
+}
+
 /* `first` is the place of the selector's first line. */
 static const char *apply_to_selector(struct user_draft *draft, unsigned first, struct span rule)
 {
@@ -159,7 +169,9 @@ static const char *apply_to_selector(struct user_draft *draft, unsigned first, s
         return add_keys(draft, first + KEYS_LINE, rule);
     if (sign == '&')
         return add_channels(draft, first + CHANNELS_LINE, span_from(rule, 1));
-    return sign == '+' || sign == '-' ? add_commands(draft, first + COMMANDS_LINE, rule) : syntax_error;
+    if (sign == '+' || sign == '-')
+        return add_commands(draft, first + COMMANDS_LINE, rule);
+    return draft->before_redis_8 ? syntax_error : apply_databases(rule);
 }
 
 static const char *add_selector(struct user_draft *draft, struct span rules)

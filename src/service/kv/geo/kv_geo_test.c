@@ -14,6 +14,7 @@ static void answers_have_the_digits_of_redis(void **state)
     expect(test, "GEODIST g P C", "$11|166274.1516|");
     expect(test, "GEORADIUS g 15 37 200 km COUNT 1 WITHDIST", "*1|*2|$1|C|$7|56.4413|");
     expect(test, "GEOSEARCH g FROMMEMBER P BYBOX inf 1e308 mi DESC", "*2|$1|C|$1|P|");
+    expect(test, "GEOSEARCH g BYPOLYGON 3 12 37 15 37 13.5 40 WITHDIST", "*1|*2|$1|P|$10|17173.3798|");
     expect(test, "GEOADD g 1 2 a 1 86 b", "-ERR invalid longitude,latitude pair 1.000000,86.000000|");
     expect(test, "GEORADIUS_RO g 15 37 200 km STORE g", "-" KV_ERROR_SYNTAX "|");
     expect(test, "GEOSEARCHSTORE g g FROMLONLAT 15 37 BYRADIUS 100 km STOREDIST", ":1|");
@@ -76,12 +77,59 @@ static void each_point_of_an_area_is_covered_once(void **state)
     assert_true(inside > 10000);
 }
 
+static struct globe_point draw_near(struct random *random, struct globe_point middle, double degrees)
+{
+    middle.longitude = clamp(middle.longitude + draw(random, degrees), 180);
+    middle.latitude = clamp(middle.latitude + draw(random, degrees), 85.05112878);
+    return middle;
+}
+
+static void each_point_of_a_polygon_is_covered_once(void **state)
+{
+    (void)state;
+    struct random random;
+    unsigned inside = 0;
+    random_seed(&random, test_seed("kv_geo_test"));
+    for (int round = 0; round < 3000; round++) {
+        double degrees = 360.0 / (1 << round % 25), distance_m;
+        struct globe_point near = draw_near(&random, (struct globe_point){0, 0}, 190), vertices[5];
+        for (size_t i = 0; i < 5; i++)
+            vertices[i] = draw_near(&random, near, degrees);
+        struct globe_area area = globe_polygon(vertices, 3 + (size_t)round % 3);
+        struct globe_range ranges[GLOBE_RANGES_MAX];
+        size_t count = globe_cover(&area, ranges);
+        for (int i = 0; i < 60; i++) {
+            double score = globe_score(draw_near(&random, near, degrees));
+            if (!globe_contains(&area, globe_point_of(score), &distance_m))
+                continue;
+            unsigned covered = 0;
+            for (size_t at = 0; at < count; at++)
+                covered += ranges[at].begin <= score && score < ranges[at].end;
+            assert_int_equal(covered, 1);
+            inside++;
+        }
+    }
+    assert_true(inside > 3000);
+}
+
+/* A square that is symmetric about a point of the equator has that point as its middle. */
+static void a_polygon_has_its_middle_in_every_quadrant(void **state)
+{
+    (void)state;
+    for (double east = -175; east <= 175; east += 12.5) {
+        struct globe_point square[] = {{east - 5, -5}, {east + 5, -5}, {east + 5, 5}, {east - 5, 5}};
+        assert_true(globe_distance_m(globe_polygon(square, 4).middle, (struct globe_point){east, 0}) < 1e-6);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(answers_have_the_digits_of_redis),
         cmocka_unit_test(distances_are_arcs),
         cmocka_unit_test(each_point_of_an_area_is_covered_once),
+        cmocka_unit_test(each_point_of_a_polygon_is_covered_once),
+        cmocka_unit_test(a_polygon_has_its_middle_in_every_quadrant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -141,6 +141,9 @@ const char *script_denial(const struct script *script, const struct command_spec
 void script_tally(struct script *script, const struct command_spec *spec, bool executed, struct span error);
 /* When it has answered. */
 void script_tally_end(struct script *script);
+/* Around a command, for SLOWLOG: the second takes what the first has returned. */
+int64_t script_time_begin(const struct script *script, uint16_t op);
+void script_time_end(const struct script *script, const struct command *command, int64_t begun_ns);
 
 /* --- script_price.c --- */
 

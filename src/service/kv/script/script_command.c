@@ -70,10 +70,16 @@ static own_command *own_of(const struct command_spec *spec)
 
 /* --- what may be called. Texts are errors. --- */
 
+/* Some commands of the front came with LEVEL_REDIS_8 but have lower numbers. */
+static bool is_of_redis_8(const struct command_spec *spec)
+{
+    return spec->op >= OP_REDIS_8_FIRST || spec->op == OP_LOCKSTEP_PROBE || spec->op == OP_SENTINEL;
+}
+
 /* A script must get the same error on a member of an older build, which does not know the newer names. */
 static const struct command_spec *if_agreed(const struct command_spec *spec)
 {
-    return spec != NULL && spec->op >= OP_REDIS_8_FIRST && !kv_has_redis_8(script_now()->call->kv) ? NULL : spec;
+    return spec != NULL && is_of_redis_8(spec) && !kv_has_redis_8(script_now()->call->kv) ? NULL : spec;
 }
 
 const struct command_spec *script_command_named(lua_State *lua)
@@ -249,12 +255,14 @@ static bool execute_and_push(lua_State *lua, const struct command_spec *spec, co
     uint64_t bytes_before = call->kv->bytes, kept_before = call->kv->undo.bytes;
     bool metered = call->kv->meter.running;
     uint64_t counted = 0;
+    int64_t begun_ns = script_time_begin(script, spec->op);
     if (metered) {
         counted = execute_metered(script, spec, command);
     } else {
         script_spend(script_command_steps(script, spec, command));
         execute(script, spec, command);
     }
+    script_time_end(script, command, begun_ns);
     uint64_t steps_before = script->job.steps;
     struct span answer = kv_answer_since(call, call->reply_begin);
     kv_answer_cut(call, call->reply_begin);

@@ -59,3 +59,25 @@ void script_tally_end(struct script *script)
     if (size > 0 && (answer.size < size || answer.data == NULL || memcmp(answer.data, script->error, size) != 0))
         count_error(script);
 }
+
+static const struct service_tally *timer_of(const struct script *script)
+{
+    const struct kv *kv = script->call->kv;
+    return kv->asked_here && kv->tally != NULL && kv->tally->slow != NULL ? kv->tally : NULL;
+}
+
+int64_t script_time_begin(const struct script *script, uint16_t op)
+{
+    const struct service_tally *timer = timer_of(script);
+    return timer != NULL ? timer->clock_ns(timer->context, op) : 0;
+}
+
+void script_time_end(const struct script *script, const struct command *command, int64_t begun_ns)
+{
+    const struct service_tally *timer = timer_of(script);
+    if (timer == NULL)
+        return;
+    int64_t took_ns = timer->clock_ns(timer->context, command->op) - begun_ns;
+    if (took_ns >= timer->slow_ns(timer->context))
+        timer->slow(timer->context, command->whole, took_ns);
+}
