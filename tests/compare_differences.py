@@ -135,6 +135,12 @@ def name_of_the_server(words, answer):
     return Error(answer.replace("Redis command", "command"))
 
 
+@rule("EVAL", of=Error, only="valkey")
+def unknown_subcommand_in_a_script(words, answer):
+    """Valkey names it. Redis reports it like an unknown command."""
+    return Error(re.sub(r"unknown subcommand '.*'\. Try \w+ HELP\.", "Unknown command called from script", answer))
+
+
 @detour("BITCOUNT BITPOS", only="redis")
 def bad_ranges_of_bits(words):
     """Redis 7 does not read the range if the key is absent, and its BITCOUNT wants an end."""

@@ -1,4 +1,5 @@
 #!/usr/bin/python3
+# test: long timeout=600
 """Data that an earlier release stored opens whole: each value is there, and more can be written and is kept.
 
 tests/stored/format-1.tar.xz holds, for each protocol, the directories of a cluster of `lockstep up` that was ended by
