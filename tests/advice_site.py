@@ -191,6 +191,22 @@ class Site:
         assert result.returncode == (1 if found else 0), self.said
         return found
 
+    def await_only(self, *names):
+        """Waits until doctor finds exactly these. A busy computer can make any disk look slow."""
+        def exactly():
+            found = [finding for finding in self.findings() if finding[0] != "slow-disk"]
+            return [name for name, _, _ in found] == list(names) and found
+        return until(f"doctor finds only {names}", exactly, PATIENCE_S)
+
+    def await_must_stay(self, number, reason):
+        """The same faults make `status --can-stop` refuse."""
+        command = [PROGRAM, "status", "--can-stop", str(number), "-a", ",".join(node.address for node in self.listed)]
+
+        def refused():
+            result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PATIENCE_S)
+            return result.returncode == 1 and reason in result.stdout
+        until(f"node {number} must stay, because: {reason}", refused, PATIENCE_S)
+
     def await_remedy(self, name, when, about=""):
         def offered():
             return next((steps for found, what, remedies in self.findings() if found == name and about in what

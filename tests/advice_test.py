@@ -149,8 +149,7 @@ def two_of_three_are_down(site):
     until("node 3 has all groups", lambda: len(three.status().get("groups", [])) == 31)
     one.kill()
     two.kill()
-    until("there are three findings", lambda: [name for name, _, _ in site.findings() if name != "slow-disk"]
-          == ["down", "down", "no-quorum"], PATIENCE_S)
+    site.await_only("down", "down", "no-quorum")
     assert "default, g0, g1 and 28 more: node 1 is down, node 2 is down" in site.said
     assert "disk is lost" not in site.said
     site.follow("no-quorum", "is intact")
@@ -222,8 +221,8 @@ def a_node_is_cut_off(site):
     three.kill()
     three.configure(tls_cluster="yes", **tls_options(site, three))
     three.start()
+    site.await_only("cut-off")
     site.follow("cut-off", "has tls-cluster yes")
-    assert "no-leader" not in site.said and "bad-link" not in site.said
 
 
 @case
@@ -262,6 +261,7 @@ def reads_do_not_get_through(site):
     one, _, _ = site.start(3, network, election_timeout="8s", request_timeout="20s")
     leader = until("a leader is known", lambda: one.status().get("groups", [{}])[0].get("leader"))
     network.slow.begin(leader % 3 + 1)
+    site.await_must_stay(leader, f"node {leader % 3 + 1} ")
     site.follow("no-read", "restart", f"node {leader % 3 + 1}")
 
 
@@ -272,7 +272,8 @@ def no_election_is_held(site):
         node.kill()
     for node in nodes:
         node.start("--election-timeout 600s --request-timeout 1200s")
-    site.follow("no-leader", "restart")
+    for name, _, remedies in site.await_only(*["no-leader"] * 3):
+        site.run(name, *remedies.values())
 
 
 @case
@@ -281,6 +282,7 @@ def a_wrong_address_is_advertised(site):
     three.kill()
     three.start(f"--advertise {two.address}")
     site.listed.remove(three)
+    site.await_must_stay(3, "its groups are not known")
     site.follow("not-asked", "wrong address")
 
 
@@ -315,11 +317,21 @@ def a_replacement_was_interrupted(site):
 def stuck_reconfiguration(site):
     one, _, _ = site.start(3)
     four = join(site, 4)
-    os.kill(four.pid, signal.SIGSTOP)
-    one.insist("MEMBER.PLAN", "default", "1,2,3,4",
-               done=lambda: one.status().get("groups", [{}])[0].get("planned_ids"))
+
+    def planned():
+        """A new member must seem to be up, and so may not have been stopped for long."""
+        os.kill(four.pid, signal.SIGSTOP)
+        if "ERR" not in str(ask(one.port, "MEMBER.PLAN", "default", "1,2,3,4")):
+            return one.status().get("groups", [{}])[0].get("planned_ids")
+        if one.status().get("groups", [{}])[0].get("planned_ids"):
+            return True
+        os.kill(four.pid, signal.SIGCONT)
+        ask(four.port, "GET", "kept:0")
+        return False
+    until("the reconfiguration is pending", planned, PATIENCE_S)
     four.kill()
     site.await_remedy("down", "is intact")
+    site.await_must_stay(2, "a reconfiguration is in progress")
     return four
 
 
@@ -347,6 +359,7 @@ def a_member_waits_for_the_others(site):
     network.slow = [{2, 3}]
     three.start()
     steps = site.await_remedy("no-vote", "wait")
+    site.await_must_stay(1, "node 3 does not vote")
     network.slow = []
     site.run("no-vote", steps)
 
@@ -385,6 +398,7 @@ def a_disk_stalls(site):
     one, _, three = site.start(3, disk_inline_size=0)
     three.suffer(write_ms=10**6)
     one.insist("SET", "more", "1")
+    site.await_must_stay(1, "node 3 has a stalled disk")
     site.follow("stalled-disk", "does not recover")
 
 
@@ -416,6 +430,19 @@ def a_directory_is_full(site):
     fill(one, 3 << 20)
     keys = iter(range(10**6))
     until("a write is refused", lambda: ask(one.port, "SET", str(next(keys)), "x" * 400_000) != "OK")
+    site.follow("full-directory", "no room")
+
+
+@case
+def the_directory_of_one_member_is_full(site):
+    mount(site, site[3], "32m")
+    one, _, three = site.start(3)
+    fill(three, 3 << 20)
+    keys = iter(range(10**6))
+    until("node 3 is full", lambda: ask(one.port, "SET", str(next(keys)), "x" * 400_000)
+          and three.status().get("disk", {}).get("log_room_bytes", 1 << 20) < 1 << 20
+          and "full-directory" in str(site.findings()), PATIENCE_S)
+    site.await_must_stay(2, "node 3 has a full disk")
     site.follow("full-directory", "no room")
 
 

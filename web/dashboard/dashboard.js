@@ -123,7 +123,10 @@ function groupTable(groups) {
     name: (group) => element("b", {}, group.name),
     protocol: (group) => group.protocol,
     leader: (group) => (group.leader ? pill("leads", `node ${group.leader}`) : "none"),
-    voting: (group) => element("span", {}, group.voting, element("small", {}, ` of ${group.members}`)),
+    "voting nodes": ({ voting, members }) => {
+      const share = ` (${voting.split(",").filter(Boolean).length} of ${members})`;
+      return element("span", {}, voting, element("small", {}, share));
+    },
     term: (group) => count(group.term),
     committed: (group) => count(group.commit),
     keys: (group) => count(group.keys),

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "cli/watch/findings.h"
 #include "cli/watch/quorums.h"
 #include "cli/watch/survey.h"
 #include "cli/watch/tally.h"
@@ -94,6 +95,15 @@ static void judge_groups(const struct question *question, json_t *reasons)
     json_decref(groups);
 }
 
+/* Such a node may be needed by groups that no other node hosts. */
+static bool runs_unexamined(const json_t *nodes, const json_t *node)
+{
+    FOR_EACH (other, survey_answered(node) || figure_holds(node, "gateway") ? NULL : nodes)
+        if (survey_answered(other) && node_hears(other, figure_id(node, "node")))
+            return true;
+    return false;
+}
+
 static json_t *judge(const struct question *question)
 {
     json_t *reasons = json_array();
@@ -103,6 +113,9 @@ static json_t *judge(const struct question *question)
             json_array_append(reasons, figure_at(other, "silent"));
     if (node == NULL)
         json_array_append_new(reasons, json_sprintf("the cluster has no node %u", question->node));
+    else if (runs_unexamined(question->nodes, node))
+        json_array_append_new(
+            reasons, json_sprintf("it is running, but its groups are not known: %s", figure_text(node, "silent")));
     else
         judge_groups(question, reasons);
     return reasons;

@@ -63,7 +63,8 @@ struct link_fault {
 };
 struct link_fault link_fault(const json_t *node, const json_t *peer);
 
-bool peer_is_heard(const json_t *peer);
+/* Is this node in touch with that one, or is it that one? */
+bool node_hears(const json_t *node, uint32_t id);
 bool disk_is_full(const json_t *node);
 bool disk_is_stalled(const json_t *node);
 
@@ -84,8 +85,6 @@ __attribute__((format(printf, 4, 5))) json_t *finding_add(const struct exam *exa
 bool node_is_down(const json_t *nodes, uint32_t id);
 /* The node answers, but hears none of the others, although they hear each other. */
 bool node_is_cut_off(const json_t *nodes, const json_t *node);
-/* Is this node in touch with that one, or is it that one? */
-bool node_hears(const json_t *node, uint32_t id);
 /* Can the members that are left still decide anything in this group? */
 bool group_has_quorum(const json_t *nodes, const json_t *group);
 /* All nodes have empty directories, and wait for --init. */

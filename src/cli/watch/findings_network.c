@@ -16,7 +16,7 @@ enum {
     SILENT_MS = 3000,          /* nodes ask each other every second */
 };
 
-bool peer_is_heard(const json_t *peer)
+static bool peer_is_heard(const json_t *peer)
 {
     return figure_holds(peer, "connected") &&
            !(figure_holds(peer, "round_trips.count") && figure(peer, "last_heard_ms") > SILENT_MS);
