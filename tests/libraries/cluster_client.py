@@ -1,0 +1,18 @@
+"""redis-py's cluster client, driven by tests/cluster_clients_test.py. usage: cluster_client.py PREFIX HOST:PORT..."""
+import logging
+import sys
+
+from redis.cluster import ClusterNode, RedisCluster
+
+logging.disable()
+prefix, *seeds = sys.argv[1:]
+client = RedisCluster(startup_nodes=[ClusterNode(seed.split(":")[0], int(seed.split(":")[1])) for seed in seeds],
+                      socket_timeout=3, socket_connect_timeout=1)
+for line in sys.stdin:
+    try:
+        if line == "write\n":
+            print(sum(client.set(f"{prefix}:{i}", i) for i in range(20)), flush=True)
+        else:
+            print(len(list(client.scan_iter(f"{prefix}:*"))), flush=True)
+    except Exception as error:
+        print("error", repr(error), flush=True)
