@@ -36,9 +36,19 @@ class Application:
         return self.last == KEYS
 
     def insist(self, line, when, fault=None):
-        renews = (self.name, self.mode, fault) in RENEWS
+        """Between its tries the application goes on writing, by which clients learn of changes."""
+        between = "renew" if (self.name, self.mode, fault) in RENEWS else "write"
+
+        def succeeds():
+            if self.tell(line):
+                return True
+            failure = self.last
+            self.tell(between)
+            self.last = failure
+            return False
+
         try:
-            until(line, lambda: self.tell(line) or (renews and self.tell("renew")), seconds=60)
+            until(line, succeeds, seconds=60)
         except AssertionError as error:
             raise AssertionError(f"{self.name} in mode {self.mode}, {when}: {line} gives {self.last}") from error
 

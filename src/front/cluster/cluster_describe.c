@@ -104,14 +104,26 @@ static bool looks_like_phpredis(const struct connection *connection)
            !connection->resp3 && connection->library_name == NULL && connection->name == NULL;
 }
 
-/* phpredis loads the map again only when a MOVED names a replica that it knows. Otherwise it keeps the old master
- * beside the new one, and counts keys twice. So it is told of the replicas that are down, too. Version 5 even crashes
- * at such a MOVED if the master had no replica, so the spare master stands in if there is none. */
-static uint32_t add_replicas_for_phpredis(const struct slot_map *map, const struct map_node *nodes[SLOT_MAP_NODES_MAX],
-                                          uint32_t count)
+static bool has_sent_a_client_away(const struct front *front)
 {
-    for (const struct map_node *node = map->nodes + 1; node < map->nodes + map->node_count; node++)
-        if (!node->usable && node->port != 0 && node->id != map->spare)
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        const struct connection *connection = front->places[place].connection;
+        if (connection != NULL && connection->hinted_ns != 0 && connection->library_name == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* phpredis loads the map again only when a MOVED names a replica that it knows. Otherwise it keeps the old master
+ * beside the new one, and counts keys twice. So it is told of the replicas that are down, too, and that includes this
+ * node if it has just sent such a client away. Version 5 even crashes at that MOVED if the master had no replica, so
+ * the spare master stands in if there is none. */
+static uint32_t add_replicas_for_phpredis(const struct front *front, const struct slot_map *map,
+                                          const struct map_node *nodes[SLOT_MAP_NODES_MAX], uint32_t count)
+{
+    for (const struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        if (!node->usable && node->port != 0 && node->id != map->spare &&
+            (!node->self || has_sent_a_client_away(front)))
             nodes[count++] = node;
     if (count == 1 && map->range_count > 1)
         nodes[count++] = slot_map_node(map, map->spare);
@@ -128,7 +140,7 @@ void cluster_slots(struct front_call *call, struct buffer *reply)
         const struct map_node *nodes[SLOT_MAP_NODES_MAX];
         uint32_t count = shard_nodes(call, &map, range->master, true, nodes);
         if (range == map.ranges && map.spare != 0 && looks_like_phpredis(call->connection))
-            count = add_replicas_for_phpredis(&map, nodes, count);
+            count = add_replicas_for_phpredis(call->front, &map, nodes, count);
         (void)reply_array(reply, 2 + count);
         (void)reply_integer(reply, range->first);
         (void)reply_integer(reply, range->last);
