@@ -96,7 +96,7 @@ class Container:
         variables = [f"{name}={value}" for name, value in self.environment.items()]
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                ["nsenter", *self.machine.inside(), "unshare", "--mount", "--uts", "--pid", "--kill-child", "sh", "-c",
+                ["nsenter", *self.machine.inside(), "unshare", "--mount", "--uts", "--pid", "--fork", "sh", "-c",
                  "\n".join(setup), "sh", *variables, *self.command], stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def publish(self):
@@ -119,7 +119,7 @@ class Container:
         os.kill(self.first_process(), how)
         status = self.process.wait(60)
         self.machine.end()
-        del self.engine.names[self.names]
+        self.engine.names.pop(self.names, None)
         self.engine.publish()
         return status
 
@@ -134,9 +134,8 @@ class Container:
         return self.running() and opener.open(url, timeout=5)
 
     def end(self):
-        if self.process is not None:
-            self.process.kill()
-            self.machine.end()
+        if self.process is not None and self.process.poll() is None:
+            self.delete(signal.SIGKILL)
 
 
 def pods(engine):
