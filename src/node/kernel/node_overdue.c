@@ -53,11 +53,10 @@ static void tidy_bundle(struct member *member, struct lane *lane, struct outgoin
         } else if (next == NULL) { /* no command is shorter than a tick, so there is room */
             command_end(&outgoing->bytes, command_begin(&outgoing->bytes, OP_TICK, 0, 0));
         }
-        if (waiting && next != NULL) {
-            if (!lane->read && member->resume_number == number)
-                member->resume_number = *next;
+        if (next != NULL && !lane->read && member->resume_number == number)
+            member->resume_number = waiting ? *next : 0;
+        if (next != NULL && waiting)
             *pending_of(lane, (*next)++) = *pending_of(lane, number);
-        }
     }
     if (next != NULL) {
         outgoing->count = (uint32_t)(*next - outgoing->first);
@@ -125,16 +124,25 @@ bool node_client_waits(const struct node *node, uint64_t cookie)
     return cookie != 0 && cookie != NODE_COOKIE_OWN && door->waits != NULL && door->waits(door->context, cookie);
 }
 
-/* A part may put commands of its own in front of a client's (MEMBER_PREFACE), and those share its fate. */
+static bool client_waits(const struct member *member, const struct lane *lane, uint64_t number)
+{
+    return lane_waiting(lane, number) && node_client_waits(member->node, lane_cookie(member, lane, number));
+}
+
+/* A part may put commands of its own at the front of a bundle (MEMBER_PREFACE). They protect all commands behind them,
+ * so they stay as long as any of those does. */
 static bool is_patient(const struct member *member, struct lane *lane, uint64_t number)
 {
     const struct outgoing *outgoing = lane_find(lane, number);
     /* Failed requests whose numbers are fixed must leave room in the window, or nobody would get an error in time. */
     if (outgoing == NULL || lane->failed_count > member->node->options->window / 2)
         return false;
-    while (pending_of(lane, number)->cookie == NODE_COOKIE_OWN && number + 1 < outgoing->first + outgoing->count)
-        number++;
-    return lane_waiting(lane, number) && node_client_waits(member->node, lane_cookie(member, lane, number));
+    if (pending_of(lane, number)->cookie != NODE_COOKIE_OWN)
+        return client_waits(member, lane, number);
+    while (++number < outgoing->first + outgoing->count)
+        if (client_waits(member, lane, number))
+            return true;
+    return false;
 }
 
 static bool is_judged(const struct lane *lane, uint64_t number)
@@ -232,11 +240,10 @@ void lane_expire(struct member *member, struct lane *lane)
     if (lane->review_ns <= member->node->now_ns)
         forget_patience(lane);
     bool judged = cut_off_ns(member) <= member->node->now_ns && refuse_unsent(member, lane);
-    if (!end_overdue(member, lane) && !judged)
-        return;
+    judged |= end_overdue(member, lane);
     if (lane->review_ns == INT64_MAX)
         lane->failed_count = 0;
-    else if (!rule_is_off(member->spec, ABLATION_FAILED_KEPT))
+    else if (judged && !rule_is_off(member->spec, ABLATION_FAILED_KEPT))
         tidy(member, lane);
 }
 

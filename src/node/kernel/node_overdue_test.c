@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "base/time.h"
+#include "node/kernel/node_state.h"
 #include "node/node_rules.h"
 #include "testing/node_testing.h"
 
@@ -75,6 +76,23 @@ static void failed_requests_do_not_execute_with_patient_ones(void **state)
     assert_int_equal(run_mixed_batch(PUPPET_AGAIN, ANSWER_REFUSED, NULL), 1001);
     assert_int_equal(run_mixed_batch(PUPPET_KEEP, ANSWER_INDETERMINATE, NULL), 1001);
     assert_int_equal(run_mixed_batch(PUPPET_AGAIN, ANSWER_REFUSED, RULE_LIST(ABLATION_FAILED_KEPT)), 1111);
+}
+
+/* The node's own command stands for a warning not to serve the blocked clients of a dead node. */
+static void a_preface_stays_while_any_command_of_its_batch_waits(void **state)
+{
+    (void)state;
+    struct machine *machine = start(PUPPET_AGAIN);
+    machine_request(machine, false, TALLY_ADD, 1, NODE_COOKIE_OWN);
+    machine_request(machine, false, TALLY_ADD, 10, 2);
+    machine_request(machine, false, TALLY_ADD, 100, PATIENT | 3);
+    machine_settle(machine);
+    machine_request(machine, false, TALLY_ADD, 1000, NODE_COOKIE_OWN);
+    machine_request(machine, false, TALLY_ADD, 10000, 4);
+    bench_advance(machine->bench, OUTAGE_NS);
+    end_outage(machine);
+    assert_int_equal(machine_tally(machine)->total, 101);
+    bench_free(machine->bench);
 }
 
 static void a_long_outage_does_not_fill_the_window(void **state)
@@ -169,6 +187,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failed_requests_do_not_execute_with_patient_ones),
+        cmocka_unit_test(a_preface_stays_while_any_command_of_its_batch_waits),
         cmocka_unit_test(a_long_outage_does_not_fill_the_window),
         cmocka_unit_test(patience_ends_before_failed_requests_fill_the_window),
         cmocka_unit_test(a_request_is_dropped_when_its_client_gives_up),
