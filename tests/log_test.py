@@ -79,7 +79,25 @@ class InCluster(Case):
         self.assertIn("ran in a transaction: ACL SETUSER ann\n", said)
         until("a node tells of the script", lambda: any(f"gateway {gateway.number} ran in a script: FLUSHDB" in line
                                                         for node in cluster.nodes for line in lines(node.log)))
+        self.flush_behind_a_transaction(cluster)
         self.story(cluster)
+
+    def flush_behind_a_transaction(self, cluster):
+        port = cluster.gateway.port
+        until("ann may do all", lambda: ask(port, *"ACL SETUSER ann on nopass ~* &* +@all".split()) == "OK")
+
+        def flushed():
+            with contextlib.closing(Client(port)) as holder, contextlib.closing(Client(port)) as ann:
+                if holder("TX.BEGIN", "SET held 1") != ["OK", "OK"] or ann("AUTH ann any") != "OK":
+                    return False
+                ann.send(["EVAL", "return redis.call('flushall')", "0"])
+                holder("SET held 2", "TX.COMMIT")
+                return ann.hear() == "OK"
+
+        until("the script has flushed", flushed)
+        wanted = f'user "ann" at gateway {cluster.gateway.number} ran in a script: FLUSHALL'
+        until("a node names the user", lambda: any(wanted in json.loads(line)["message"]
+                                                   for node in cluster.nodes for line in lines(node.log)))
 
     def test_many_groups_are_summarised(self):
         cluster = self.cluster("raft")
@@ -164,6 +182,16 @@ class Alone(Case):
                                           "default ran in a transaction: CONFIG SET timeout 0",
                                           "default ran: GROUP.DROP g"])
         self.assertNotIn("secret", self.log.read_text())
+
+    def test_who_changed_the_members(self):
+        client = self.start()
+        admit = f"MEMBER.ADMIT 2 127.0.0.1:{free_ports(1)}"
+        self.assertEqual(client(admit, "MEMBER.PLAN default 1 CHECK"), ["OK", "OK"])
+        for refused in ("MEMBER.ADMIT 3 nowhere", "MEMBER.PLAN default 1,9", "MEMBER.DISMISS 1"):
+            self.assertRegex(client(refused), "^-")
+        changes = ["MEMBER.PLAN default 1", "MEMBER.CANCEL default", "MEMBER.DISMISS 2"]
+        self.assertEqual(client(*changes), ["OK"] * 3)
+        self.assertEqual(self.changes(), ["default ran: " + command for command in (admit, *changes)])
 
     def test_a_client_that_does_not_wait_is_recorded(self):
         client = self.start()

@@ -82,10 +82,17 @@ bool rights_waits(struct front_call *call)
 
 /* ---- scripts ---- */
 
+/* A gateway cannot see what a script does, so the members need the name of its user to log a flush. `default` is left
+ * out, because it also exists at the levels whose scripts carry no user. */
+static bool is_carried(const struct front *front, const struct known_user *user)
+{
+    return user->restricted || (route_is_gateway(&front->access) && !span_equal(user->name, span_string("default")));
+}
+
 size_t rights_carried_size(const struct front_call *call)
 {
     const struct known_user *user = call->connection->caller.user;
-    return front_runs_script(call->spec) && user->restricted
+    return front_runs_script(call->spec) && is_carried(call->front, user)
                ? ARGUMENT_HEADER_SIZE + user->name.size + 1 + user->selectors.size
                : 0;
 }

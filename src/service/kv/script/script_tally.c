@@ -1,4 +1,5 @@
 /* Counting the commands of a script. The error that becomes its answer is counted as that, and so not here. */
+#include "base/escape.h"
 #include "contract/text.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/script/script.h"
@@ -10,10 +11,30 @@ static void count_error(const struct script *script)
         tally->error(tally->context, span_string(script->error));
 }
 
+static void log_gateway_flush(const struct script *script, const char *name)
+{
+    const struct kv *kv = script->call->kv;
+    char user[280], bytes[sizeof user + 80];
+    struct text line = text_begin(bytes, sizeof bytes);
+    if (script->user.size > 0) {
+        (void)escape_text(user, sizeof user, script->user, "\"\\");
+        text_add(&line, "user \"");
+        text_add(&line, user);
+        text_add(&line, "\" at gateway ");
+    } else {
+        text_add(&line, "a client of gateway ");
+    }
+    text_add_u64(&line, kv->audit.origin);
+    text_add(&line, " ran in a script: ");
+    text_add(&line, name);
+    kv->log->write(kv->log->context, span_of(bytes, line.length));
+}
+
 /* Every flush is logged with its client, also where `asked_here` does not hold. A script that has waited for a
  * transaction is this node's own. A gateway cannot see what a script does, so the members that answer it log that. */
-static void note_flush(const struct kv *kv, uint16_t op)
+static void note_flush(const struct script *script, uint16_t op)
 {
+    const struct kv *kv = script->call->kv;
     const char *name = op == OP_FLUSHALL  ? "FLUSHALL"
                        : op == OP_FLUSHDB ? "FLUSHDB"
                        : op == OP_SWAPDB  ? "SWAPDB"
@@ -24,13 +45,7 @@ static void note_flush(const struct kv *kv, uint16_t op)
         if (kv->tally != NULL && kv->tally->command != NULL)
             kv->tally->command(kv->tally->context, op, true, false);
     } else if (kv->log != NULL && kv->log->write != NULL && spec_member_place(kv->spec, kv->audit.origin) < 0) {
-        char bytes[80];
-        struct text line = text_begin(bytes, sizeof bytes);
-        text_add(&line, "a client of gateway ");
-        text_add_u64(&line, kv->audit.origin);
-        text_add(&line, " ran in a script: ");
-        text_add(&line, name);
-        kv->log->write(kv->log->context, span_of(bytes, line.length));
+        log_gateway_flush(script, name);
     }
 }
 
@@ -38,7 +53,7 @@ void script_tally(struct script *script, const struct command_spec *spec, bool e
 {
     const struct kv *kv = script->call->kv;
     if (!kv->asked_here && executed && error.size == 0)
-        note_flush(kv, spec->op);
+        note_flush(script, spec->op);
     if (!kv->asked_here || kv->tally == NULL || kv->tally->command == NULL)
         return;
     if (spec != NULL)
