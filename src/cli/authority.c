@@ -96,7 +96,6 @@ bool authority_has(const struct authority *authority, const char *name)
     return exists(authority, file_of(name, "crt"));
 }
 
-/* The one of the two that is not NULL. */
 /* A certificate that follows in the file, with the same key and a later end, takes the place of the first. */
 static void prefer_renewal(BIO *in, X509 **certificate)
 {
@@ -109,6 +108,7 @@ static void prefer_renewal(BIO *in, X509 **certificate)
     ERR_clear_error(); /* the end of the file */
 }
 
+/* Reads the certificate or the key, whichever is not NULL. */
 static bool load(struct authority *authority, const char *name, X509 **certificate, EVP_PKEY **key)
 {
     struct file file = file_of(name, key != NULL ? "key" : "crt");

@@ -241,6 +241,8 @@ static void files_include_files(void **state)
     unlink(other);
     expect_refusal("--config", main_path, "cannot read the configuration file config-other");
     unlink(main_path);
+    snprintf(text, sizeof text, "%s.rewritten", main_path);
+    assert_int_equal(unlink(text), 0);
 }
 
 /* Words that were given up for clearer ones mean the same everywhere. */
