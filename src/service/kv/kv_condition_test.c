@@ -47,9 +47,23 @@ static void below_the_level_the_answers_are_those_of_older_builds(void **state)
         expect(test, options[i], "-" KV_ERROR_SYNTAX "|");
     expect(test, "EVAL return(redis.pcall('increx','a')) 0", "-ERR Unknown command called from script|");
     expect(test, "EVAL return(redis.pcall('client','capa','x')) 0", "-ERR Unknown command called from script|");
+    expect(test, "EVAL return(redis.pcall('backup.mark','x')) 0",
+           "-ERR Wrong number of args calling command from script|");
     expect(test, "DBSIZE", ":0|");
     test->level = LEVEL_REDIS_8;
     expect(test, "EVAL return(redis.pcall('increx','a')) 0", "*2|:1|:1|");
+    kv_test_free(test);
+}
+
+/* The settings are read again after CONFIGURE and after every rollback. Work decides for how long a group is busy, and
+ * that time is part of its state. The number is the one that builds without level 9 count. */
+static void the_newer_settings_add_no_work(void **state)
+{
+    (void)state;
+    struct kv_test *test = kv_test_start();
+    test->level = LEVEL_REDIS_8 - 1;
+    expect(test, "CONFIGURE maxmemory-samples 7", "+OK|");
+    assert_int_equal(test->usage.work, 86);
     kv_test_free(test);
 }
 
@@ -59,6 +73,7 @@ int main(void)
         cmocka_unit_test(digests_are_those_of_redis),
         cmocka_unit_test(a_refused_increment_changes_nothing),
         cmocka_unit_test(below_the_level_the_answers_are_those_of_older_builds),
+        cmocka_unit_test(the_newer_settings_add_no_work),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

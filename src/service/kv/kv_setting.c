@@ -10,6 +10,9 @@ void kv_settings_load(struct kv *kv)
     for (size_t i = 0; i < KV_SETTING_COUNT; i++) {
         uint64_t rank;
         struct item item;
+        /* Older builds do not look for the newer settings, and members must count the same work. */
+        if (i == KV_SETTING_REDIS_8_FIRST)
+            row.items.pool = NULL;
         if (!items_find(&row.items, span_string(kv_setting_specs[i].name), &rank, &item) ||
             !number_parse_i64(item.value, &kv->settings[i]))
             kv->settings[i] = kv_setting_specs[i].usual;

@@ -91,6 +91,14 @@ const struct command_spec *script_command_named(lua_State *lua)
     return sub != NULL ? sub : spec;
 }
 
+/* The error must be that of older builds, in which BACKUP.MARK has exactly two arguments. */
+static bool arity_suits(const struct command_spec *spec, int count)
+{
+    if (spec->op == OP_BACKUP_MARK && !kv_has_redis_8(script_now()->call->kv))
+        return count == 3;
+    return command_arity_suits(spec, (uint64_t)count);
+}
+
 static const char *check_words(lua_State *lua, const struct command_spec *spec)
 {
     int count = lua_gettop(lua);
@@ -103,7 +111,7 @@ static const char *check_words(lua_State *lua, const struct command_spec *spec)
     if (spec == NULL ||
         (count > 1 && spec->kind == COMMAND_FRONT && spec->op != OP_CLUSTER && command_is_container(spec)))
         return "ERR Unknown command called from script";
-    return command_arity_suits(spec, (uint64_t)count) ? NULL : "ERR Wrong number of args calling command from script";
+    return arity_suits(spec, count) ? NULL : "ERR Wrong number of args calling command from script";
 }
 
 static const char *check_rights(const struct script *script, const struct command_spec *spec)
