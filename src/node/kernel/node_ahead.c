@@ -27,6 +27,7 @@ struct ahead {
     struct buffer reply;
     struct buffer notes;
     size_t taken;
+    size_t slow_bytes; /* of the commands in notes of the kind NOTE_SLOW */
 };
 
 /* What a service has done, or a call that it has made on the way there. Two runs of bytes follow it. */
@@ -87,8 +88,13 @@ static int64_t door_slow_ns(void *context)
     return tally->slow_ns != NULL ? tally->slow_ns(tally->context) : INT64_MAX;
 }
 
-static void note_slow(void *ahead, struct span command, int64_t took_ns)
+/* With a threshold of 0, every command of a script is slow. Their copies must leave room for the script's answer. */
+static void note_slow(void *context, struct span command, int64_t took_ns)
 {
+    struct ahead *ahead = context;
+    if (ahead->slow_bytes > NOTES_BYTES_MAX)
+        return;
+    ahead->slow_bytes += command.size;
     note_add(ahead, (struct note){.kind = NOTE_SLOW, .number = (uint64_t)took_ns}, command, (struct span){0});
 }
 
@@ -388,7 +394,7 @@ static bool prepare(struct node *node, uint32_t place, struct member *member)
     ahead->index = member_executed_index(member);
     ahead->tick_at_ns = member->tick_at_ns;
     ahead->random = member->random;
-    ahead->next_read = ahead->taken = 0;
+    ahead->next_read = ahead->taken = ahead->slow_bytes = 0;
     buffer_clear(&ahead->notes);
     copy_bundles(ahead);
     return true;
