@@ -2,16 +2,24 @@
  * DIGEST. */
 #include "service/kv/kv_condition.h"
 
+#include "service/kv/kv_meter.h"
+
 /* The hash is compiled in, so programs that link the library need no further one. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { DIGEST_SIZE = 16 };
 
-/* The digits are followed by a zero byte. */
-static void digest_print(struct kv_call *call, struct span value, char out[DIGEST_SIZE + 1])
+/* Hashing a large value takes long, so a busy group defers it. False after an answered error. */
+static bool may_hash(struct kv_call *call, struct span value)
 {
-    kv_work(call->kv, value.size / KV_BYTES_A_STEP);
+    uint64_t steps = value.size / KV_BYTES_A_STEP;
+    return steps == 0 || kv_meter_allows_work(call, steps);
+}
+
+/* The digits are followed by a zero byte. */
+static void digest_print(struct span value, char out[DIGEST_SIZE + 1])
+{
     uint64_t hash = XXH3_64bits(value.data, value.size);
     for (int place = DIGEST_SIZE - 1; place >= 0; place--, hash >>= 4)
         out[place] = "0123456789abcdef"[hash & 15];
@@ -36,17 +44,19 @@ bool kv_comparison_check(struct kv_call *call, enum kv_condition condition, cons
 {
     if (!kv_call_holds(call, spot, TYPE_STRING))
         return false;
-    return spot->entry == NULL || !compares_digest(condition) || expected.size == DIGEST_SIZE ||
-           !kv_call_failed(call, "ERR must be exactly 16 hexadecimal characters");
+    if (spot->entry == NULL || !compares_digest(condition))
+        return true;
+    if (expected.size != DIGEST_SIZE)
+        return !kv_call_failed(call, "ERR must be exactly 16 hexadecimal characters");
+    return may_hash(call, entry_value(spot->entry));
 }
 
-bool kv_comparison_holds(struct kv_call *call, enum kv_condition condition, const struct spot *spot,
-                         struct span expected)
+bool kv_comparison_holds(enum kv_condition condition, const struct spot *spot, struct span expected)
 {
     bool equal = false;
     if (spot->entry != NULL && compares_digest(condition)) {
         char digest[DIGEST_SIZE + 1];
-        digest_print(call, entry_value(spot->entry), digest);
+        digest_print(entry_value(spot->entry), digest);
         equal = kv_argument_is(expected, digest);
     } else if (spot->entry != NULL) {
         equal = span_equal(entry_value(spot->entry), expected);
@@ -60,7 +70,7 @@ static void delete_if(struct kv_call *call, enum kv_condition condition, struct 
     struct span expected = kv_call_next(call);
     if (!kv_comparison_check(call, condition, spot, expected))
         return;
-    bool holds = kv_comparison_holds(call, condition, spot, expected);
+    bool holds = kv_comparison_holds(condition, spot, expected);
     if (!holds || kv_call_delete(call, spot))
         kv_call_count(call, holds);
 }
@@ -102,7 +112,9 @@ void kv_digest(struct kv_call *call)
         kv_call_null(call);
         return;
     }
+    if (!may_hash(call, entry_value(spot.entry)))
+        return;
     char digest[DIGEST_SIZE + 1];
-    digest_print(call, entry_value(spot.entry), digest);
+    digest_print(entry_value(spot.entry), digest);
     kv_call_bulk(call, span_of(digest, DIGEST_SIZE));
 }

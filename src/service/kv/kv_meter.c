@@ -271,6 +271,17 @@ static bool may_be_deferred(const struct command *command)
     return runs_lua(spec) || command->op == OP_KEYS || command->op == OP_SCAN || command_keys_next(&keys, &key);
 }
 
+/* With ACKED or DELREF, the trim of XADD may look at every pending entry. */
+static bool trims_by_references(const struct kv_call *call)
+{
+    if (call->spec->op != OP_XADD || !kv_has_redis_8(call->kv))
+        return false;
+    for (struct span rest = call->rest, word; argument_next(&rest, &word);)
+        if (kv_argument_is(word, "ACKED") || kv_argument_is(word, "DELREF"))
+            return true;
+    return false;
+}
+
 /* Can it take long, and not be stopped once it has begun? */
 static bool may_be_long(const struct kv_call *call)
 {
@@ -279,8 +290,8 @@ static bool may_be_long(const struct kv_call *call)
         return call->kv->databases[call->db]->bytes > LARGE_VALUE_BYTES;
     if (runs_lua(call->spec))
         return op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || call->rest.size > LARGE_VALUE_BYTES;
-    if (((call->spec->flags & CMD_FAST) != 0 && op != OP_XAUTOCLAIM) || holds_commands(op) || op == OP_SET ||
-        op == OP_DEL)
+    bool fast = (call->spec->flags & CMD_FAST) != 0 && op != OP_XAUTOCLAIM && !trims_by_references(call);
+    if (fast || holds_commands(op) || op == OP_SET || op == OP_DEL)
         return false;
     uint64_t bytes = 0;
     struct command_keys keys = command_keys_of(call->spec, call->command);

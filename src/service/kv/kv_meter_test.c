@@ -276,6 +276,33 @@ static void cheap_commands_get_between_expensive_ones(void **state)
     kv_test_free(t);
 }
 
+/* Redis calls these commands fast, but their time grows with the value. */
+static void digests_and_trims_of_large_values_wait_their_turn(void **state)
+{
+    (void)state;
+    struct kv_test *t = start(8 * MIB, 8 * MIB);
+    expect(t, "SETRANGE big 4000000 x", ":4000001|");
+    expect(t, "SET small 0123456789012345678901234567890123456789", "+OK|");
+    for (int i = 0; i < 10000; i++)
+        expect_beginning(kv_test_run(t, "XADD s 1-* field 0123456789012345678901234567890123456789"), "$");
+    expect_beginning(kv_test_run(t, "EVAL repeat(redis.call)('DIGEST','big')until(false) 0"),
+                     "-ERR the script went over its budget");
+    for (int i = 0; i < 200; i++) /* reads are paced by their own work */
+        (void)kv_test_run(t, "DIGEST big");
+    expect(t, "DIGEST big", SERVICE_DEFERRED);
+    expect(t, "SET big x IFDNE 0123456789abcdef GET", SERVICE_DEFERRED);
+    expect(t, "DELEX big IFDNE 0123456789abcdef", SERVICE_DEFERRED);
+    expect_beginning(exec(t, "SET half 1", "DELEX big IFDNE 0123456789abcdef", 1), SERVICE_DEFERRED);
+    expect(t, "XADD s MAXLEN 1 ACKED 2-0 a b", SERVICE_DEFERRED);
+    expect(t, "EXISTS big half", ":1|");
+    expect(t, "DELEX small IFDNE 0123456789abcdef", ":1|");
+    expect(t, "XADD s 2-0 a b", "$3|2-0|");
+    kv_test_pass(t, 1000);
+    expect(t, "DELEX big IFDNE 0123456789abcdef", ":1|");
+    expect(t, "XADD s MAXLEN 1 ACKED 3-0 a b", "$3|3-0|");
+    kv_test_free(t);
+}
+
 static void below_the_level_a_transaction_goes_on_after_a_script_that_was_ended(void **state)
 {
     (void)state;
@@ -328,6 +355,7 @@ int main(void)
         cmocka_unit_test(members_count_alike_whether_or_not_they_build_the_answer),
         cmocka_unit_test(a_command_that_names_one_key_thousands_of_times_is_ended),
         cmocka_unit_test(cheap_commands_get_between_expensive_ones),
+        cmocka_unit_test(digests_and_trims_of_large_values_wait_their_turn),
         cmocka_unit_test(below_the_level_a_transaction_goes_on_after_a_script_that_was_ended),
         cmocka_unit_test(survivors_are_moved_together_and_the_rest_goes_back),
     };
