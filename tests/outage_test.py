@@ -64,26 +64,33 @@ def blocked_commands_and_subscribers_wait(cluster, node, others):
         client.close()
 
 
-def all_commands_wait(cluster, node, others):
-    assert ask(node.port, "CONFIG", "GET", "outage") == ["outage", "wait"]
+def through_an_outage(cluster, node, others, first, *later):
+    """The replies to each pipeline. The first is sent as the outage begins, and the others when it is overdue."""
     for other in others:
         other.kill()
-    pipeline = sent(node, "INCR count", "INCR count", "GET count")
+    clients = [sent(node, *first)]
     pass_deadlines(node)
-    expected = {("GET nothing",): [None], ("INCR far:count",): [1], ("KEYS nothing",): [[]],
-                ("MULTI", "INCR a", "INCR far:a", "EXEC"): ["OK", "QUEUED", "QUEUED", [1, 1]],
-                (("EVAL", "return redis.call('INCR', KEYS[1])", "1", "script"),): [1]}
-    clients = {commands: sent(node, *commands) for commands in expected}
+    clients += [sent(node, *commands) for commands in later]
     pass_deadlines(node)
     assert ask(node.port, "PING") == "PONG"
     for other in others:
         other.start()
-    assert [pipeline.hear() for _ in range(3)] == [1, 2, "2"]
-    for commands, replies in expected.items():
-        heard = [clients[commands].hear() for _ in commands]
-        # A transaction whose groups come back far apart in time gives up its locks.
-        assert heard == replies or (commands[0] == "MULTI" and heard[-1].startswith("-ABORTED")), (commands, heard)
+    heard = [[client.hear() for _ in commands] for client, commands in zip(clients, [first, *later])]
     cluster.wait_whole("after the outage")
+    return heard
+
+
+def all_commands_wait(cluster, node, others):
+    assert ask(node.port, "CONFIG", "GET", "outage") == ["outage", "wait"]
+    expected = {("INCR count", "INCR count", "GET count"): [1, 2, "2"],
+                ("GET nothing",): [None], ("INCR far:count",): [1], ("KEYS nothing",): [[]],
+                (("EVAL", "return redis.call('INCR', KEYS[1])", "1", "script"),): [1]}
+    heard = through_an_outage(cluster, node, others, *expected)
+    assert heard == list(expected.values()), heard
+    # A transaction gets an outage of its own, because KEYS waits for its locks only until the request timeout.
+    _, heard = through_an_outage(cluster, node, others, ["GET nothing"], ["MULTI", "INCR a", "INCR far:a", "EXEC"])
+    # It gives up its locks if its groups come back far apart in time.
+    assert heard[-1] == [1, 1] or str(heard[-1]).startswith("-ABORTED"), heard
 
 
 def commands_wait_at_a_node_that_has_just_started(cluster, node, others):
