@@ -301,11 +301,8 @@ static void print_info(const struct connection *connection, struct buffer *out)
     const struct front *front = connection->front;
     const struct sentinel_node *master = front->sentinel != NULL ? shown_master(connection) : NULL;
     uint32_t count = master != NULL ? name_count(front) : 0;
-    front_print(out,
-                "# Sentinel\r\nsentinel_masters:%u\r\nsentinel_tilt:0\r\nsentinel_tilt_since_seconds:-1\r\n"
-                "sentinel_running_scripts:0\r\nsentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0\r\n"
-                "sentinel_closed_connections:%llu\r\n",
-                count, front->sentinel != NULL ? (unsigned long long)front->sentinel->closed : 0);
+    front_print(out, "# Sentinel\r\nsentinel_masters:%u\r\nsentinel_closed_connections:%llu\r\n", count,
+                front->sentinel != NULL ? (unsigned long long)front->sentinel->closed : 0);
     for (uint32_t place = 0; place < count; place++) {
         struct span name = sentinel_name(front, place);
         struct sentinel_address address = sentinel_address(connection, master);
