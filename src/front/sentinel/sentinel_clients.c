@@ -81,8 +81,10 @@ bool sentinel_expects_replica(const struct front_call *call)
     const struct connection *connection = call->connection;
     int64_t since_ns = front->now_ns - CONNECT_NS;
     if (call->preview == NULL || connection->created_ns < since_ns ||
-        !node_was_referred_to_replicas(front->node, host_of(connection->peer), since_ns) ||
-        sentinel_look(front) == NULL)
+        !node_was_referred_to_replicas(front->node, host_of(connection->peer), since_ns))
+        return false;
+    /* Only the first look publishes nothing. An event could break this connection, whose words are still needed. */
+    if (front->sentinel == NULL && sentinel_look(front) == NULL)
         return false;
     const struct sentinel_node *master = master_of(connection);
     return front->sentinel->view.serves && master != NULL && master->number != node_id(front->node);
