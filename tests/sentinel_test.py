@@ -206,21 +206,22 @@ class Faults(Case):
         replica = rf"slave 127.0.0.1:{old.port} 127.0.0.1 {old.port} @ lockstep 127.0.0.1 \d+"
         hear_until(subscriber, "+sdown", replica)
         until("the dead node is a replica that is down", lambda: "s_down,slave,disconnected" in [
-            fields(entry)["flags"] for entry in ask(new.port, "SENTINEL", "REPLICAS", "mymaster")
+            fields(entry)["flags"] for entry in ask(new.port, "SENTINEL", "REPLICAS", "mymaster") or []
             if fields(entry)["port"] == str(old.port)])
         old.start()
         hear_until(subscriber, "-sdown", rf"sentinel 0+{old.number} 127.0.0.1 {old.port} @ mymaster .*")
 
-    def check_partition(self, cluster):
+    def check_partition(self, cluster, meanwhile=lambda: None):
         alone = master_among(cluster.nodes)
         others = [node for node in cluster.nodes if node is not alone]
-        # This client's machine asks another node than the one that it is sent to.
-        asker, sent = self.client(others[0].port, "127.0.0.2"), self.client(alone.port, "127.0.0.2")
         direct, subscriber = self.client(alone.port, "127.0.0.3"), self.client(alone.port, "127.0.0.2")
-        asker(f"{ADDRESS} mymaster")
-        until("the question has been passed on", lambda: asker("SET a 1") == "OK")
-        self.assertEqual([sent("PING"), direct("PING")], ["PONG"] * 2)
         subscriber("SUBSCRIBE +sdown")
+        # This client's machine asks another node than the one that it is sent to.
+        self.client(others[0].port, "127.0.0.2")(f"{ADDRESS} mymaster")
+        until("the question has been passed on", lambda: ask(others[0].port, "SET", "a", "1") == "OK")
+        master_among(cluster.nodes)  # a node that is in an election already would publish no +sdown
+        sent = self.client(alone.port, "127.0.0.2")
+        self.assertEqual([sent("PING"), direct("PING")], ["PONG"] * 2)
         for node in others:
             node.stop()
         hear_until(subscriber, "+sdown", r"master mymaster 127.0.0.1 \d+")
@@ -228,16 +229,17 @@ class Faults(Case):
         self.assertEqual(direct("PING"), "PONG")
 
         late = self.client(alone.port)
+        until("the others are down", lambda: all(
+            "s_down" in fields(entry)["flags"] for entry in late("SENTINEL SENTINELS mymaster")))
+        until("it is partitioned", lambda: str(late("SENTINEL MASTER mymaster")).startswith("-CLUSTERDOWN"))
         self.assertIsNone(late(f"{ADDRESS} mymaster"))
-        self.assertRegex(late("SENTINEL MASTER mymaster"), "^-CLUSTERDOWN")
         self.assertRegex(late("SENTINEL CKQUORUM mymaster"), "^-NOQUORUM")
         masters = [fields(entry) for entry in late("SENTINEL MASTERS")]
         self.assertNotIn(str(alone.port), [entry["port"] for entry in masters])
         for entry in masters + [fields(entry) for entry in late("SENTINEL REPLICAS mymaster")]:
             self.assertIn("s_down", entry["flags"])
-        until("the others are down", lambda: all(
-            "s_down" in fields(entry)["flags"] for entry in late("SENTINEL SENTINELS mymaster")))
         self.assertEqual(late("PSUBSCRIBE [-+]sdown"), ["psubscribe", "[-+]sdown", 1])
+        meanwhile()
         for node in others:
             node.resume()
         hear_until(late, "-sdown", "sentinel .*")
@@ -260,8 +262,14 @@ class Faults(Case):
         self.assertEqual(talk(gateway.port, "SENTINEL REPLICAS mymaster", "SENTINEL SENTINELS mymaster"), [[], []])
         subscriber = self.client(gateway.port)
         subscriber("SUBSCRIBE +sdown", "SUBSCRIBE -sdown")
-        self.check_partition(cluster)
-        hear_until(subscriber, "+sdown", f"master mymaster 127.0.0.1 {gateway.port}")
+        master_among([gateway])
+
+        def gateway_cannot_serve():
+            hear_until(subscriber, "+sdown", f"master mymaster 127.0.0.1 {gateway.port}")
+            until("it does not name itself to cluster clients either",
+                  lambda: str(ask(gateway.port, "CLUSTER", "SLOTS")).startswith("-CLUSTERDOWN"))
+
+        self.check_partition(cluster, gateway_cannot_serve)
         hear_until(subscriber, "-sdown", f"master mymaster 127.0.0.1 {gateway.port}")
         old = master_among(cluster.nodes)
         old.kill()
@@ -285,7 +293,7 @@ class Faults(Case):
         leader = master_among(cluster.nodes)
         member = next(node for node in cluster.nodes if node is not leader)
         create = f"GROUP.CREATE carts PROTOCOL raft K 0 MEMBERS {member.number} PREFIX cart:"
-        until("the group is made", lambda: "carts" in str(talk(member.port, create, "GROUP.LIST")[-1]))
+        until("the group is made", lambda: "carts" in str((talk(member.port, create, "GROUP.LIST") or [""])[-1]))
         until("the master has all keys", lambda: master_among(cluster.nodes) is member)
         until("it takes them", lambda: ask(member.port, "SET", "cart:1", "a") == "OK")
         self.assertEqual(ask(leader.port, "SENTINEL", "REPLICAS", "mymaster"), [])

@@ -6,7 +6,8 @@
 #include "front/front_text.h"
 #include "node/node_members.h"
 
-/* Nodes ask each other for the time every second. A paused node stays connected, but it misses that. */
+/* Every second, nodes ask each other for the time, and gateways ask for the users. A paused node stays connected, but
+ * it does not answer. */
 static const int64_t SILENCE_NS_MAX = 2 * NS_PER_S;
 /* With fewer nodes, the spare master would have to become the main one when another node fails. */
 enum { SPARE_NODES_MIN = 3 };
@@ -84,7 +85,7 @@ static bool reaches_quorum(const struct front *front, const struct node_group_st
         if (peer.client || !route_is_member(&front->access, 0, peer.node))
             continue;
         members++;
-        reached += gateway ? peer.connected : slot_map_reaches(front, &peer);
+        reached += slot_map_reaches(front, &peer);
     }
     const struct protocol *protocol = status->spec->protocol;
     return reached >= (protocol->traits.quorum != NULL ? protocol->traits.quorum(members, status->spec->k) : 1);

@@ -14,7 +14,7 @@
 #include "node/node_topics.h"
 
 static const int64_t LOOK_NS = 50 * NS_PER_MS;
-/* Connected nodes ask for each other's clocks this often, so a longer silence means something. */
+/* Nodes ask for each other's clocks this often, and gateways ask for the users, so a longer silence is a fault. */
 static const int64_t CLOCKS_NS = NS_PER_S;
 /* Other sentinels may name a partitioned node for about this long, and send more clients to it. */
 static const int64_t CLOSE_AGAIN_NS = 3 * NS_PER_S;
@@ -160,10 +160,7 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {
         if (peer.client || !route_is_member(&front->access, 0, peer.node))
             continue;
-        /* An idle gateway hears nothing but clocks, which do not count for last_heard_ns there. */
-        int64_t clock_ns = peer.contact->round_trips.noted_ns;
-        node = (struct sentinel_node){.number = peer.node,
-                                      .heard_ns = peer.last_heard_ns > clock_ns ? peer.last_heard_ns : clock_ns};
+        node = (struct sentinel_node){.number = peer.node, .heard_ns = peer.last_heard_ns};
         int64_t overdue_ns = front->now_ns - node.heard_ns - CLOCKS_NS;
         node.up = peer.connected && overdue_ns < down_after_ns;
         reach.connected += peer.connected;
