@@ -274,6 +274,15 @@ static void reply_any(struct front_call *call, struct buffer *reply)
         reply_master(call, reply);
 }
 
+static bool learns_addresses(const struct front_call *call)
+{
+    uint16_t op = call->spec->op;
+    if (op == OP_SENTINEL_MYID || op == OP_SENTINEL_CKQUORUM)
+        return false;
+    return op == OP_SENTINEL_MASTERS || op == OP_SENTINEL_PRIMARIES ||
+           is_masters_name(call->front, call_argument(call, 2));
+}
+
 enum front_outcome sentinel_command(struct front_call *call)
 {
     struct front *front = call->front;
@@ -289,7 +298,7 @@ enum front_outcome sentinel_command(struct front_call *call)
     if (!sentinel->view.serves && !sentinel->partitioned &&
         front->now_ns - sentinel->unserved_ns < sentinel_down_after_ns(front))
         return front_postpone(call->connection, front->now_ns + AGAIN_NS);
-    if (op != OP_SENTINEL_MYID && op != OP_SENTINEL_CKQUORUM)
+    if (learns_addresses(call))
         sentinel_note_client(call->connection, op == OP_SENTINEL_REPLICAS || op == OP_SENTINEL_SLAVES);
     if (op == OP_SENTINEL_MASTER_ADDRESS || op == OP_SENTINEL_PRIMARY_ADDRESS)
         return answer_address(call);

@@ -115,10 +115,9 @@ enum front_outcome sentinel_subscription(struct front_call *call)
 }
 
 /* An application that subscribes to `*` expects no events, unless it uses Sentinel. */
-static bool pattern_hears(const struct connection *connection, struct span pattern, struct span channel)
+static bool pattern_hears(const struct connection *connection, struct span pattern)
 {
-    return kv_glob_match(pattern, channel) &&
-           (names_events(TOPIC_PATTERN, pattern) || sentinel_knows_client(connection));
+    return sentinel_knows_client(connection) || names_events(TOPIC_PATTERN, pattern);
 }
 
 bool sentinel_is_heard_on(const struct connection *connection)
@@ -204,9 +203,15 @@ static void publish(struct front *front, const char *channel, const char *role, 
     while (audience_next(&walk, &entry))
         push_event(front->places[entry.place].connection, NULL, &event);
     walk = audience_from(&front->listening.audiences[TOPIC_PATTERN], 0);
-    while (audience_next(&walk, &entry))
-        if (pattern_hears(front->places[entry.place].connection, entry.name, span_string(channel)))
-            push_event(front->places[entry.place].connection, &entry.name, &event);
+    struct span pattern = {0};
+    for (bool matches = false; audience_next(&walk, &entry);) {
+        if (pattern.data == NULL || !span_equal(pattern, entry.name)) { /* equal patterns follow each other */
+            pattern = entry.name;
+            matches = kv_glob_match(pattern, span_string(channel));
+        }
+        if (matches && pattern_hears(front->places[entry.place].connection, pattern))
+            push_event(front->places[entry.place].connection, &pattern, &event);
+    }
 }
 
 /* As in Redis, all replicas are announced again after a switch. */

@@ -68,6 +68,28 @@ static void only_machines_that_asked_are_sent_away(void **state)
     assert_true(closes_when_alone(third, "10.0.0.1:7")); /* which has been restarted since the question */
 }
 
+static void an_unknown_name_does_not_count_as_a_question(void **state)
+{
+    (void)state;
+    struct connection *asker = connect_to(follower);
+    ask(asker, "SENTINEL REPLICAS other", "-ERR No such master*");
+    assert_false(closes_when_alone(leader, "10.0.0.1:6"));
+}
+
+static void repeated_questions_are_passed_on_once(void **state)
+{
+    (void)state;
+    struct connection *asker = connect_to(follower);
+    ask(asker, "PING", "+PONG");
+    const struct node_counters *counters = node_counters(fronts[third]->node);
+    uint64_t before = counters->messages_in;
+    for (int i = 0; i < 100; i++)
+        send_to(asker, ADDRESS);
+    pass(0);
+    hears(asker, "\\*2 *");
+    assert_in_range(counters->messages_in - before, 1, 10);
+}
+
 static void without_the_rule_the_master_keeps_its_client(void **state)
 {
     (void)state;
@@ -84,6 +106,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_question_waits_for_the_election_and_nobody_is_closed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_machines_that_asked_are_sent_away, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_unknown_name_does_not_count_as_a_question, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(repeated_questions_are_passed_on_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(without_the_rule_the_master_keeps_its_client, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,7 @@
  * They are a set of hashes that only grows. A node sends each question to its peers when it gets it, and the whole set
  * to a peer that connects, because a restarted node keeps its clients' connections. */
 #include "base/crc32c.h"
+#include "base/time.h"
 #include "node/node_referrals.h"
 #include "node/part.h"
 #include "node/referral/referral_rules.h"
@@ -12,8 +13,11 @@ enum {
     HASHES = 1 << 16,
     RECENT_MAX = 64,
     HASHES_A_MESSAGE = 256,
-    UNSENT_MAX = 1 << 20, /* a peer that has not taken so many bytes is told nothing more */
+    TOLD_MAX = 64,
+    UNSENT_MAX = 1 << 18, /* a peer that has not taken so many bytes is told nothing more */
 };
+/* A question needs no login, so its repetitions are passed on only this often. */
+static const int64_t TELL_AGAIN_NS = 100 * NS_PER_MS;
 
 /* `hashes` has a u16 for each host. */
 #define NODE_REFERRAL_FIELDS(FIELD, S) FIELD(S, U8, to_replicas) FIELD(S, BYTES, hashes)
@@ -29,6 +33,8 @@ struct referrals {
         uint16_t hash;
         int64_t at_ns;    /* 0: the place is free */
     } recent[RECENT_MAX]; /* the hosts that asked for replicas last */
+    /* The questions that were passed on last, by `to_replicas` and by their hash. */
+    struct recent told[2][TOLD_MAX];
 };
 
 static struct referrals *referrals_of(const struct node *node)
@@ -75,6 +81,10 @@ void node_refer(struct node *node, struct span host, bool to_replicas)
     uint8_t hash[2];
     store_u16(hash, hash_of(host));
     note(node, load_u16(hash), to_replicas);
+    struct recent *told = &referrals_of(node)->told[to_replicas][load_u16(hash) % TOLD_MAX];
+    if (told->at_ns != 0 && told->hash == load_u16(hash) && node->now_ns - told->at_ns < TELL_AGAIN_NS)
+        return;
+    *told = (struct recent){load_u16(hash), node->now_ns};
     for (uint32_t i = 0; i < node->peer_count; i++)
         tell(node, &node->peers[i], span_of(hash, sizeof hash), to_replicas);
 }
