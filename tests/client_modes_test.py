@@ -159,6 +159,16 @@ def moved_agrees_with_slots(port, key):
     return reply == f"-MOVED {slot} {owner[0]}:{owner[1]}" and ask(owner[1], "SET", key, "1") == "OK"
 
 
+def ioredis_is_redirected(ports):
+    """Does any node answer one of a few writes after READONLY with MOVED?"""
+    for port in ports:
+        with contextlib.closing(Client(port)) as client:
+            client("CLIENT SETINFO LIB-NAME ioredis", "READONLY")
+            if any(client("SET ready:1 1").startswith("-MOVED") for _ in range(3)):
+                return True
+    return False
+
+
 def three_nodes_with_a_second_port(root):
     cluster = Cluster(root, "raft")
     first = until("ports", lambda: (port := free_ports(3)) and abs(port - cluster.ports[0]) > 3 and port)
@@ -172,6 +182,10 @@ def three_nodes_with_a_second_port(root):
         assert verdicts(cluster.ports[0]) == verdicts(cluster.ports[0], "SELECT 3", "SELECT 0") == both
         assert verdicts(cluster.ports[0], "SELECT 3") == [False] * 7
         until("INFO, HELLO and ROLE follow NODES", lambda: all(map(roles_agree, ports)))
+        assert not ioredis_is_redirected(cluster.ports), "its ordinary client cannot follow a MOVED"
+        until("its cluster client is", lambda: talk(
+            cluster.ports[0], "CLIENT SETINFO LIB-NAME ioredis", "CLUSTER SLOTS") and ioredis_is_redirected(
+                cluster.ports[1:]))
 
         keys = sorted([f"ready:{node.number}" for node in cluster.nodes] + [f"key:{i}" for i in range(5000)])
         assert patiently(ports[0], "MSET", *(word for key in keys for word in (key, "1"))) == "OK"

@@ -37,6 +37,7 @@
  *     log/                 what the host's log is told of clients, and its settings
  *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
  *     front_route.c        which group owns a command's keys
+ *     front_referral.c     what the machines of clients have asked any node
  *     front_everywhere.c   commands for all groups
  *     front_level.c        what a group must have agreed on before it gets a command
  *     front_errand.c       how these two ask groups

@@ -659,9 +659,9 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
 }
 
 /* The fake node remembers no client's machine. */
-void node_refer(struct node *node, struct span host, bool to_replicas)
+void node_refer(struct node *node, struct span host, enum referral_kind kind)
 {
-    (void)node, (void)host, (void)to_replicas;
+    (void)node, (void)host, (void)kind;
 }
 
 bool node_has_referred(const struct node *node)
@@ -670,9 +670,9 @@ bool node_has_referred(const struct node *node)
     return false;
 }
 
-bool node_was_referred(const struct node *node, struct span host)
+bool node_was_referred(const struct node *node, struct span host, enum referral_kind kind)
 {
-    (void)node, (void)host;
+    (void)node, (void)host, (void)kind;
     return false;
 }
 

@@ -56,6 +56,8 @@ front_plain cluster_reply_no_keys;
  * has refused or given up. */
 void cluster_review(struct connection *connection);
 void cluster_note_failure(struct connection *connection);
+/* The connection has asked for the map by which clients route. */
+void cluster_note_map_read(const struct connection *connection);
 /* For a connection with LACKS_HINT: NULL, or the MOVED that it gets in the place of a reply. */
 const char *cluster_hint(const struct front_call *call);
 

@@ -61,6 +61,7 @@ static bool read_routes(const struct front_call *call, struct slot_map *map, str
 {
     if (!read_map(call, map, reply))
         return false;
+    cluster_note_map_read(call->connection);
     if (map->range_count == 0)
         (void)reply_error(reply, "CLUSTERDOWN this node can only answer CLUSTERDOWN now, and knows no address of "
                                  "another that you could use; ask another node");

@@ -6,11 +6,27 @@
  * map gets a hint, and only one for each change among the nodes. */
 #include "front/cluster/cluster.h"
 #include "front/cluster/slot_map.h"
+#include "front/front_referral.h"
 
 /* In mode `both` this is the only kind of cluster client that a node can recognise by its connection. */
 static bool is_ioredis(const struct connection *connection)
 {
     return connection->library_name != NULL && strncmp(connection->library_name, "ioredis", strlen("ioredis")) == 0;
+}
+
+void cluster_note_map_read(const struct connection *connection)
+{
+    if (cluster_mode_of(connection) == CLIENT_MODE_BOTH && is_ioredis(connection))
+        front_refer(connection, REFERRAL_SLOTS);
+}
+
+/* The ordinary client of ioredis can send READONLY too, and cannot follow a MOVED. It never asks for the map. */
+static bool may_have_map(const struct connection *connection)
+{
+    enum client_mode mode = cluster_mode_of(connection);
+    return mode == CLIENT_MODE_CLUSTER ||
+           (mode == CLIENT_MODE_BOTH &&
+            node_was_referred(connection->front->node, front_machine_of(connection), REFERRAL_SLOTS));
 }
 
 /* Cluster clients send READONLY to the nodes that they take for replicas. */
@@ -70,7 +86,7 @@ const char *cluster_hint(const struct front_call *call)
     struct connection *connection = call->connection;
     const struct command_spec *spec = call->spec;
     bool has_key = spec->kind != COMMAND_FRONT && spec->first_key > 0 && (uint32_t)spec->first_key < call->words.count;
-    if (!has_key || cluster_mode_of(connection) == CLIENT_MODE_STANDALONE || !may_be_redirected(call))
+    if (!has_key || !may_be_redirected(call) || !may_have_map(connection))
         return NULL;
     struct change change = last_change(call->front);
     /* With all nodes back, the map may still be outdated. That shows where a right map would never send the command. */

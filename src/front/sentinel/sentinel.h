@@ -97,8 +97,7 @@ bool sentinel_is_heard_on(const struct connection *connection);
 
 /* ---- sentinel_clients.c ---- */
 
-/* Tells all nodes that the client's machine uses Sentinel. */
-void sentinel_note_client(const struct connection *connection, bool wants_replicas);
+/* Does the client's machine use Sentinel? */
 bool sentinel_knows_client(const struct connection *connection);
 /* Closes the connections of the clients that should ask a sentinel again, and returns their number. */
 uint32_t sentinel_close_clients(struct front *front);

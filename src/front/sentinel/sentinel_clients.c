@@ -8,38 +8,16 @@
  * - Those that asked for a replica may refuse a server that calls itself a master, as every node usually does. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/front_referral.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
-#include "node/node_referrals.h"
 
 /* A client needs at most this long from its question to the check of its new connection. */
 static const int64_t CONNECT_NS = 2 * NS_PER_S;
 
-/* A socket that listens on both kinds of address shows an IPv4 client with a prefix, and other sockets do not. */
-static struct span host_of(const char *address)
-{
-    static const char mapped[] = "::ffff:";
-    const size_t size = sizeof mapped - 1;
-    struct span host, port;
-    front_split_address(span_string(address), &host, &port);
-    return host.size > size && memcmp(host.data, mapped, size) == 0 ? span_of(host.data + size, host.size - size)
-                                                                    : host;
-}
-
-void sentinel_note_client(const struct connection *connection, bool wants_replicas)
-{
-    struct front *front = connection->front;
-    struct span host = host_of(connection->peer);
-    node_refer(front->node, host, wants_replicas);
-    /* A client on this node's machine reaches the other nodes from the machine's address, not from the loopback. */
-    bool near = span_equal(host, span_string("127.0.0.1")) || span_equal(host, span_string("::1"));
-    if (near && front->options.client_address != NULL && !span_equal(host, host_of(front->options.client_address)))
-        node_refer(front->node, host_of(front->options.client_address), wants_replicas);
-}
-
 bool sentinel_knows_client(const struct connection *connection)
 {
-    return node_was_referred(connection->front->node, host_of(connection->peer));
+    return node_was_referred(connection->front->node, front_machine_of(connection), REFERRAL_MASTER);
 }
 
 /* ---- at a partitioned node ---- */
@@ -81,7 +59,7 @@ bool sentinel_expects_replica(const struct front_call *call)
     const struct connection *connection = call->connection;
     int64_t since_ns = front->now_ns - CONNECT_NS;
     if (call->preview == NULL || connection->created_ns < since_ns ||
-        !node_was_referred_to_replicas(front->node, host_of(connection->peer), since_ns))
+        !node_was_referred_to_replicas(front->node, front_machine_of(connection), since_ns))
         return false;
     /* Only the first look publishes nothing. An event could break this connection, whose words are still needed. */
     if (front->sentinel == NULL && sentinel_look(front) == NULL)

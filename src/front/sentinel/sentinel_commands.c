@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "contract/text.h"
 #include "front/front_group.h"
+#include "front/front_referral.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
 
@@ -299,7 +300,8 @@ enum front_outcome sentinel_command(struct front_call *call)
         front->now_ns - sentinel->unserved_ns < sentinel_down_after_ns(front))
         return front_postpone(call->connection, front->now_ns + AGAIN_NS);
     if (learns_addresses(call))
-        sentinel_note_client(call->connection, op == OP_SENTINEL_REPLICAS || op == OP_SENTINEL_SLAVES);
+        front_refer(call->connection,
+                    op == OP_SENTINEL_REPLICAS || op == OP_SENTINEL_SLAVES ? REFERRAL_REPLICAS : REFERRAL_MASTER);
     if (op == OP_SENTINEL_MASTER_ADDRESS || op == OP_SENTINEL_PRIMARY_ADDRESS)
         return answer_address(call);
     return front_execute_plain(call, reply_any);

@@ -1,4 +1,4 @@
-/* The client machines that have asked a sentinel (node_referrals.h).
+/* The client machines that have asked where to connect (node_referrals.h).
  *
  * They are a set of hashes that only grows. A node sends each question to its peers when it gets it, and the whole set
  * to a peer that connects, because a restarted node keeps its clients' connections. */
@@ -42,9 +42,10 @@ static struct referrals *referrals_of(const struct node *node)
     return node->parts[PART_referral];
 }
 
-static uint16_t hash_of(struct span host)
+/* A host has one hash as a client of Sentinel, and another as a client of Redis Cluster. */
+static uint16_t hash_of(struct span host, enum referral_kind kind)
 {
-    return (uint16_t)crc32c(0, host.data, host.size);
+    return (uint16_t)crc32c(0, host.data, host.size) ^ (kind == REFERRAL_SLOTS);
 }
 
 static bool is_known(const struct referrals *referrals, uint32_t hash)
@@ -76,10 +77,11 @@ static void tell(struct node *node, struct peer *peer, struct span hashes, bool 
         node_talk_send(node, peer, NODE_REFERRAL, &referral_type, &(struct node_referral){to_replicas, hashes});
 }
 
-void node_refer(struct node *node, struct span host, bool to_replicas)
+void node_refer(struct node *node, struct span host, enum referral_kind kind)
 {
+    bool to_replicas = kind == REFERRAL_REPLICAS;
     uint8_t hash[2];
-    store_u16(hash, hash_of(host));
+    store_u16(hash, hash_of(host, kind));
     note(node, load_u16(hash), to_replicas);
     struct recent *told = &referrals_of(node)->told[to_replicas][load_u16(hash) % TOLD_MAX];
     if (told->at_ns != 0 && told->hash == load_u16(hash) && node->now_ns - told->at_ns < TELL_AGAIN_NS)
@@ -94,15 +96,15 @@ bool node_has_referred(const struct node *node)
     return referrals_of(node)->any;
 }
 
-bool node_was_referred(const struct node *node, struct span host)
+bool node_was_referred(const struct node *node, struct span host, enum referral_kind kind)
 {
-    return is_known(referrals_of(node), hash_of(host));
+    return is_known(referrals_of(node), hash_of(host, kind));
 }
 
 bool node_was_referred_to_replicas(const struct node *node, struct span host, int64_t since_ns)
 {
     const struct recent *recent = referrals_of(node)->recent;
-    uint16_t hash = hash_of(host);
+    uint16_t hash = hash_of(host, REFERRAL_REPLICAS);
     for (uint32_t i = 0; i < RECENT_MAX; i++)
         if (recent[i].at_ns != 0 && recent[i].hash == hash && recent[i].at_ns >= since_ns)
             return true;
