@@ -207,6 +207,7 @@ struct connection {
     bool shared;         /* connection_share */
     bool tls;
     bool at_cluster_port;
+    bool lags;       /* its unsent output has been above the soft limit since lags_ns */
     bool asks_again; /* its input begins with a request that was withdrawn */
 
     bool head_awaited;        /* the request before the deferred ones has had its turn */
@@ -234,7 +235,7 @@ struct connection {
     char *asked_group; /* by GROUP.INFO; NULL before the first */
 
     char *peer, *local, *name, *library_name, *library_version;
-    int64_t created_ns, active_ns;
+    int64_t created_ns, active_ns, lags_ns;
     int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
     uint64_t bytes_in, bytes_out, commands;
     uint64_t bytes_at_last_key; /* with LACKS_HINT: bytes_in at its last command that had a key, */

@@ -257,6 +257,11 @@ static void resume_with_memory(struct connection *connection)
         front_resume(connection);
 }
 
+static bool has_soft_limit(const struct front *front)
+{
+    return front->listening.limits[LIMIT_NORMAL].soft_bytes != 0;
+}
+
 static void sweep(struct front *front)
 {
     for (uint32_t i = 0; i < SWEEP_PLACES && i < front->place_count; i++) {
@@ -270,6 +275,8 @@ static void sweep(struct front *front)
         if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns && connection->stall != STALL_TIME &&
             connection_unanswered(connection) == 0 && !connection->may_get_pushes && !listener_only_hears(connection))
             connection_end(connection);
+        if (has_soft_limit(front))
+            listen_limits_check_normal(connection);
     }
 }
 
@@ -342,7 +349,8 @@ int64_t front_next_timer_ns(const struct front *front)
         next = front->sentinel_ns;
     if (front->upkeep_ns > front->now_ns && front->upkeep_ns < next)
         next = front->upkeep_ns;
-    if (front->client_timeout_ns > 0 && front->counters.clients > 0 && front->now_ns + TIMEOUT_LOOK_NS < next)
+    if ((front->client_timeout_ns > 0 || has_soft_limit(front)) && front->counters.clients > 0 &&
+        front->now_ns + TIMEOUT_LOOK_NS < next)
         next = front->now_ns + TIMEOUT_LOOK_NS;
     return next;
 }

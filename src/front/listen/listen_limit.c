@@ -1,4 +1,5 @@
 /* The parameter client-output-buffer-limit (listening.h): class, hard limit, soft limit, seconds; repeated. */
+#include "base/time.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 
@@ -45,10 +46,20 @@ const char *listen_limits_set(struct front *front, struct span text, bool commit
         if (!config_bytes_read(hard, &limit.hard_bytes) || !config_bytes_read(soft, &limit.soft_bytes) ||
             !front_number(seconds, &limit.soft_s))
             return "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
-        if (class_of(name) == LIMIT_NORMAL && limit.soft_bytes != 0)
-            return "The class normal has no soft limit here. Give 0 for it; the hard limit works.";
         if (commit)
             front->listening.limits[class_of(name)] = limit;
     }
     return NULL;
+}
+
+void listen_limits_check_normal(struct connection *connection)
+{
+    const struct front *front = connection->front;
+    const struct push_limit *limit = &front->listening.limits[LIMIT_NORMAL];
+    bool lagged = connection->lags;
+    connection->lags = connection_backlog(connection) >= limit->soft_bytes && !listener_only_hears(connection);
+    if (!lagged)
+        connection->lags_ns = front->now_ns;
+    if (connection->lags && (uint64_t)((front->now_ns - connection->lags_ns) / NS_PER_S) > limit->soft_s)
+        connection_break_slow(connection);
 }

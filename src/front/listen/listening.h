@@ -66,7 +66,7 @@ struct listener {
 struct push_limit {
     uint64_t hard_bytes, soft_bytes, soft_s;
 };
-/* The last is for subscribers and monitors; the others are only kept and shown. */
+/* The last is for subscribers and monitors. No connection is a replica, so that class is only kept and shown. */
 enum { LIMIT_NORMAL, LIMIT_REPLICA, LIMIT_PUBSUB, LIMIT_CLASSES };
 
 struct publish_order {
@@ -147,6 +147,9 @@ void listening_print_stats(const struct front *front, struct buffer *out);
 void listen_limits_print(const struct front *front, struct buffer *out);
 /* NULL, or what is wrong with the text. */
 const char *listen_limits_set(struct front *front, struct span text, bool commit);
+/* Closes a connection that has stayed above the soft limit of the class normal for too long. It is called regularly
+ * while that limit is set. */
+void listen_limits_check_normal(struct connection *connection);
 
 /* ---- listen_notice.c ---- */
 
