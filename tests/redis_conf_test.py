@@ -115,7 +115,7 @@ class RedisConf(unittest.TestCase):
         wrong = ["replicaof 127.0.0.1 1", "rename-command CONFIG secret-name", "loadmodule x.so", "colour blue",
                  "timeout soon", "maxmemory lots", "maxmemory-policy newest", "user a on +nonsense", 'requirepass "x',
                  "tls-auth-clients maybe", "tls-ca-cert-file missing.crt", "include missing.conf", "databases 32",
-                 "proto-max-bulk-len 1gb", "client-query-buffer-limit 1gb", "unixsocket /run/x", "advertise nowhere",
+                 "proto-max-bulk-len 100", "client-query-buffer-limit 1kb", "unixsocket /run/x", "advertise nowhere",
                  "min-replicas-to-write 1", "tls-auth-clients-user CN", "bind 127.0.0.1 # mine", "requirepass # none"]
         self.node.write("main.conf", "".join(f"{line}\nhz 10\n" for line in wrong))
         for flag in ("--config", "--check-config"):
@@ -151,6 +151,8 @@ class RedisConf(unittest.TestCase):
             client = node.start("--data", f"new-{number}")
             status, said = node.run(*shlex.split(re.search(r"`lockstep (import .*?)`", said)[1]))
             self.assertEqual((status, client("GET a")), (0, str(number + 1)), said)
+        node.write("unsaid.conf", 'dir "old 1"\n')
+        self.assertIn(f"import '{node.folder}/old 1' -a", node.run("server", "--config", "unsaid.conf")[1])
         node.write("new-1/dump.rdb", "an export")
         self.assertEqual(node.start("--data", "new-1")("PING"), "PONG")
 
@@ -186,6 +188,29 @@ class RedisConf(unittest.TestCase):
         self.assertEqual(client("CONFIG GET request-timeout")[1], "150s")
         self.assertGreater(int(client("CONFIG GET client-output-buffer-max")[1]), 512 << 20)
         self.assertEqual(client(["SET", "large", bytes(66 << 20)], "STRLEN large"), ["OK", 66 << 20])
+
+    def test_a_file_that_an_earlier_release_took_starts_a_node(self):
+        node = self.node
+        node.write("main.conf", "client-query-buffer-limit 1gb\nproto-max-bulk-len 1073741824\nloglevel info\n"
+                                "client-output-buffer-limit normal 0 1mb 60\nmemory-limit 64mb\n")
+        client = node.start(*node.flags)
+        until("it takes a write", lambda: client("SET a 1") == "OK")
+        names = ("client-query-buffer-limit", "proto-max-bulk-len", "loglevel")
+        self.assertEqual([client(f"CONFIG GET {name}")[1] for name in names],
+                         [str(513 << 20), str(512 << 20), "notice"])
+        self.assertIn("main.conf:1: client-query-buffer-limit is 513mb instead of 1gb", node.text("log"))
+        self.assertIn("main.conf:2: proto-max-bulk-len is 512mb instead of", node.text("log"))
+
+    def test_the_soft_limit_closes_a_client_that_does_not_read(self):
+        node = self.node
+        node.write("main.conf", "client-output-buffer-limit normal 0 1mb 1\n")
+        client = node.start(*node.flags)
+        until("it takes a write", lambda: client("SETRANGE a 30000000 x") == 30000001)
+        slow = node.connect()
+        slow("CLIENT SETNAME slow")
+        slow.send("GET a")
+        until("it is closed", lambda: "name=slow" not in client("CLIENT LIST"))
+        self.assertIn("limit_refused_output:1", client("INFO stats"))
 
     def test_a_maxmemory_that_cannot_hold_is_logged(self):
         node = self.node

@@ -128,6 +128,12 @@ class WrittenFiles(unittest.TestCase):
         self.rewrite_and_restart(5)
         self.assertEqual({name: self.node.text(name) for name in files}, files)
 
+    def test_a_line_with_a_settings_other_name_does_not_undo_the_change(self):
+        node = self.node
+        node.write("main.conf", "slowlog-max-len 1\ncommandlog-slow-execution-max-len 2\n")
+        self.assertEqual(node.start(*node.flags)("CONFIG SET slowlog-max-len 7", "CONFIG REWRITE"), ["OK", "OK"])
+        self.assertEqual(node.start(*node.flags)("CONFIG GET slowlog-max-len")[1], "7")
+
     def test_a_gateway_reads_its_rewritten_file(self):
         node = self.node
         node.write("main.conf", "")

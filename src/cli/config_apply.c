@@ -1,6 +1,7 @@
 /* Applies the lines of a configuration to a node's options, and finds the lines that are wrong or give way to others
  * (config_internal.h). */
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
@@ -107,9 +108,26 @@ static void option_read(struct config *config, const struct option *option, stru
         config_redis_apply_port(&config->lines, &config->host);
 }
 
+/* Redis takes larger requests than a node can. A file that allows them gets the highest limit that holds. */
+static void lower_request_limit(struct config *config, struct config_line *line)
+{
+    static const struct option size = {.kind = OPTION_BYTES, .size = sizeof(uint64_t), .max = UINT64_MAX};
+    bool of_request = strcmp(line->name, "client-query-buffer-limit") == 0;
+    uint64_t wanted, most_mib = (FRONT_VALUE_BYTES_MAX >> 20) + of_request;
+    char unused[1];
+    if ((!of_request && strcmp(line->name, "proto-max-bulk-len") != 0) ||
+        !option_set(&wanted, &size, line->value, unused, sizeof unused) || wanted <= most_mib << 20)
+        return;
+    const char *most = config_text(&config->lines, "%" PRIu64 "mb", most_mib);
+    line->warning = config_text(&config->lines, "%s is %s instead of %s: a node takes no more than that", line->name,
+                                most, line->value);
+    line->value = most;
+}
+
 static void line_read(struct config *config, struct config_line *line)
 {
     const char *name = line->name;
+    lower_request_limit(config, line);
     const struct option *option = option_named(config, config_redis_option_name(name));
     if (option != NULL)
         option_read(config, option, line);

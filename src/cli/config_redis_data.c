@@ -44,7 +44,9 @@ static const char *data_of_redis(struct config_lines *lines, const char *directo
     if (log == NULL)
         log = named_by(lines, directory, "appendfilename", "appendonly.aof");
     const struct config_line *appends = config_redis_last(lines, "appendonly");
-    if (log != NULL && (dump == NULL || appends == NULL || strcasecmp(appends->value, "yes") == 0))
+    if (log != NULL && dump != NULL && appends == NULL)
+        return directory; /* Either may be left over from the past, and the import chooses the newer one. */
+    if (log != NULL && (dump == NULL || strcasecmp(appends->value, "yes") == 0))
         return log;
     return dump != NULL ? dump : any_file_of_redis(lines, directory);
 }

@@ -21,6 +21,10 @@ static const char rewritten_head[] =
 
 static const char *main_name(const char *name)
 {
+    if (strcmp(name, "commandlog-execution-slower-than") == 0)
+        return "slowlog-log-slower-than";
+    if (strcmp(name, "commandlog-slow-execution-max-len") == 0)
+        return "slowlog-max-len";
     for (const struct option *option = config_options; option->name != NULL; option++)
         if (option->also != NULL && strcmp(option->also, name) == 0)
             return option->name;
