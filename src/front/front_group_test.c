@@ -71,6 +71,17 @@ static void test_prefix_chooses_the_group(void **state)
     end(&f);
 }
 
+/* Members of an older build would not know which keys the transaction takes. */
+static void test_a_command_over_two_groups_needs_their_level(void **state)
+{
+    (void)state;
+    struct fixture f = begin();
+    f.w.node->level = f.w.node->agreed_level = LEVEL_REDIS_8 - 1;
+    assert_has(client_answer(&f.w, f.c, "MULTI\r\nMSETEX 2 a:1 x b:1 y\r\n"), "-TRYAGAIN this needs level 9");
+    assert_has(client_answer(&f.w, f.c, "EXEC\r\n"), "-EXECABORT");
+    end(&f);
+}
+
 static void test_groups_do_not_mix(void **state)
 {
     (void)state;
@@ -407,6 +418,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_prefix_chooses_the_group),
+        cmocka_unit_test(test_a_command_over_two_groups_needs_their_level),
         cmocka_unit_test(test_groups_do_not_mix),
         cmocka_unit_test(test_other_nodes_are_named),
         cmocka_unit_test(test_transactions_of_one_group_go_there),

@@ -119,13 +119,31 @@ struct span front_explain_unknown(struct span value)
                        "connected; nothing was executed\r\n");
 }
 
+/* In a transaction, one command may have keys of several groups. */
+static bool has_key_below_redis_8(const struct front_call *call, uint32_t *group)
+{
+    struct command_keys keys = command_keys_begin(call->spec, call->words.count - 1);
+    for (uint32_t place = 1; place < call->words.count; place++) {
+        struct span word = call_argument(call, place);
+        if (!command_keys_take(&keys, word))
+            continue;
+        *group = front_group_of_key(call->front, word);
+        if (front_reach(call->connection, *group, word) != NULL)
+            return false; /* it is refused for that */
+        if (!known_group_has_level(&call->front->access, *group, LEVEL_REDIS_8))
+            return true;
+    }
+    return false;
+}
+
 bool front_redis_8_unknown(struct front_call *call, uint32_t *group)
 {
     struct front_call inner = front_innermost(call);
     if (inner.spec->op < OP_REDIS_8_FIRST || inner.spec->kind == COMMAND_FRONT)
         return false;
-    return front_route(call->connection, call->spec, &call->words, group) == NULL &&
-           !known_group_has_level(&call->front->access, *group, LEVEL_REDIS_8);
+    if (front_route(call->connection, call->spec, &call->words, group) != NULL)
+        return has_key_below_redis_8(&inner, group);
+    return !known_group_has_level(&call->front->access, *group, LEVEL_REDIS_8);
 }
 
 static enum front_outcome redis_8_heard(struct front_call *call)
