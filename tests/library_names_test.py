@@ -18,7 +18,8 @@ FLOORS = ["base", "contract", "protocol", "service", "storage", "node", "host/re
 # A program is never told of these: only servers and gateways have what they are about.
 OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--lab",
               "--log-size", "--logfile", "--memory-limit", "--retry-entry", "--signatures",
-              "--threads", "--vote"}
+              "--threads", "--vote", "--client-mode", "--cluster-client-port", "--sentinel-master-name",
+              "--tls-port"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 TYPED = re.compile(r"`[^`]*`")

@@ -3,6 +3,6 @@
 #ifndef LOCKSTEP_CONTRACT_TOOL_NAME_H
 #define LOCKSTEP_CONTRACT_TOOL_NAME_H
 
-#define TOOL_CONNECTION_NAME "lockstep-tool"
+static const char TOOL_CONNECTION_NAME[] = "lockstep-tool";
 
 #endif
