@@ -443,7 +443,8 @@ uint64_t node_command_bytes_max(const struct node *node)
     uint64_t bytes = node->options->groups[0].tuning.command_bytes_max;
     for (uint32_t i = 0; i < node->peer_count && bytes > COMMAND_BYTES_DEFAULT; i++) {
         uint64_t told = (uint64_t)node->peers[i].card.command_mib << 20;
-        if (peer_is_node(&node->peers[i]) && told != 0 && told >> 20 < bytes >> 20)
+        /* An older release does not tell its limit, and may have ignored the setting that raised this node's. */
+        if (peer_is_node(&node->peers[i]) && node->peers[i].card.level != 0 && told >> 20 < bytes >> 20)
             bytes = told > COMMAND_BYTES_DEFAULT ? told : COMMAND_BYTES_DEFAULT;
     }
     return bytes;

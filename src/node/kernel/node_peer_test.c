@@ -395,6 +395,20 @@ static void greetings_are_refused_with_a_reason(void **state)
     assert_int_equal(strlen(short_why), 4);
 }
 
+static void the_node_with_the_lowest_limit_bounds_commands(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    struct greeting other;
+    machine->spec.tuning.command_bytes_max = 512 << 20;
+    node_greeting_of(bench_machine(*state, 2)->node, &other);
+    other.card.command_mib = 128;
+    node_peer_connected(machine->node, &other);
+    assert_int_equal(node_command_bytes_max(machine->node), 128 << 20);
+    other.card.command_mib = 0; /* an older release */
+    node_peer_connected(machine->node, &other);
+    assert_int_equal(node_command_bytes_max(machine->node), COMMAND_BYTES_DEFAULT);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -411,6 +425,7 @@ int main(void)
         TEST(damage_is_dropped_and_lost_framing_ends_the_connection),
         TEST(a_forged_inside_of_fragments_is_rejected),
         TEST(a_greeting_tells_who_it_is),
+        TEST(the_node_with_the_lowest_limit_bounds_commands),
         TEST(who_is_not_known_there_is_told_so),
         TEST(who_looks_for_another_node_is_told_so),
         TEST(greetings_are_refused_with_a_reason),
