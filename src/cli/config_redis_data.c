@@ -53,12 +53,8 @@ static const char *data_of_redis(struct config_lines *lines, const char *directo
 
 static const char *for_shell(struct config_lines *lines, const char *word)
 {
-    if (word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-:")] == '\0')
-        return word;
-    const char *quoted = "'";
-    for (size_t size; word[size = strcspn(word, "'")] != '\0'; word += size + 1)
-        quoted = config_text(lines, "%s%.*s'\\''", quoted, (int)size, word);
-    return config_text(lines, "%s%s'", quoted, word);
+    char quoted[2 * PATH_MAX];
+    return config_text(lines, "%s", words_for_shell(word, quoted, sizeof quoted));
 }
 
 /* The options with which a command on this machine reaches the node. */

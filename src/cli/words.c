@@ -31,3 +31,22 @@ bool words_end_with(const char *path, const char *ending)
     size_t length = strlen(path), tail = strlen(ending);
     return length > tail && strcmp(path + length - tail, ending) == 0;
 }
+
+const char *words_for_shell(const char *text, char *out, size_t size)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=.,:/@";
+    static const char quote[] = "'\\''";
+    if (text[0] != '\0' && text[strspn(text, plain)] == '\0') {
+        snprintf(out, size, "%s", text);
+        return out;
+    }
+    char *next = stpcpy(out, "'");
+    for (; *text != '\0' && (size_t)(next - out) + sizeof quote < size; text++) {
+        if (*text == '\'')
+            next = stpcpy(next, quote);
+        else
+            *next++ = *text;
+    }
+    memcpy(next, "'", 2);
+    return out;
+}

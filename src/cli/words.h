@@ -12,5 +12,8 @@ bool words_whole(const char *text, uint64_t least, uint64_t most, uint64_t *out)
 bool words_next(const char **list, char *word, size_t size);
 /* True when the path ends so and is longer. */
 bool words_end_with(const char *path, const char *ending);
+/* Writes the text so that a shell takes it as one word, in quotes if they are needed. A text that does not fit is cut,
+ * but its quotes are closed. Returns `out`, which has at least 3 bytes. */
+const char *words_for_shell(const char *text, char *out, size_t size);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "cli/backup/partial_report.h"
 #include "cli/up_data.h"
+#include "cli/words.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "protocol/registry.h"
@@ -233,7 +234,7 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
 
 static void finish(const struct new_cluster *cluster, const char *data)
 {
-    char from[PATH_MAX], to[PATH_MAX];
+    char from[PATH_MAX], to[PATH_MAX], quoted[2 * PATH_MAX];
     for (uint32_t node = 1; node <= cluster->count; node++)
         require_written(refounding_write(&cluster->refounding, moving_heap(), cluster->disks[node - 1], node), node);
     if (!up_data_mark(data, (int)cluster->count, UP_ROOT_RESTORED))
@@ -249,8 +250,8 @@ static void finish(const struct new_cluster *cluster, const char *data)
     moving_say("%s/node-N is the data directory for `lockstep server --id N --protocol %s%s`", data,
                cluster->refounding.protocol->name, cluster->count > 1 ? " --peers ..." : "");
     if (cluster->count <= UP_NODES_MAX)
-        moving_say("To start all here:\n  lockstep up --data %s --nodes %" PRIu32 " --protocol %s", data,
-                   cluster->count, cluster->refounding.protocol->name);
+        moving_say("To start all here:\n  lockstep up --data %s --nodes %" PRIu32 " --protocol %s",
+                   words_for_shell(data, quoted, sizeof quoted), cluster->count, cluster->refounding.protocol->name);
 }
 
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context)

@@ -9,6 +9,7 @@
 #include "cli/watch/quorums.h"
 #include "cli/watch/survey.h"
 #include "cli/watch/tally.h"
+#include "cli/words.h"
 
 enum { COMMAND_SIZE = 4096 };
 
@@ -56,14 +57,8 @@ void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
 
 struct phrase shell_word(const char *text)
 {
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=.,:/@";
-    if (text[0] != '\0' && text[strspn(text, plain)] == '\0')
-        return phrase_of("%s", text);
-    struct phrase word = {"'"};
-    /* The closing quote must fit, even if the text does not. */
-    for (; *text != '\0' && strlen(word.text) < sizeof word.text / 2; text++)
-        phrase_add(&word, *text == '\'' ? "'\\%c'" : "%c", *text);
-    phrase_add(&word, "'");
+    struct phrase word;
+    (void)words_for_shell(text, word.text, sizeof word.text);
     return word;
 }
 
