@@ -35,6 +35,14 @@ systemctl() {
     if [ "$1" != stop ]; then NOTIFY_SOCKET=$PWD/nobody lockstep server --config etc/lockstep.conf & fi
 }
 """
+# An election can make any command fail. The operator repeats a command if its error says so.
+PATIENTLY = """
+patiently() {
+    while said=$("$@" 2>&1); status=$?; echo "$said"
+          [[ $said =~ TRYAGAIN|CLUSTERDOWN|INDETERMINATE|'The same command goes on' ]]; do sleep 0.2; done
+    return $status
+}
+"""
 followed = set()  # the names of the findings whose advice was followed
 ports_taken = set()
 ports_lock = threading.Lock()
@@ -73,7 +81,7 @@ class Machine:
         self.shell = subprocess.Popen(["bash"], cwd=self.folder, env=environment, text=True, start_new_session=True,
                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.pid = None
-        self.type(STAND_INS)
+        self.type(STAND_INS + PATIENTLY)
 
     def type(self, command):
         """Runs a command, which must succeed. $PID becomes the last process that was started in the background."""
@@ -208,8 +216,13 @@ class Site:
         until(f"node {number} must stay, because: {reason}", refused, PATIENCE_S)
 
     def await_remedy(self, name, when, about=""):
+        """A busy computer can keep a node from answering in time. Doctor's commands then leave that node out, so the
+        operator asks again."""
         def offered():
-            return next((steps for found, what, remedies in self.findings() if found == name and about in what
+            findings = self.findings()
+            if {"not-asked", "gray-peer"} & {found for found, _, _ in findings if found != name}:
+                return None
+            return next((steps for found, what, remedies in findings if found == name and about in what
                          for condition, steps in remedies.items() if when in condition), None)
         return until(f"doctor finds {name}, with a remedy for '{when}'", offered, PATIENCE_S)
 
@@ -221,7 +234,8 @@ class Site:
         for command, number in steps:
             for variable in re.findall(r"\$([A-Z_]+)", command):
                 assert f"\n${variable} is " in self.said, f"${variable} is not explained"
-            self[number].type(command)
+            repeatable = command.startswith(("redis-cli", "lockstep member"))
+            self[number].type(f"patiently {command}" if repeatable else command)
         followed.add(name)
 
     def check_mended(self):

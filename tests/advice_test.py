@@ -10,10 +10,12 @@ usage: advice_test.py [CASE]...
 """
 import concurrent.futures
 import contextlib
+import fcntl
 import itertools
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -23,6 +25,7 @@ import time
 import traceback
 
 from advice_site import PATIENCE_S, Site, followed
+from support.program import PROGRAM
 from support.resp import Client, ask
 from support.waiting import until
 from watching_cluster import Network, lockstep
@@ -175,6 +178,8 @@ def three_of_five_are_lost(site):
 def a_service_loses_its_majority(site):
     site.service = True
     lose_majority(site, 3)
+    hint = re.search(r"lockstep up .*", (site[3].folder / "log").read_text())
+    assert shlex.split(hint[0])[3] == f"{site[3].data}/recovered", hint
 
 
 @case
@@ -229,7 +234,7 @@ def a_node_is_cut_off(site):
 def a_process_hangs(site):
     _, two, _ = site.start(3)
     os.kill(two.pid, signal.SIGSTOP)
-    site.follow("gray-peer", "process hangs")
+    site.follow("gray-peer", "process hangs", "node 2 ")
 
 
 @case
@@ -283,13 +288,13 @@ def a_wrong_address_is_advertised(site):
     three.start(f"--advertise {two.address}")
     site.listed.remove(three)
     site.await_must_stay(3, "its groups are not known")
-    site.follow("not-asked", "wrong address")
+    site.follow("not-asked", "wrong address", "node 3 ")
 
 
 @case
 def a_clock_is_wrong(site):
     site.start(3)[1].suffer(clock_s=-90)
-    site.follow("wrong-clock", "installed")
+    site.follow("wrong-clock", "installed", "node 2 ")
 
 
 # ---- members ----
@@ -302,16 +307,70 @@ def a_learner_was_forgotten(site):
     site.follow("learner", "another member")
 
 
+def interrupt(site, first, members, *words):
+    """Kills `lockstep member WORDS` between two groups. Its output is a full pipe, so it hangs at its first line, which
+    is about the group `first`."""
+    def changed():
+        return any(group["name"] == first and group.get("member_ids") == members
+                   for group in site[2].status().get("groups", []))
+
+    def attempt():
+        reading, writing = os.pipe()
+        os.write(writing, bytes(fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ)))
+        with subprocess.Popen([PROGRAM, "member", *map(str, words), "-a", site[2].address], stdout=writing) as command:
+            try:
+                until("it has failed, or changed a group", lambda: command.poll() is not None or changed(), PATIENCE_S)
+            finally:
+                command.kill()
+                os.close(reading)
+                os.close(writing)
+        return changed()
+    until(f"group {first} is changed", attempt, PATIENCE_S)
+    site.await_only("unfinished-change")
+
+
+def await_members(site, **expected):
+    until(f"the members are {expected}", lambda: expected == {
+        group["name"]: group.get("member_ids") for group in site[2].status().get("groups", [])}, PATIENCE_S)
+
+
+def cluster_with_groups(site):
+    one, _, _ = site.start(3)
+    one.create_group("orders")
+    one.create_group("pair", "MEMBERS", "1,2")
+    await_members(site, default=[1, 2, 3], orders=[1, 2, 3], pair=[1, 2])
+
+
+@case
+def an_addition_was_interrupted(site):
+    cluster_with_groups(site)
+    join(site, 4)
+    interrupt(site, "default", [1, 2, 3, 4], "add", 4)
+    site.follow("unfinished-change", "finish", "has not changed group orders yet")
+    await_members(site, default=[1, 2, 3, 4], orders=[1, 2, 3, 4], pair=[1, 2])
+    until("a group is changed on purpose",
+          lambda: lockstep("member", "remove", 4, "--group", "orders", "-a", site[2].address).returncode == 0)
+
+
+@case
+def a_removal_was_interrupted(site):
+    cluster_with_groups(site)
+    interrupt(site, "orders", [1, 2], "remove", 3, "--k", 0)
+    site.follow("unfinished-change", "finish", "has not changed group default yet")
+    await_members(site, default=[1, 2], orders=[1, 2], pair=[1, 2])
+    site.listed.pop().end()
+
+
 @case
 def a_replacement_was_interrupted(site):
-    one, two, _ = site.start(3)
-    one.create_group("orders")
+    """After `member cancel` the nodes have no note of the command, but the members still show what it was."""
+    cluster_with_groups(site)
     join(site, 4)
-    until("one group is changed",
-          lambda: lockstep("member", "replace", 1, 4, "--group", "orders", "-a", two.address).returncode == 0)
+    interrupt(site, "orders", [2, 3, 4], "replace", 1, 4)
+    site.follow("unfinished-change", "give it up", "has not changed groups default and pair yet")
+    await_members(site, default=[1, 2, 3], orders=[2, 3, 4], pair=[1, 2])
     site.follow("unfinished-change", "finish", "taken the place of node 1")
-    one.end()
-    site.listed.remove(one)
+    site.listed.pop(0).end()
 
 
 def stuck_reconfiguration(site):
@@ -399,7 +458,7 @@ def a_disk_stalls(site):
     three.suffer(write_ms=10**6)
     one.insist("SET", "more", "1")
     site.await_must_stay(1, "node 3 has a stalled disk")
-    site.follow("stalled-disk", "does not recover")
+    site.follow("stalled-disk", "does not recover", "node 3 ")
 
 
 def mount(site, node, size):

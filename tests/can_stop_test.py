@@ -53,6 +53,8 @@ def rolling_restart(folder, protocol):
             allows(cluster, node.number)
             node.start()
         assert status(cluster, "--wait", "50s").returncode == 0
+        if cluster.gateway is not None:
+            assert lockstep("status", "--wait", "50s", "-p", cluster.gateway.port).returncode == 0
         refuses(cluster, 9, "the cluster has no node 9")
 
 
@@ -71,7 +73,8 @@ def a_member_is_cut_off(folder):
         def lags():
             said = status(cluster, "-o", "json")
             assert said.returncode == 1, said
-            return [group["lag"] for group in json.loads(said.stdout)[2].get("groups", [])] > [0]
+            return any(group["lag"] > 0 for node in json.loads(said.stdout or "[]") if node["node"] == 3
+                       for group in node.get("groups", []))
         until("its lag is shown", lags)
         refuses(cluster, 2, "group default: a quorum is 2 of 3 members, and 1 would be left: node 3 knows no leader")
         allows(cluster, 3)
@@ -96,7 +99,8 @@ def lists_of_addresses(folder):
                     ["backup", "save", f"{folder}/backup"]]
         for words in commands:
             until(f"{words} succeeds", lambda words=words: lockstep(*words, "-a", addresses(cluster)).returncode == 0)
-        assert "node 1 is down" in lockstep("doctor", LOCKSTEP_CLI_ADDRESS=addresses(cluster).replace(",", " ")).stdout
+        spaced = addresses(cluster).replace(",", " ")
+        until("doctor names it", lambda: "node 1 is down" in lockstep("doctor", LOCKSTEP_CLI_ADDRESS=spaced).stdout)
         until("bench runs", lambda: lockstep("bench", "-n", 5, "-c", 1,
                                              LOCKSTEP_CLI_ADDRESS=f"localhost:{two.port}").returncode == 0)
         assert lockstep("level", "-p", one.port, LOCKSTEP_CLI_ADDRESS=addresses(cluster)).returncode == 1

@@ -58,6 +58,7 @@
 #include "front/front.h"
 #include "front/front_preview.h"
 #include "front/front_probe.h"
+#include "front/members/member_intent.h"
 #include "front/front_tls.h"
 #include "front/handover/handover_state.h"
 #include "front/front_figures.h"
@@ -208,6 +209,7 @@ struct front {
     struct command_log command_logs[COMMAND_LOG_KINDS];
     struct latency latency;
     struct probes probes;
+    struct member_intent intent;
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
     int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct reserve reserve;

@@ -298,6 +298,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     name_text(out, "cluster", front->options.cluster_name);
     cluster_id_json(front, out);
     refusals_json(front, out);
+    member_intent_print(&front->intent, out);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
     front_print_client_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""),

@@ -195,6 +195,8 @@ front_control *front_control_of(uint16_t op)
         return front_member_plan;
     case OP_MEMBER_CANCEL:
         return front_member_cancel;
+    case OP_MEMBER_INTEND:
+        return front_member_intend;
     case OP_GROUP_WATCH:
         return front_group_watch;
     case OP_GROUP_UNWATCH:

@@ -228,3 +228,11 @@ enum asked census_command(struct census *census, const struct listed_group *grou
         memcpy(census->why, refusal, sizeof refusal);
     return refusals > others ? ASKED_REFUSED : ASKED_AGAIN;
 }
+
+void census_tell_all(struct census *census, const char *const *words)
+{
+    struct resp_value answer;
+    for (uint32_t i = 0; i < census->count; i++)
+        if (ask(census, census->views[i].address, words, COMMAND_MS, &answer) == ASKED_DONE)
+            resp_value_free(&answer);
+}

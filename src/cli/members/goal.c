@@ -253,11 +253,16 @@ static bool is_reached(const struct census *census, const struct goal *goal)
     return true;
 }
 
-bool pursuit_run(struct pursuit *pursuit)
+bool pursuit_check(struct pursuit *pursuit)
 {
     for (uint32_t i = 0; i < pursuit->goal_count; i++)
         if (!insist(pursuit, &pursuit->goals[i], true))
             return false;
+    return true;
+}
+
+bool pursuit_run(struct pursuit *pursuit)
+{
     for (uint32_t i = 0, begun = 0; i < pursuit->goal_count; i++) {
         if (i >= begun && pursuit->goal_count > DIRECTORY_GROUPS_FEW + 2)
             begun = begin_batch(pursuit, i);

@@ -42,7 +42,9 @@ __attribute__((format(printf, 2, 3))) bool pursuit_fail(const struct pursuit *pu
 bool pursuit_begin(struct pursuit *pursuit);
 /* The place-th group that the command is about; NULL behind the last. */
 const struct listed_group *pursuit_group(const struct pursuit *pursuit, uint32_t place);
-/* Checks all goals, then reaches one after the other, or of many some at a time, and prints how far each is. */
+/* Asks whether all goals would be accepted, and changes nothing. */
+bool pursuit_check(struct pursuit *pursuit);
+/* Reaches one goal after the other, or of many some at a time, and prints how far each is. */
 bool pursuit_run(struct pursuit *pursuit);
 
 #endif

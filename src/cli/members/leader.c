@@ -45,7 +45,9 @@ static int leader(int argc, char **argv)
     if (count < 1 || count > 2 || strcmp(argv[1], "transfer") != 0)
         subcommand_refuse(&cli_leader, "it takes `transfer`, and a node's number or none");
     uint32_t node = count == 2 ? pursuit_node(&pursuit, argv[2]) : 0;
-    return pursuit_begin(&pursuit) && set_goals(&pursuit, node) && pursuit_run(&pursuit) ? CLI_OK : CLI_FAILED;
+    return pursuit_begin(&pursuit) && set_goals(&pursuit, node) && pursuit_check(&pursuit) && pursuit_run(&pursuit)
+               ? CLI_OK
+               : CLI_FAILED;
 }
 
 const struct subcommand cli_leader = {

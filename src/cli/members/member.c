@@ -9,6 +9,7 @@
 #include "node/node_members.h"
 
 enum verb { LIST, CANCEL, ADD, REMOVE, REPLACE, VERBS };
+static const char *const verbs[VERBS] = {"list", "cancel", "add", "remove", "replace"};
 enum { ARRIVAL_S = 3 };
 
 struct wish {
@@ -34,7 +35,6 @@ static void read_nodes(const struct pursuit *pursuit, char **words, struct wish 
 
 static struct wish read_wish(const struct pursuit *pursuit, int count, char **argv)
 {
-    static const char *const verbs[VERBS] = {"list", "cancel", "add", "remove", "replace"};
     struct wish wish = {.count = (uint32_t)count - 1};
     while (wish.verb < VERBS && (count == 0 || strcmp(argv[1], verbs[wish.verb]) != 0))
         wish.verb++;
@@ -151,6 +151,40 @@ static bool see_off(struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
+/* ---- the command ---- */
+
+/* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
+ * The change does not depend on it, and nodes of an older release refuse it. */
+static void announce(struct pursuit *pursuit, const struct wish *wish)
+{
+    char numbers[2 * ROSTER_MEMBERS_MAX][16];
+    const char *words[2 * ROSTER_MEMBERS_MAX + 5] = {"MEMBER.INTEND", verbs[wish->verb]}, **next = words + 2;
+    for (uint32_t i = 0; i < wish->count; i++) {
+        snprintf(numbers[i], sizeof numbers[i], "%u", wish->named[i]);
+        *next++ = numbers[i];
+    }
+    if (pursuit->k != NULL) {
+        *next++ = "K";
+        *next = pursuit->k;
+    }
+    census_tell_all(&pursuit->census, words);
+}
+
+static bool change(struct pursuit *pursuit, const struct wish *wish)
+{
+    bool all_groups = pursuit->group == NULL;
+    set_goals(pursuit, wish);
+    if (!pursuit_check(pursuit))
+        return false;
+    if (all_groups && wish->verb != CANCEL)
+        announce(pursuit, wish);
+    if (!pursuit_run(pursuit) || !see_off(pursuit, wish))
+        return false;
+    if (all_groups)
+        census_tell_all(&pursuit->census, (const char *const[]){"MEMBER.INTEND", "NONE", NULL});
+    return true;
+}
+
 static int member(int argc, char **argv)
 {
     static struct pursuit pursuit;
@@ -161,8 +195,7 @@ static int member(int argc, char **argv)
         member_table_print(&pursuit);
         return CLI_OK;
     }
-    set_goals(&pursuit, &wish);
-    return pursuit_run(&pursuit) && see_off(&pursuit, &wish) ? CLI_OK : CLI_FAILED;
+    return change(&pursuit, &wish) ? CLI_OK : CLI_FAILED;
 }
 
 const struct subcommand cli_member = {

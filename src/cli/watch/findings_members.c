@@ -1,9 +1,13 @@
 /* Findings about who belongs to the cluster (findings.h): a second cluster, reconfigurations that were left half done,
  * and members that do not vote. */
+#include <string.h>
+
 #include "cli/watch/quorums.h"
 #include "cli/watch/remedies.h"
 #include "cli/watch/survey.h"
 #include "cli/watch/tally.h"
+#include "contract/protocol.h"
+#include "protocol/registry.h"
 
 static const json_t *default_members(const struct exam *exam)
 {
@@ -63,11 +67,89 @@ static struct phrase change_words(const json_t *group)
     return words;
 }
 
-static void look_at_plans(const struct exam *exam)
+/* ---- a `lockstep member` that has not ended, as its note at the nodes tells (front/members/member_intent.h) ---- */
+
+static bool intends(const json_t *intent, const char *verb)
+{
+    return strcmp(figure_text(intent, "verb"), verb) == 0;
+}
+
+/* The nodes of a replacement are pairs of an old and a new one. */
+static bool is_newcomer(const json_t *intent, size_t place)
+{
+    return intends(intent, "add") || (intends(intent, "replace") && place % 2 == 1);
+}
+
+/* `member add` changes the groups that have all the earlier members of `default`, if their protocol allows it. */
+static bool grows_with_cluster(const struct exam *exam, const json_t *intent, const json_t *group)
+{
+    const struct protocol *protocol = protocol_find(figure_text(group, "protocol"));
+    FOR_EACH (id, default_members(exam))
+        if (!ids_have(figure_at(intent, "nodes"), id_in(id)) && !ids_have(figure_at(group, "member_ids"), id_in(id)))
+            return false;
+    return protocol != NULL && protocol_is_consensus(protocol);
+}
+
+/* Would the command still change this group? */
+static bool remains(const struct exam *exam, const json_t *intent, const json_t *group)
+{
+    FOR_EACH (id, figure_at(intent, "nodes")) {
+        bool member = ids_have(figure_at(group, "member_ids"), id_in(id));
+        if (intends(intent, "add") ? !member && grows_with_cluster(exam, intent, group)
+                                   : member && !is_newcomer(intent, id_place))
+            return true;
+    }
+    return false;
+}
+
+/* A node that has been cut off may still have the note of a command that has ended. Such a note leaves no groups to
+ * change, or names a new node that has been removed since. Returns NULL if there is no other. */
+static const json_t *unfinished_intent(const struct exam *exam)
+{
+    FOR_EACH (node, exam->nodes) {
+        const json_t *intent = figure_at(node, "intent");
+        bool possible = !figure_holds(node, "gateway"); /* it may be told of the beginning, but not of the end */
+        FOR_EACH (id, figure_at(intent, "nodes"))
+            possible &= !is_newcomer(intent, id_place) || figure_find(exam->nodes, "node", id_in(id)) != NULL;
+        FOR_EACH (group, possible ? exam->groups : NULL)
+            if (remains(exam, intent, group))
+                return intent;
+    }
+    return NULL;
+}
+
+static void add_intent(const struct exam *exam, const json_t *intent)
+{
+    const json_t *ids = figure_at(intent, "nodes");
+    json_t *left = json_array();
+    FOR_EACH (group, exam->groups)
+        if (remains(exam, intent, group))
+            json_array_append(left, group);
+    struct phrase words = phrase_of("member %s %s", shell_word(figure_text(intent, "verb")).text,
+                                    tally_ids(ids, " ").text);
+    if (figure_at(intent, "k") != NULL)
+        phrase_add(&words, " --k %u", figure_id(intent, "k"));
+    struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, id_in(json_array_get(ids, 0)),
+                                              "`lockstep %s` has begun, and has not changed %s yet\n"
+                                              "If that command is still running, wait for it.",
+                                              words.text, tally_groups(left).text)};
+    remedy_begin(advice, "If it was interrupted, finish it");
+    FOR_EACH (id, ids)
+        if (is_newcomer(intent, id_place) && node_is_down(exam->nodes, id_in(id)))
+            step_start(advice, id_in(id), NULL);
+    step_lockstep(advice, words.text);
+    remedy_begin(advice, "To give it up, and leave the groups as they are now");
+    step_lockstep(advice, "member cancel");
+    json_decref(left);
+}
+
+/* ---- single groups and nodes ---- */
+
+static void look_at_plans(const struct exam *exam, const json_t *intent)
 {
     json_t *tally = json_object();
     FOR_EACH (group, exam->groups)
-        if (json_array_size(figure_at(group, "planned_ids")) > 0)
+        if (json_array_size(figure_at(group, "planned_ids")) > 0 && !remains(exam, intent, group))
             tally_add(tally,
                       phrase_of("from the members %s to %s", tally_ids(figure_at(group, "member_ids"), ",").text,
                                 tally_ids(figure_at(group, "planned_ids"), ",").text)
@@ -97,7 +179,8 @@ static void look_at_plans(const struct exam *exam)
 }
 
 /* `member replace` changes `default` last. So if it was interrupted, the old node is still a member of `default`, but
- * of none of the groups that the new node has. Returns the only such member; 0 if there is not exactly one. */
+ * of none of the groups that the new node has. That shows even where no node has a note of the command. Returns the
+ * only such member; 0 if there is not exactly one. */
 static uint32_t half_replaced_by(const struct exam *exam, uint32_t learner)
 {
     uint32_t old = 0, count = 0;
@@ -148,21 +231,23 @@ static void look_at_learner(const struct exam *exam, uint32_t id)
     step_lockstep(advice, phrase_of("member remove %u", id).text);
 }
 
-static bool is_planned(const struct exam *exam, uint32_t id)
+static bool is_planned(const struct exam *exam, const json_t *intent, uint32_t id)
 {
+    if (ids_have(figure_at(intent, "nodes"), id))
+        return true;
     FOR_EACH (group, exam->groups)
         if (ids_have(figure_at(group, "planned_ids"), id))
             return true;
     return false;
 }
 
-static void look_at_votes(const struct exam *exam, const json_t *node, uint32_t id)
+static void look_at_votes(const struct exam *exam, const json_t *intent, const json_t *node, uint32_t id)
 {
     json_t *mute = json_array();
     FOR_EACH (own, figure_at(node, "groups")) {
         bool member = !json_is_false(figure_at(own, "member"));
         if (!member && figure_id(own, "group") == 0 && !figure_holds(node, "leaves") &&
-            !(sees_others(exam) && is_planned(exam, id)))
+            !(sees_others(exam) && is_planned(exam, intent, id)))
             look_at_learner(exam, id);
         if (member && (!figure_holds(own, "voter") || figure_holds(own, "doubts")))
             json_array_append(mute, own);
@@ -184,11 +269,14 @@ void findings_of_members(const struct exam *exam)
 {
     if (cluster_is_unformed(exam->nodes))
         return;
-    look_at_plans(exam);
+    const json_t *intent = unfinished_intent(exam);
+    if (intent != NULL)
+        add_intent(exam, intent);
+    look_at_plans(exam, intent);
     FOR_EACH (node, exam->nodes) {
         if (figure_at(node, "foreign") != NULL)
             look_at_foreign(exam, node);
         else if (!figure_holds(node, "gateway") && !node_is_cut_off(exam->nodes, node))
-            look_at_votes(exam, node, figure_id(node, "node"));
+            look_at_votes(exam, intent, node, figure_id(node, "node"));
     }
 }

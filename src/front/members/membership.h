@@ -1,6 +1,7 @@
 /* Members that change (node/node_members.h), as clients see it.
  *
  *     member_change.c    MEMBER.ADMIT, DISMISS, PLAN, CANCEL
+ *     member_intent.c    MEMBER.INTEND
  *     member_list.c      MEMBER.LIST
  *     member_leaving.c   a node that was left out serves the connections that it had, and then goes */
 #ifndef LOCKSTEP_FRONT_MEMBERS_MEMBERSHIP_H
@@ -9,7 +10,7 @@
 #include "front/front_internal.h"
 #include "node/node_members.h"
 
-front_control front_member_admit, front_member_dismiss, front_member_plan, front_member_cancel;
+front_control front_member_admit, front_member_dismiss, front_member_plan, front_member_cancel, front_member_intend;
 front_plain front_member_list;
 
 /* Is there a plan for other members than it has? */

@@ -47,6 +47,12 @@ static void test_bad_words_do_not(void **state)
     HAS(client, "MEMBER.ADMIT 4 a:65536", "host:port");
     HAS(client, "MEMBER.ADMIT 4 a:1 KEY 12", "128");
     HAS(client, "MEMBER.DISMISS 0", "number");
+    HAS(client, "MEMBER.INTEND ADD", "syntax");
+    HAS(client, "MEMBER.INTEND ADD K 1", "syntax");
+    HAS(client, "MEMBER.INTEND REMOVE 1 K 16", "syntax");
+    HAS(client, "MEMBER.INTEND REPLACE 1", "syntax");
+    HAS(client, "MEMBER.INTEND NONE 1", "syntax");
+    HAS(client, "MEMBER.INTEND ADD 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1", "at most 32");
     assert_int_equal(world.node->plan.member_count + world.node->admitted.node, 0);
 }
 

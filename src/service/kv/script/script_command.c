@@ -73,7 +73,8 @@ static own_command *own_of(const struct command_spec *spec)
 /* Some commands of the front came with LEVEL_REDIS_8 but have lower numbers. */
 static bool is_of_redis_8(const struct command_spec *spec)
 {
-    return spec->op >= OP_REDIS_8_FIRST || spec->op == OP_LOCKSTEP_PROBE || spec->op == OP_SENTINEL;
+    return spec->op >= OP_REDIS_8_FIRST || spec->op == OP_LOCKSTEP_PROBE || spec->op == OP_SENTINEL ||
+           spec->op == OP_MEMBER_INTEND;
 }
 
 /* A script must get the same error on a member of an older build, which does not know the newer names. */
