@@ -100,6 +100,7 @@ class Applications(contextlib.ExitStack):
     def __init__(self, folder):
         super().__init__()
         self.folder, self.processes, self.names = Path(folder), {}, {}
+        self.commands = {}
         self.successes = self.folder / "successes"
         (self.folder / "node_modules").symlink_to(WORK / "node_modules")
 
@@ -108,11 +109,12 @@ class Applications(contextlib.ExitStack):
         return file
 
     def start(self, label, names, *command):
-        with open(self.successes, "ab") as out, open(self.folder / f"{label}.log", "wb") as log:
+        with open(self.successes, "ab") as out, open(self.folder / f"{label}.log", "ab") as log:
             self.processes[label] = subprocess.Popen(command, cwd=self.folder, stdout=out, stderr=log)
         self.callback(self.processes[label].wait)
         self.callback(self.processes[label].kill)
         self.names.update(dict.fromkeys(names, label))
+        self.commands[label] = command
 
     def start_script(self, interpreter, name, text):
         self.start(name, [name], interpreter, self.write(name, text.replace("@RECIPE@", name)))
@@ -151,7 +153,7 @@ class Applications(contextlib.ExitStack):
     def last_words(self, label):
         return f"\n--- {label}:\n" + (self.folder / f"{label}.log").read_text(errors="replace")[-900:]
 
-    def must_go_on(self, what):
+    def must_go_on(self, what, may_restart=False):
         """A reply may have been under way at the fault, so each client must succeed in three separate intervals."""
         began, missing = time.monotonic(), dict.fromkeys(self.names, 3)
         with open(self.successes, encoding="utf-8") as successes:
@@ -164,6 +166,10 @@ class Applications(contextlib.ExitStack):
                         del missing[name]
                         print(f"{what}: {name} goes on after {time.monotonic() - began:.1f} s", flush=True)
                 for label, process in self.processes.items():
+                    if may_restart and process.poll() is not None:
+                        self.start(label, [], *self.commands[label])
+                        missing.update({name: 3 for name, owner in self.names.items() if owner == label})
+                        continue
                     assert process.poll() is None, f"{what}: {label} ends with {process.poll()}{self.last_words(label)}"
                 assert time.monotonic() < began + PATIENCE_S, f"{what}: {', '.join(missing)} do not go on" + "".join(
                     map(self.last_words, {self.names[name] for name in missing}))
@@ -226,6 +232,8 @@ def run_faults(cluster, recipes, folder):
     until("node 1 is the master", first_is_master)
     with Applications(folder) as applications:
         applications.start_all(recipes)
+        # While all of them start at once, a first connection may time out, which ends some clients' constructors.
+        applications.must_go_on("at first", may_restart=True)
         for fault in (partitioned, killed, disconnected):
             master_of(cluster)
             applications.must_go_on("with all nodes")
