@@ -225,6 +225,9 @@ def three_nodes_with_a_second_port(root):
         for row in (ports, cluster.ports):
             until("a node alone names the others", lambda: named_by(row[2]) == set(row[:2]))
             assert "cluster_state:fail" in ask(row[2], "CLUSTER", "INFO")
+        stubborn = Client(ports[2])
+        until("it sends a client away", lambda: stubborn("SET a 1").startswith("-MOVED"))
+        assert stubborn("SET a 1").startswith("-MOVED"), "and again if that comes back"
         cluster.nodes[2].kill()
         cluster.nodes[2].start()
         until("it knows no other", lambda: str(ask(ports[2], "CLUSTER", "SLOTS")).startswith("-CLUSTERDOWN"))

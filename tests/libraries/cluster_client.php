@@ -1,12 +1,12 @@
 <?php
 // phpredis' cluster client, driven by tests/cluster_clients_test.py. usage: cluster_client.php PREFIX HOST:PORT...
-// It makes its client once, unless the line is "renew".
+// It keeps the first client that connects, unless the line is "renew".
 $prefix = $argv[1];
 $connect = fn() => new RedisCluster(null, array_slice($argv, 2), 1, 3);
-$client = $connect();
+$client = null;
 while (($line = fgets(STDIN)) !== false) {
     try {
-        if ($line === "renew\n")
+        if ($client === null || $line === "renew\n")
             $client = $connect();
         if ($line === "count\n")
             echo count($client->keys("$prefix:*")), "\n";

@@ -6,10 +6,12 @@ from redis.cluster import ClusterNode, RedisCluster
 
 logging.disable()
 prefix, *seeds = sys.argv[1:]
-client = RedisCluster(startup_nodes=[ClusterNode(seed.split(":")[0], int(seed.split(":")[1])) for seed in seeds],
-                      socket_timeout=3, socket_connect_timeout=1)
+nodes = [ClusterNode(seed.split(":")[0], int(seed.split(":")[1])) for seed in seeds]
+client = None
 for line in sys.stdin:
     try:
+        if client is None:
+            client = RedisCluster(startup_nodes=nodes, socket_timeout=3, socket_connect_timeout=1)
         if line == "write\n":
             print(sum(client.set(f"{prefix}:{i}", i) for i in range(20)), flush=True)
         else:

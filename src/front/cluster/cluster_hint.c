@@ -3,7 +3,7 @@
  * Clients of Redis Cluster rely on MOVED to learn of a failover. Without it, phpredis would try a dead master before
  * each command, ioredis would be left without any master, and node-redis would stay with a node that is cut off. But
  * every node serves every key, and ordinary clients rely on that. So only a connection that shows signs of an outdated
- * map gets a hint, and only one for each change among the nodes. */
+ * map gets a hint, and only one for each change among the nodes, unless this node is cut off. */
 #include "front/cluster/cluster.h"
 #include "front/cluster/slot_map.h"
 #include "front/front_referral.h"
@@ -103,7 +103,9 @@ const char *cluster_hint(const struct front_call *call)
         return NULL;
     bool is_cut_off = !map.has_quorum && cluster_mode_of(connection) == CLIENT_MODE_CLUSTER;
     if (is_cut_off || takes_node_for_replica(connection) || cluster_shows_no_keys(connection)) {
-        connection->hinted_ns = change.at_ns;
+        /* A client may come back from a node that has not noticed the partition yet. This node could only fail its
+         * commands, so it keeps sending it away: 1 is earlier than any change. */
+        connection->hinted_ns = is_cut_off && !connection->readonly ? 1 : change.at_ns;
         return slot_map_moved(call->front, slot, owner);
     }
     connection->lacks &= (uint8_t)~LACKS_HINT; /* the failure that it met is over */
