@@ -34,12 +34,13 @@ def settings(cluster):
 
 
 def cluster_client(cluster):
+    """It needs a port in cluster mode, because the default mode says "standalone" after SELECT."""
     def select(connection):
         connection.on_connect()
         connection.send_command("SELECT", 3)
         connection.read_response()
 
-    with redis.RedisCluster("127.0.0.1", cluster.port + 1, redis_connect_func=select) as client:
+    with redis.RedisCluster("127.0.0.1", cluster.slots_port, redis_connect_func=select) as client:
         assert client.zadd("{z}1", {"a": 1}) == client.zunionstore("{z}2", ["{z}1"]) == 1
     assert say(cluster.port, "EXISTS {z}2; SELECT 3; EXISTS {z}2; FLUSHALL") == [0, "OK", 1, "OK"]
 
@@ -110,9 +111,10 @@ def main():
     with tempfile.TemporaryDirectory() as root:
         cluster = Servers(root, 3, "raft", "--request-timeout", "30s")
         try:
-            cluster.start(1, "--maxmemory-policy", "volatile-ttl")
-            cluster.start(2)
-            cluster.start(3)
+            cluster.slots_port = cluster.port + 4
+            cluster.start(1, "--cluster-client-port", str(cluster.slots_port), "--maxmemory-policy", "volatile-ttl")
+            cluster.start(2, "--cluster-client-port", str(cluster.slots_port + 1))
+            cluster.start(3, "--cluster-client-port", str(cluster.slots_port + 2))
             cluster.start_gateway("--vote", "3")
             until("all work", lambda: all(works(cluster.port + place) for place in range(4)))
             for step in settings, cluster_client, digests, failover, groups, never_half:
