@@ -18,7 +18,7 @@ import tempfile
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ["LOCKSTEP_BUILD"]
 COMPILER = os.environ.get("CC", "gcc")
-LIBRARY_NEEDS = ["libuv", "libisal", "liblzf", "libsodium", "libssl", "libcrypto"]
+LIBRARY_NEEDS = ["libuv", "libisal", "liblzf", "libxxhash", "libsodium", "libssl", "libcrypto"]
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES C)
