@@ -102,4 +102,19 @@ error=$("$LOCKSTEP_PROGRAM" sim raft --break vote-not-stored --seed "$seed" --sh
 [ "$status" -eq 1 ] || fail "shrinking to nowhere ended with $status"
 case $error in *"cannot write $work/no/x.lua: No such"*) ;; *) fail "shrinking to nowhere says '$error'" ;; esac
 [ ! -e "$work/x.lua" ] || fail "shrinking a sound run left a file behind"
+
+# A learner whose disk is put back notices that, although it runs no protocol that could say so.
+cat >"$work/learner.lua" <<'END'
+group {
+    protocol = "raft", service = "kv", nodes = 4, clients = 0, founders = 3, seed = 656,
+    drawn = true, time = "2s", heal = "0.7s",
+}
+plan {
+    { "snapshot", at = "46.76ms", node = 4 },
+    { "admit", at = "50ms", node = 4 },
+    { "put-back", at = "0.6s", node = 4, duration = "1us" },
+}
+END
+"$LOCKSTEP_PROGRAM" run "$work/learner.lua" --trace "$work/learner" >/dev/null || fail "a learner's old disk is a violation"
+grep -q "finds its disk in an earlier state" "$work/learner" || fail "the learner's disk was not put back"
 echo "sim is as documented"

@@ -31,6 +31,16 @@ void past_put_back(struct process *process)
     world_disk_wipe(&process->disk);
     world_disk_copy(&process->disk, &process->past.copy);
     process->past.unnoticed = true;
+    process->past.start_put_back = process->past.start;
+}
+
+/* A learner runs no protocol that could tell of a lost disk, and may be a voter when it first starts one. But a node
+ * that has noticed begins a new life, which its greeting names. */
+bool past_is_unnoticed(const struct process *process)
+{
+    struct greeting greeting;
+    node_greeting_of(process->node, &greeting);
+    return process->past.unnoticed && greeting.card.since <= process->past.start_put_back;
 }
 
 void past_note(struct process *process, uint32_t place, uint64_t start)

@@ -32,7 +32,7 @@ void whole_stepped(struct process *process, uint32_t group)
         return;
     process->spec.protocol->status(node_member(process->node, group), &status);
     if (process->past.unnoticed && starts)
-        process->past.unnoticed = status.voter;
+        process->past.unnoticed = status.voter && past_is_unnoticed(process);
     if (process->past.unnoticed)
         return;
     if (hurt(process)) {
