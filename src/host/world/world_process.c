@@ -404,7 +404,8 @@ static void front_boot(struct process *process)
     options.lab = world->options.protocol->maturity == MATURITY_LAB;
     options.process_id = process->id;
     options.config_file = "";
-    options.outage_waits = !world->options.calm && world_key(world->options.seed, KEY_TUNING, 8, 0) % 4 == 0;
+    /* In one run of eight, all commands wait through outages. */
+    options.outage_waits = !world->options.calm && world_key(world->options.seed, KEY_TUNING, 8, 0) % 8 == 4;
     options.seed = hash_mix(process->options.seed, 1);
     options.host = (struct front_host){.context = process, .look = front_look};
     options.now_ns = process->options.now_ns;
