@@ -261,7 +261,7 @@ static void check_members_equal(struct world *world)
             world_fail(world, "PROGRESS", "node %u did not come back after everything healed", process->id);
             return;
         }
-        if (past_is_unnoticed(process))
+        if (process->past.unnoticed)
             world_fail(world, "WHOLE", "node %u went back to an earlier state of its disk and did not notice",
                        process->id);
         if (!status.member.voter && spec_member_place(status.spec, process->id) >= 0)

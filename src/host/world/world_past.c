@@ -34,13 +34,16 @@ void past_put_back(struct process *process)
     process->past.start_put_back = process->past.start;
 }
 
-/* A learner runs no protocol that could tell of a lost disk, and may be a voter when it first starts one. But a node
- * that has noticed begins a new life, which its greeting names. */
-bool past_is_unnoticed(const struct process *process)
+/* A learner runs no protocol that could tell of a lost disk, and may be a voter when it first starts one. It has
+ * noticed if its present life began after the copy was made, which its greeting tells. */
+void past_watch_learner(struct process *process)
 {
     struct greeting greeting;
+    if (!process->past.unnoticed || node_member(process->node, WORLD_GROUP) != NULL)
+        return;
     node_greeting_of(process->node, &greeting);
-    return process->past.unnoticed && greeting.card.since <= process->past.start_put_back;
+    if (greeting.card.since > process->past.start_put_back)
+        process->past.unnoticed = false;
 }
 
 void past_note(struct process *process, uint32_t place, uint64_t start)

@@ -126,10 +126,10 @@ struct clock {
 
 /* An earlier state of a disk: see world_past.c. */
 struct past {
-    uint64_t start_put_back; /* the start that the last copy which was put back belongs to */
     struct world_disk copy;
     uint64_t start;                  /* of the node, in which it was copied; 0: there is none */
     uint64_t noted[WORLD_NODES_MAX]; /* the last start of each other node that is noted on this one's disk */
+    uint64_t start_put_back;         /* `start` of the copy that was put back last */
     bool unnoticed;                  /* the disk was put back, and the node goes on as if it were not */
 };
 
@@ -477,7 +477,7 @@ void birth_started(struct process *process);
 void past_copy(struct process *process);
 /* Do all others know of a start later than the copy? Else nobody could tell it from the latest state. */
 bool past_is_known(const struct process *process);
-bool past_is_unnoticed(const struct process *process);
+void past_watch_learner(struct process *process);
 /* After the death of the process. */
 void past_put_back(struct process *process);
 /* The first has noted that start of the second. */

@@ -32,7 +32,7 @@ void whole_stepped(struct process *process, uint32_t group)
         return;
     process->spec.protocol->status(node_member(process->node, group), &status);
     if (process->past.unnoticed && starts)
-        process->past.unnoticed = status.voter && past_is_unnoticed(process);
+        process->past.unnoticed = status.voter;
     if (process->past.unnoticed)
         return;
     if (hurt(process)) {
@@ -59,6 +59,7 @@ void whole_stepped(struct process *process, uint32_t group)
 void whole_learnt(struct process *process)
 {
     struct node_group_status status;
+    past_watch_learner(process);
     if (!process->whole && !process->past.unnoticed && !hurt(process) &&
         node_member(process->node, WORLD_GROUP) == NULL && node_group_status(process->node, WORLD_GROUP, &status) &&
         status.member.orderer != 0)
