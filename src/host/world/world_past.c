@@ -31,18 +31,20 @@ void past_put_back(struct process *process)
     world_disk_wipe(&process->disk);
     world_disk_copy(&process->disk, &process->past.copy);
     process->past.unnoticed = true;
-    process->past.start_put_back = process->past.start;
+    for (uint32_t i = 0; i < process->world->member_count; i++)
+        if (process->world->processes[i].past.noted[process->place] > process->past.last_before)
+            process->past.last_before = process->world->processes[i].past.noted[process->place];
 }
 
 /* A learner runs no protocol that could tell of a lost disk, and may be a voter when it first starts one. It has
- * noticed if its present life began after the copy was made, which its greeting tells. */
+ * noticed if its present life began after its disk was put back, which its greeting tells. */
 void past_watch_learner(struct process *process)
 {
     struct greeting greeting;
     if (!process->past.unnoticed || node_member(process->node, WORLD_GROUP) != NULL)
         return;
     node_greeting_of(process->node, &greeting);
-    if (greeting.card.since > process->past.start_put_back)
+    if (greeting.card.since > process->past.last_before)
         process->past.unnoticed = false;
 }
 

@@ -129,7 +129,7 @@ struct past {
     struct world_disk copy;
     uint64_t start;                  /* of the node, in which it was copied; 0: there is none */
     uint64_t noted[WORLD_NODES_MAX]; /* the last start of each other node that is noted on this one's disk */
-    uint64_t start_put_back;         /* `start` of the copy that was put back last */
+    uint64_t last_before;            /* the last start that others had noted when the disk was put back */
     bool unnoticed;                  /* the disk was put back, and the node goes on as if it were not */
 };
 
