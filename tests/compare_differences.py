@@ -186,6 +186,15 @@ def streams_of_redis_8(words, answer):
         iids-added iids-duplicates""".split())
 
 
+@rule("XINFO", only="redis", since=(8, 8))
+def unused_idempotence(words, answer):
+    """lockstep leaves these fields out while they have their first values."""
+    first = {b"idmp-duration": 100, b"idmp-maxsize": 100, b"pids-tracked": 0, b"iids-tracked": 0, b"iids-added": 0,
+             b"iids-duplicates": 0}
+    pairs = list(zip(answer[::2], answer[1::2]))
+    return without(answer, list(first)) if all(pair in pairs for pair in first.items()) else answer
+
+
 @rule("XREAD", of=Error, only="redis", since=(8,))
 def special_ids_of_xread(words, answer):
     """Redis 8 also names "+"."""

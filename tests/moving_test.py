@@ -69,7 +69,10 @@ def contents(client, ignored=(), databases=16):
             elif kind == b"zset":
                 value = list(zip(value[::2], map(float, value[1::2])))
             elif kind == b"stream":
-                value = without(value, OF_THE_SERVER | set(ignored))
+                fields = dict(zip(value[::2], value[1::2]))
+                # lockstep leaves out the fields of idempotence while they have their first values.
+                unused = [fields.get(name) for name in OF_REDIS_8[:6]] == [100, 100, 0, 0, 0, 0]
+                value = without(value, OF_THE_SERVER | set(ignored) | set(OF_REDIS_8[:6] if unused else []))
             found[db, key] = kind, client("PEXPIRETIME", key), value
     return found
 

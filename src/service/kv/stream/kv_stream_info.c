@@ -243,6 +243,16 @@ static void answer_head(struct kv_call *call, const struct kv_value *stream)
     kv_stream_answer_id(pair(call, "recorded-first-entry-id"), kv_stream_first_id(&stream->items));
 }
 
+/* A client may count the fields, or reject those that it does not know, so only a stream that uses idempotence has
+ * these. */
+static bool has_producers(const struct kv_call *call, const struct items *row)
+{
+    if (!kv_has_redis_8(call->kv))
+        return false;
+    struct stream_idmp idmp = kv_stream_head(row).idmp;
+    return idmp.added > 0 || idmp.duration_s != STREAM_IDMP_USUAL || idmp.size_max != STREAM_IDMP_USUAL;
+}
+
 /* Six pairs. */
 static void answer_producers(struct kv_call *call, const struct items *row)
 {
@@ -293,9 +303,9 @@ void kv_xinfo_stream(struct kv_call *call)
     if (!stream_need(call, &stream) || (full && !full_read(call, &count)))
         return;
     struct stream_walk entries = kv_stream_entries(&stream.items, STREAM_ID_MIN, STREAM_ID_MAX);
-    (void)reply_map(call->reply, (full ? 9u : 10u) + (kv_has_redis_8(call->kv) ? 6 : 0));
+    (void)reply_map(call->reply, (full ? 9u : 10u) + (has_producers(call, &stream.items) ? 6 : 0));
     answer_head(call, &stream);
-    if (kv_has_redis_8(call->kv))
+    if (has_producers(call, &stream.items))
         answer_producers(call, &stream.items);
     if (full) {
         kv_stream_answer_entries(pair(call, "entries"), stream_walk_limited(entries, count));
