@@ -106,6 +106,7 @@ endif()
 # Floors, from the ground up. tests/layout_test.py checks the includes.
 lockstep_module(base DIR src/base LIBRARIES PkgConfig::ISAL)
 lockstep_module(check DIR src/check DEPENDS base)
+lockstep_module(placement DIR src/placement DEPENDS base)
 lockstep_module(contract DIR src/contract DEPENDS base)
 lockstep_module(protocol DIR src/protocol DEPENDS contract)
 lockstep_module(service DIR src/service DEPENDS contract LIBRARIES PkgConfig::LZF)
@@ -113,7 +114,7 @@ target_include_directories(lockstep_service SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS
 lockstep_add_lua51(lockstep_service)
 lockstep_module(group DIR src/group DEPENDS protocol)
 lockstep_module(storage DIR src/storage DEPENDS base contract)
-lockstep_module(node DIR src/node DEPENDS storage contract protocol service)
+lockstep_module(node DIR src/node DEPENDS storage contract protocol service placement)
 lockstep_module(access DIR src/access DEPENDS node)
 # Each front is a module of its own, whose folder the list of fronts names.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/host/fronts/front_list.h)

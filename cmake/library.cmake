@@ -90,7 +90,7 @@ lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   OBJECTS lockstep_embedded_registry
   HEADER lockstep.h SOURCE src/host/real/library.c src/host/real/cpg/cpg.c src/host/stations/simulate.c
     src/group/calls_use.c src/group/marshal.c
-  MODULES base contract service storage node access front group host_fronts host_stations host_real
+  MODULES base contract placement service storage node access front group host_fronts host_stations host_real
   PARTS ${fronts} protocol check
   NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
     ${SSL_STATIC_LDFLAGS} -lpthread -lm)

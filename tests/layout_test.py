@@ -24,7 +24,7 @@ FRONTS += ["pigeon"] if "--self-test" in sys.argv[1:] else []
 FLOORS = [
     ["base"],
     ["check"],
-    ["contract"],
+    ["contract", "placement"],
     ["protocol", "service"],
     ["storage", "group"],
     ["node"],
@@ -45,6 +45,7 @@ CONSENSUS = ["raft", "paxos", "pbft", "rounds"]
 STRANGERS = [
     [f"protocol/consensus/{name}" for name in CONSENSUS],
     ["protocol", "service"],
+    ["contract", "placement"],
     ["lab", "admin"],
     FRONTS,
     ["host/world", "host/real", "host/replay", "host/explore"],
@@ -52,7 +53,8 @@ STRANGERS = [
 ]
 
 # Floors that include less than what lies below them: checkers know no protocol, so that any program can link them.
-ALONE = {"check": ["check", "base"], "group": ["group", "protocol", "contract", "base"]}
+ALONE = {"check": ["check", "base"], "placement": ["placement", "base"],
+         "group": ["group", "protocol", "contract", "base"]}
 
 # The parts of a node that use other parts, and which. The kernel uses none, and no part uses one that uses it.
 PART_USES = {

@@ -1,0 +1,207 @@
+/* Placement: which nodes should hold the copies of each shard, which of them should lead it, and when it should split.
+ *
+ * placement_next is a pure function from a description of a cluster to the next few steps. It keeps no state, reads no
+ * clock and uses only integers. The balancer (node/balance/), `lockstep shard rebalance --dry-run`, `lockstep plan
+ * shards` and the simulator all call it. In the order of their priority, its rules are:
+ *
+ *   1. A reconfiguration that waits for a node which is down is cancelled.
+ *   2. What the operator has asked for is done: moves, drains and splits.
+ *   3. Each shard has the wanted number of copies, and none of them is on a dead node. No machine has two copies, unless
+ *      the cluster has fewer machines than a shard has copies. No zone holds so many that its loss would stop the
+ *      shard, if that can be avoided. The voters of `default` follow the same rules.
+ *   4. A large or hot shard is split.
+ *   5. A node that is nearly full gives copies away.
+ *   6. Copies are spread evenly, and so are leaders.
+ *
+ * Rules 5 and 6 have two thresholds each, as in Rabinovich et al., "A dynamic object replication and migration protocol
+ * for an Internet hosting service", ICDCS 1999 (REP-7). A step is taken only if it gains more than a margin, so the
+ * figures must change by twice that margin before the opposite step is taken. Under a constant load the steps therefore
+ * come to an end (DYN-3). */
+#ifndef LOCKSTEP_PLACEMENT_PLACEMENT_H
+#define LOCKSTEP_PLACEMENT_PLACEMENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/heap.h"
+#include "base/key_slot.h"
+
+enum {
+    PLACEMENT_MEMBERS_MAX = 16,
+    PLACEMENT_COPIES_MAX = 7,
+    PLACEMENT_VOTERS_MIN = 3,
+    PLACEMENT_VOTERS_MAX = 7,
+    PLACEMENT_TEXT_SIZE = 256,
+};
+
+/* ---- the cluster ---- */
+
+struct placement_members {
+    uint32_t count, nodes[PLACEMENT_MEMBERS_MAX]; /* ascending */
+};
+
+bool placement_has(const struct placement_members *members, uint32_t node);
+/* Does nothing if the node is there already, or if the set is full. */
+void placement_add(struct placement_members *members, uint32_t node);
+void placement_remove(struct placement_members *members, uint32_t node);
+bool placement_same(const struct placement_members *one, const struct placement_members *other);
+
+enum placement_health {
+    PLACEMENT_UP,
+    PLACEMENT_DOWN, /* it gets nothing, and keeps what it has */
+    PLACEMENT_DEAD, /* it has been down for so long that its copies are replaced */
+};
+
+struct placement_node {
+    uint32_t id;
+    enum placement_health health;
+    bool draining;
+    uint64_t zone;                       /* equal numbers mean the same zone */
+    uint64_t machine;                    /* the same; 0: not known */
+    uint64_t capacity_bytes, used_bytes; /* for data; a capacity of 0 means no limit */
+};
+
+enum placement_kind {
+    PLACEMENT_SHARD,
+    PLACEMENT_UNSHARDED, /* `default` before the first split, which makes it a shard */
+    PLACEMENT_VOTERS,    /* `default` after it */
+    PLACEMENT_FIXED,     /* a group whose members the operator chooses, so only its leadership moves */
+};
+
+struct placement_group {
+    uint32_t number;
+    enum placement_kind kind;
+    uint32_t first_slot, end_slot;
+    struct placement_members members;
+    struct placement_members planned;   /* of a pending reconfiguration, or none */
+    struct placement_members requested; /* by the operator, or none */
+    uint32_t leader;                    /* 0: none; it is the planned one during a reconfiguration */
+    bool splitting;
+    bool fresh;  /* its leader is so new that it should stay for now */
+    bool pinned; /* the operator has placed it, so it is not moved for the sake of evenness */
+    uint64_t bytes;
+    uint64_t load; /* commands per second, averaged over several seconds */
+};
+
+/* A set of slots at which shards are to begin. */
+struct placement_cuts {
+    uint8_t bits[SLOT_COUNT / 8];
+};
+
+static inline bool placement_is_cut(const struct placement_cuts *cuts, uint32_t slot)
+{
+    return (cuts->bits[slot / 8] >> slot % 8 & 1) != 0;
+}
+
+static inline void placement_cut(struct placement_cuts *cuts, uint32_t slot)
+{
+    cuts->bits[slot / 8] |= (uint8_t)(1U << slot % 8);
+}
+
+struct placement_goals {
+    bool automatic;       /* false: only rules 1 and 2 apply */
+    bool thorough;        /* all rules apply, and rule 6 also evens out small differences */
+    uint32_t copies;      /* of each shard */
+    uint32_t moves_max;   /* steps that copy data at the same time */
+    uint32_t groups_max;  /* beside `default` */
+    uint64_t split_bytes; /* 0: no shard splits because of its size */
+    uint64_t split_load;  /* 0: none splits because of its load */
+    struct placement_cuts cuts;
+};
+
+struct placement_goals placement_usual_goals(void);
+
+struct placement_cluster {
+    struct placement_node *nodes; /* ascending by id; they include all members of all groups */
+    uint32_t node_count;
+    struct placement_group *groups; /* ascending by number */
+    uint32_t group_count;
+    struct placement_goals goals;
+};
+
+/* NULL if there is none. */
+struct placement_node *placement_node_of(const struct placement_cluster *cluster, uint32_t id);
+struct placement_group *placement_group_of(const struct placement_cluster *cluster, uint32_t number);
+
+/* ---- steps ---- */
+
+enum placement_action {
+    PLACEMENT_SPLIT,  /* at `slot` */
+    PLACEMENT_MOVE,   /* to `members`, led by `leader` */
+    PLACEMENT_LEAD,   /* the same, but the members stay */
+    PLACEMENT_CANCEL, /* the pending reconfiguration, because of `node` */
+    /* These two are reports. What the operator has asked for cannot be done because of `node`. */
+    PLACEMENT_REFUSE_SPLIT,
+    PLACEMENT_REFUSE_MOVE,
+    /* So is this one. The group needs a step that is impossible for now. */
+    PLACEMENT_WAIT,
+};
+
+enum placement_reason {
+    PLACEMENT_REQUESTED,
+    PLACEMENT_NODE_DOWN,
+    PLACEMENT_NODE_DEAD,
+    PLACEMENT_NODE_DRAINS,
+    PLACEMENT_NODE_FULL,
+    PLACEMENT_COPY_COUNT,
+    PLACEMENT_DOMAINS, /* zones and machines */
+    PLACEMENT_LARGE,
+    PLACEMENT_HOT,
+    PLACEMENT_UNEVEN,
+    PLACEMENT_NO_ROOM,
+    PLACEMENT_TOO_MANY, /* groups */
+};
+
+struct placement_step {
+    enum placement_action action;
+    enum placement_reason reason;
+    uint32_t group, slot, leader;
+    uint32_t node; /* that the reason is about, or 0 */
+    struct placement_members members;
+};
+
+static inline bool placement_is_report(const struct placement_step *step)
+{
+    return step->action >= PLACEMENT_REFUSE_SPLIT;
+}
+
+/* Writes the steps that may begin now, at most one for each group, so `steps` needs room for group_count of them.
+ * Returns their number, or ERROR_NO_MEMORY. The heap is only used for scratch memory. */
+int placement_next(const struct placement_cluster *cluster, struct heap *heap, struct placement_step *steps);
+
+/* A sentence such as "move from 1,2,3 to 1,2,4, because node 3 is dead". The group is as it was before the step. */
+const char *placement_describe(const struct placement_group *group, const struct placement_step *step,
+                               char out[PLACEMENT_TEXT_SIZE]);
+
+/* ---- requests of the operator ---- */
+
+/* Adds cuts to the goals, so that the slots from `first_slot` up to `end_slot` fall into `count` shards that are as
+ * equal as the existing shards and cuts allow. Returns how many there would have been without that. */
+uint32_t placement_divide(struct placement_cluster *cluster, uint32_t first_slot, uint32_t end_slot, uint32_t count);
+
+/* What speaks against giving a shard these members. */
+enum placement_objection {
+    PLACEMENT_FINE,
+    PLACEMENT_SHARES_MACHINE,
+    PLACEMENT_SHARES_ZONE,
+    PLACEMENT_NO_MEMORY, /* the question could not be answered */
+};
+enum placement_objection placement_judge(const struct placement_cluster *cluster, struct heap *heap,
+                                         const struct placement_members *members);
+/* The member that should give its place to `node`; 0 if the heap is full. */
+uint32_t placement_leaver(const struct placement_cluster *cluster, struct heap *heap,
+                          const struct placement_group *group, uint32_t node);
+
+/* ---- a model of a cluster in which each step succeeds at once ---- */
+
+/* `groups` must have room for goals.groups_max + 1 of them. */
+void placement_apply(struct placement_cluster *cluster, const struct placement_step *step);
+
+/* Sees a step before it is applied. */
+typedef void placement_witness(void *context, const struct placement_group *group, const struct placement_step *step);
+/* Completes the pending reconfigurations, and applies steps until only reports remain, which the witness sees last.
+ * Returns the number of steps without those reports, or ERROR_NO_MEMORY. The witness may be NULL. */
+int placement_settle(struct placement_cluster *cluster, struct heap *heap, placement_witness *witness, void *context);
+
+#endif

@@ -1,0 +1,140 @@
+/* Full nodes, and the even spread of copies (rules 5 and 6 of placement.h).
+ *
+ * A copy moves for evenness only if the two nodes differ by more than it weighs. Each such move lowers the sum of the
+ * squares of the nodes' weights, so the moves come to an end. None of them raises the cost of a shard's members. */
+#include "placement/placement_internal.h"
+
+struct shift {
+    const struct placement_group *group; /* NULL: none was found */
+    struct placement_members members;
+    int64_t gain;
+};
+
+/* Puts the usable nodes into work.order, the lightest first. After the first call they are nearly in order. */
+static void sort_by_weight(struct work *work, bool again)
+{
+    for (uint32_t i = 0, count = 0; i < work->cluster->node_count && !again; i++)
+        if (is_usable(work->accounts[i].node))
+            work->order[count++] = &work->accounts[i];
+    for (uint32_t i = 1; i < work->usable_count; i++) {
+        struct account *account = work->order[i];
+        uint32_t at = i;
+        for (; at > 0 && work->order[at - 1]->weight > account->weight; at--)
+            work->order[at] = work->order[at - 1];
+        work->order[at] = account;
+    }
+}
+
+static bool may_leave(const struct work *work, const struct placement_group *group, const struct account *from)
+{
+    return group->kind == PLACEMENT_SHARD && !standing_of(work, group)->taken &&
+           placement_has(&group->members, from->node->id) && members_absent(work, &group->members) == 0;
+}
+
+/* The lightest node below `weight_limit` that can take the copy; NULL if there is none. */
+static const struct account *find_taker(const struct work *work, const struct placement_group *group,
+                                        const struct account *from, int64_t weight_limit, struct placement_members *out)
+{
+    uint32_t cost = UINT32_MAX;
+    for (uint32_t i = 0; i < work->usable_count && work->order[i]->weight < weight_limit; i++) {
+        const struct account *to = work->order[i];
+        if (placement_has(&group->members, to->node->id) || !account_has_room(to, group->bytes, ROOMY_PERCENT))
+            continue;
+        cost = cost != UINT32_MAX ? cost : members_cost(work, &group->members);
+        *out = group->members;
+        placement_remove(out, from->node->id);
+        placement_add(out, to->node->id);
+        if (members_cost(work, out) <= cost)
+            return to;
+    }
+    return NULL;
+}
+
+/* False if the move has to wait for others. */
+static bool take_shift(struct work *work, const struct shift *shift, const struct account *from,
+                       enum placement_reason reason)
+{
+    uint32_t before = work->step_count;
+    members_move(work, shift->group,
+                 (struct placement_step){.reason = reason, .node = from->node->id, .members = shift->members});
+    sort_by_weight(work, true);
+    return work->step_count > before;
+}
+
+/* ---- full nodes ---- */
+
+static bool is_full(const struct account *account)
+{
+    const struct placement_node *node = account->node;
+    return node->capacity_bytes > 0 &&
+           node->used_bytes > node->capacity_bytes / 100 * FULL_PERCENT + account->leaving_bytes;
+}
+
+/* The largest copy that another node can take. Moving one that is nearly empty would not help. */
+static struct shift largest_shift(const struct work *work, const struct account *from)
+{
+    struct shift best = {.gain = (int64_t)(from->node->capacity_bytes / 4096)};
+    struct placement_members members;
+    for (uint32_t i = 0; i < work->cluster->group_count; i++) {
+        const struct placement_group *group = &work->cluster->groups[i];
+        if ((int64_t)group->bytes > best.gain && may_leave(work, group, from) &&
+            find_taker(work, group, from, INT64_MAX, &members) != NULL)
+            best = (struct shift){group, members, (int64_t)group->bytes};
+    }
+    return best;
+}
+
+void relieve_full_nodes(struct work *work)
+{
+    sort_by_weight(work, false);
+    for (struct account *from = work->accounts; from < work->accounts + work->cluster->node_count; from++) {
+        while (is_usable(from->node) && is_full(from) && work->moves_left > 0) {
+            struct shift shift = largest_shift(work, from);
+            if (shift.group == NULL || !take_shift(work, &shift, from, PLACEMENT_NODE_FULL))
+                break;
+        }
+    }
+}
+
+/* ---- evenness ---- */
+
+static struct shift best_shift(const struct work *work, const struct account *from)
+{
+    struct shift best = {0};
+    struct placement_members members;
+    for (uint32_t i = 0; i < work->cluster->group_count; i++) {
+        const struct placement_group *group = &work->cluster->groups[i];
+        if (!may_leave(work, group, from) || group->pinned)
+            continue;
+        int64_t weight = work->standings[i].weight, limit = from->weight - least_gap(work, weight, from->weight);
+        const struct account *to = find_taker(work, group, from, limit, &members);
+        if (to == NULL)
+            continue;
+        /* Of two equal copies, that of a follower moves. */
+        int64_t gain = 2 * weight * (from->weight - to->weight - weight) + (group->leader != from->node->id);
+        if (gain > best.gain)
+            best = (struct shift){group, members, gain};
+    }
+    return best;
+}
+
+static struct account *heaviest(const struct work *work)
+{
+    for (uint32_t i = work->usable_count; i > 0; i--)
+        if (!work->order[i - 1]->exhausted)
+            return work->order[i - 1];
+    return NULL;
+}
+
+void spread_copies(struct work *work)
+{
+    sort_by_weight(work, false);
+    for (struct account *from; work->moves_left > 0 && (from = heaviest(work)) != NULL;) {
+        if (from->weight - work->order[0]->weight <= least_gap(work, WEIGHT_UNIT, from->weight))
+            return;
+        struct shift shift = best_shift(work, from);
+        from->exhausted = shift.group == NULL;
+        if (shift.group != NULL && !take_shift(work, &shift, from, PLACEMENT_UNEVEN))
+            return;
+    }
+}

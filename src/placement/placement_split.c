@@ -1,0 +1,155 @@
+/* Splits, and where to cut (rules 2 and 4 of placement.h).
+ *
+ * A shard splits on the nodes that have it, and each of them holds a second copy until the split is done. */
+#include "placement/placement_internal.h"
+
+enum {
+    /* Narrower shards do not split by themselves. No split helps against one hot or huge key, and shards never merge.
+     */
+    HOT_SLOTS_MIN = 128,
+    LARGE_SLOTS_MIN = 16,
+    LARGE_BYTES_MIN = 64 << 20, /* a small capacity does not lower the limit of a shard's size below this */
+};
+
+/* The member that lacks room for a second copy, or 0. */
+static uint32_t cramped_member(const struct work *work, const struct placement_group *group)
+{
+    for (uint32_t i = 0; i < group->members.count; i++) {
+        const struct account *account = account_of(work, group->members.nodes[i]);
+        if (account->node->health == PLACEMENT_UP && !account_has_room(account, group->bytes, BRIM_PERCENT))
+            return account->node->id;
+    }
+    return 0;
+}
+
+static void split_in_turn(struct work *work, const struct placement_group *group, enum placement_reason reason,
+                          uint32_t slot)
+{
+    standing_of(work, group)->taken = work->unsettled = true;
+    if ((split_is_quick(group) ? work->quick_left : work->moves_left) > 0)
+        work_take(work, group, (struct placement_step){.action = PLACEMENT_SPLIT, .reason = reason, .slot = slot});
+}
+
+/* The middle one of the cuts inside the shard, so that its two halves can go on splitting at the same time; or 0. */
+static uint32_t middle_cut(const struct placement_cuts *cuts, const struct placement_group *group)
+{
+    uint32_t count = 0;
+    for (uint32_t slot = group->first_slot + 1; slot < group->end_slot; slot++)
+        count += placement_is_cut(cuts, slot);
+    for (uint32_t slot = group->first_slot + 1, seen = 0; count > 0; slot++)
+        if (placement_is_cut(cuts, slot) && seen++ == count / 2)
+            return slot;
+    return 0;
+}
+
+void split_as_requested(struct work *work, const struct placement_group *group)
+{
+    const struct placement_cuts *cuts = &work->goals->cuts;
+    uint32_t slot = group->kind == PLACEMENT_SHARD ? middle_cut(cuts, group) : 0;
+    if (slot == 0 && !(group->kind == PLACEMENT_UNSHARDED && placement_is_cut(cuts, 0)))
+        return;
+    uint32_t cramped = cramped_member(work, group);
+    const struct account *account = cramped != 0 ? account_of(work, cramped) : NULL;
+    if (account != NULL && account->leaving_bytes > 0) /* room is about to be freed */
+        standing_of(work, group)->taken = work->unsettled = true;
+    else if (account != NULL || work->groups_left == 0)
+        work_take(work, group,
+                  (struct placement_step){.action = PLACEMENT_REFUSE_SPLIT,
+                                          .reason = account != NULL ? PLACEMENT_NO_ROOM : PLACEMENT_TOO_MANY,
+                                          .node = cramped});
+    else
+        split_in_turn(work, group, PLACEMENT_REQUESTED, slot);
+}
+
+/* A shard must split while its nodes still have room for that. */
+static bool is_large(const struct work *work, const struct placement_group *group)
+{
+    uint64_t limit = work->goals->split_bytes;
+    for (uint32_t i = 0; i < group->members.count; i++) {
+        uint64_t quarter = account_of(work, group->members.nodes[i])->node->capacity_bytes / 4;
+        uint64_t own = quarter > LARGE_BYTES_MIN ? quarter : LARGE_BYTES_MIN;
+        if (quarter > 0 && own < limit)
+            limit = own;
+    }
+    return limit > 0 && group->bytes > limit && group->end_slot - group->first_slot >= LARGE_SLOTS_MIN;
+}
+
+/* A split helps only if the shard alone has clearly more than one node's share of the load. */
+static bool is_hot(const struct work *work, const struct placement_group *group)
+{
+    return work->goals->split_load > 0 && group->load > work->goals->split_load &&
+           2 * group->load * work->usable_count > 3 * work->total_load &&
+           group->end_slot - group->first_slot >= HOT_SLOTS_MIN;
+}
+
+void split_if_overgrown(struct work *work, const struct placement_group *group)
+{
+    if (group->kind != PLACEMENT_SHARD || work->groups_left == 0 || members_absent(work, &group->members) != 0)
+        return;
+    bool large = is_large(work, group);
+    if (!large && !is_hot(work, group))
+        return;
+    uint32_t cramped = cramped_member(work, group);
+    if (cramped == 0)
+        split_in_turn(work, group, large ? PLACEMENT_LARGE : PLACEMENT_HOT, (group->first_slot + group->end_slot) / 2);
+    else
+        standing_of(work, group)->obstacle =
+            (struct placement_step){.action = PLACEMENT_WAIT, .reason = PLACEMENT_NO_ROOM, .node = cramped};
+}
+
+/* ---- where to cut ---- */
+
+static uint32_t next_border(const struct placement_cuts *borders, uint32_t slot, uint32_t end_slot)
+{
+    do
+        slot++;
+    while (slot < end_slot && !placement_is_cut(borders, slot));
+    return slot;
+}
+
+/* Into how many pieces a range falls if none may be wider than `width`. */
+static uint32_t pieces_of(uint32_t slots, uint32_t width)
+{
+    return (slots + width - 1) / width;
+}
+
+static uint32_t piece_count(const struct placement_cuts *borders, uint32_t first_slot, uint32_t end_slot,
+                            uint32_t width)
+{
+    uint32_t count = 0;
+    for (uint32_t slot = first_slot, end; slot < end_slot; slot = end) {
+        end = next_border(borders, slot, end_slot);
+        count += pieces_of(end - slot, width);
+    }
+    return count;
+}
+
+uint32_t placement_divide(struct placement_cluster *cluster, uint32_t first_slot, uint32_t end_slot, uint32_t count)
+{
+    struct placement_cuts borders = cluster->goals.cuts;
+    for (uint32_t i = 0; i < cluster->group_count; i++)
+        if (cluster->groups[i].kind == PLACEMENT_SHARD)
+            placement_cut(&borders, cluster->groups[i].first_slot);
+    uint32_t before = piece_count(&borders, first_slot, end_slot, SLOT_COUNT);
+    if (count < before || count > end_slot - first_slot)
+        return before;
+    /* Finds the least width that needs no more than `count` pieces. Some ranges may then take further pieces. */
+    uint32_t low = 1, width = SLOT_COUNT;
+    while (low < width) {
+        uint32_t middle = (low + width) / 2;
+        if (piece_count(&borders, first_slot, end_slot, middle) <= count)
+            width = middle;
+        else
+            low = middle + 1;
+    }
+    uint32_t spare = count - piece_count(&borders, first_slot, end_slot, width);
+    for (uint32_t slot = first_slot, end; slot < end_slot; slot = end) {
+        end = next_border(&borders, slot, end_slot);
+        uint32_t pieces = pieces_of(end - slot, width);
+        for (; spare > 0 && pieces < pieces_of(end - slot, width - 1); spare--)
+            pieces++;
+        for (uint32_t piece = 0; piece < pieces; piece++)
+            placement_cut(&cluster->goals.cuts, slot + (end - slot) * piece / pieces);
+    }
+    return before;
+}

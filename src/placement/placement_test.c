@@ -1,0 +1,314 @@
+/* Placement, on a model of a cluster in which each step succeeds. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/heap_system.h"
+#include "base/random.h"
+#include "base/test_seed.h"
+#include "placement/placement.h"
+
+enum { NODES_MAX = 128, GROUPS_MAX = 1001, MIB = 1 << 20 };
+
+static struct placement_node nodes[NODES_MAX];
+static struct placement_group groups[GROUPS_MAX];
+static struct placement_step steps[GROUPS_MAX];
+static struct placement_cluster cluster;
+static struct heap *heap;
+
+/* Consecutive nodes share a machine, and the machines go to the zones in turn. */
+static void add_nodes(uint32_t count, uint32_t zones, uint32_t per_machine)
+{
+    for (uint32_t end = cluster.node_count + count; cluster.node_count < end; cluster.node_count++) {
+        uint32_t machine = cluster.node_count / per_machine;
+        nodes[cluster.node_count] =
+            (struct placement_node){.id = cluster.node_count + 1, .zone = machine % zones, .machine = machine + 1};
+    }
+}
+
+static void found(uint32_t count, uint32_t zones, uint32_t per_machine)
+{
+    cluster = (struct placement_cluster){nodes, 0, groups, 1, placement_usual_goals()};
+    add_nodes(count, zones, per_machine);
+    groups[0] = (struct placement_group){.kind = PLACEMENT_UNSHARDED, .end_slot = SLOT_COUNT, .leader = 1};
+    for (uint32_t id = 1; id <= count && id <= 9; id++)
+        placement_add(&groups[0].members, id);
+}
+
+static int settle(void)
+{
+    int count = placement_settle(&cluster, heap, NULL, NULL);
+    assert_true(count >= 0);
+    return count;
+}
+
+static void shard(uint32_t count)
+{
+    (void)placement_divide(&cluster, 0, SLOT_COUNT, count);
+    settle();
+    assert_int_equal(cluster.group_count, count + 1);
+}
+
+static void fill(struct placement_group *group, uint64_t bytes)
+{
+    for (uint32_t i = 0; i < group->members.count; i++)
+        nodes[group->members.nodes[i] - 1].used_bytes += bytes - group->bytes;
+    group->bytes = bytes;
+}
+
+static uint32_t copies_on(uint32_t id)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 1; i < cluster.group_count; i++)
+        count += placement_has(&groups[i].members, id);
+    return count;
+}
+
+static uint32_t led_by(uint32_t id)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 1; i < cluster.group_count; i++)
+        count += groups[i].leader == id;
+    return count;
+}
+
+/* Every group keeps a quorum without any one zone, and no shard has two copies on a machine. */
+static void assert_safe(void)
+{
+    for (const struct placement_group *group = groups; group < groups + cluster.group_count; group++) {
+        const struct placement_members *members = &group->members;
+        assert_true(placement_has(members, group->leader));
+        assert_in_range(members->count, 3, group == groups ? 7 : 3);
+        for (uint32_t i = 0; i < members->count; i++) {
+            const struct placement_node *node = &nodes[members->nodes[i] - 1];
+            uint32_t elsewhere = 0, beside = 0;
+            for (uint32_t j = 0; j < members->count; j++) {
+                elsewhere += nodes[members->nodes[j] - 1].zone != node->zone;
+                beside += j != i && nodes[members->nodes[j] - 1].machine == node->machine;
+            }
+            assert_true(2 * elsewhere > members->count);
+            assert_true(group == groups || beside == 0);
+        }
+    }
+}
+
+static void a_new_cluster_gets_equal_shards_evenly_spread(void **state)
+{
+    (void)state;
+    for (uint32_t per_machine = 1; per_machine <= 6; per_machine += 5) {
+        found(6, 1, per_machine);
+        shard(12);
+        for (uint32_t i = 1; i <= 12; i++)
+            assert_in_range(groups[i].end_slot - groups[i].first_slot, 1365, 1366);
+        for (uint32_t id = 1; id <= 6; id++) {
+            assert_int_equal(copies_on(id), 6);
+            assert_int_equal(led_by(id), 2);
+        }
+    }
+}
+
+static void dividing_again_gives_exactly_that_many(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    for (uint32_t count = 1; count <= 1000; count += 1 + count / 2) {
+        shard(count);
+        assert_int_equal(placement_divide(&cluster, 0, SLOT_COUNT, count), count);
+        assert_int_equal(settle(), 0);
+    }
+}
+
+static void copies_of_a_node_are_replaced_only_once_it_is_dead(void **state)
+{
+    (void)state;
+    found(6, 3, 1);
+    shard(12);
+    nodes[3].health = PLACEMENT_DOWN;
+    settle();
+    assert_int_equal(copies_on(4), 6);
+    nodes[3].health = PLACEMENT_DEAD;
+    cluster.goals.automatic = false;
+    assert_int_equal(settle(), 0);
+    cluster.goals.automatic = true;
+    assert_true(placement_next(&cluster, heap, steps) > 0);
+    settle();
+    assert_int_equal(copies_on(4), 0);
+    assert_int_equal(copies_on(1), 12);
+}
+
+static void a_dead_machine_does_not_put_two_copies_on_another(void **state)
+{
+    (void)state;
+    found(6, 3, 2);
+    shard(4);
+    nodes[4].health = nodes[5].health = PLACEMENT_DEAD;
+    settle();
+    assert_int_equal(copies_on(5) + copies_on(6), 4);
+    int count = placement_next(&cluster, heap, steps);
+    assert_true(count >= 4 && steps[count - 1].action == PLACEMENT_WAIT);
+}
+
+static void a_drain_and_a_move_go_on_while_paused(void **state)
+{
+    (void)state;
+    found(5, 1, 1);
+    shard(10);
+    cluster.goals.automatic = false;
+    nodes[0].draining = true;
+    settle();
+    assert_int_equal(copies_on(1), 0);
+    assert_false(placement_has(&groups[0].members, 1));
+    add_nodes(1, 1, 1);
+    groups[1].requested = (struct placement_members){3, {2, 3, 6}};
+    assert_int_equal(settle(), 1);
+    cluster.goals.automatic = true;
+    settle();
+    assert_true(placement_same(&groups[1].members, &(struct placement_members){3, {2, 3, 6}}));
+}
+
+static void a_move_to_a_node_that_is_down_is_given_up(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(1);
+    add_nodes(1, 1, 1);
+    nodes[3].health = PLACEMENT_DOWN;
+    groups[1].planned = groups[1].requested = (struct placement_members){3, {1, 2, 4}};
+    assert_int_equal(placement_next(&cluster, heap, steps), 1);
+    assert_int_equal(steps[0].action, PLACEMENT_CANCEL);
+    placement_apply(&cluster, &steps[0]);
+    assert_int_equal(placement_next(&cluster, heap, steps), 1);
+    assert_int_equal(steps[0].action, PLACEMENT_REFUSE_MOVE);
+    assert_int_equal(steps[0].node, 4);
+}
+
+static void large_and_hot_shards_split_if_there_is_room(void **state)
+{
+    (void)state;
+    char text[PLACEMENT_TEXT_SIZE];
+    found(3, 1, 1);
+    shard(3);
+    groups[1].load = groups[2].load = groups[3].load = 100000;
+    assert_int_equal(settle(), 0); /* each node has its share already */
+    groups[2].load = groups[3].load = 0;
+    settle();
+    assert_int_equal(cluster.group_count, 6); /* the larger half is split again */
+    fill(&groups[2], 600 * MIB);
+    nodes[1].capacity_bytes = 1000 * MIB;
+    int count = placement_next(&cluster, heap, steps);
+    assert_true(count > 0 && steps[count - 1].action == PLACEMENT_WAIT);
+    assert_non_null(strstr(placement_describe(&groups[2], &steps[count - 1], text), "node 2 has no room for a second"));
+    nodes[1].capacity_bytes = 2000 * MIB;
+    settle();
+    assert_int_equal(cluster.group_count, 7);
+}
+
+static void a_full_node_gives_copies_away(void **state)
+{
+    (void)state;
+    found(4, 1, 1);
+    shard(16);
+    for (uint32_t i = 1; i <= 16; i++)
+        fill(&groups[i], 10 * MIB);
+    nodes[0].capacity_bytes = 125 * MIB;
+    settle();
+    assert_in_range(nodes[0].used_bytes, 80 * MIB, 100 * MIB);
+}
+
+static void the_rate_of_moves_is_limited(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(60);
+    add_nodes(6, 1, 1);
+    int count = placement_next(&cluster, heap, steps), moves = 0;
+    for (int i = 0; i < count; i++) {
+        if (steps[i].action == PLACEMENT_MOVE)
+            groups[steps[i].group].planned = steps[i].members;
+        moves += steps[i].action == PLACEMENT_MOVE;
+    }
+    assert_int_equal(moves, cluster.goals.moves_max);
+    for (int i = placement_next(&cluster, heap, steps); i-- > 0;)
+        assert_int_not_equal(steps[i].action, PLACEMENT_MOVE);
+}
+
+static void leaders_of_fixed_groups_spread(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    for (; cluster.group_count <= 201; cluster.group_count++)
+        groups[cluster.group_count] = (struct placement_group){
+            .number = cluster.group_count, .kind = PLACEMENT_FIXED, .members = groups[0].members, .leader = 1};
+    settle();
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_in_range(led_by(id), 62, 72);
+}
+
+/* DYN-3: the steps end, and a load that wavers by a few per cent soon causes none. */
+static void random_clusters_become_safe_and_stay_put(void **state)
+{
+    (void)state;
+    struct random random;
+    random_seed(&random, test_seed("placement_test"));
+    for (int round = 0; round < 200; round++) {
+        uint32_t zones = 3 + (uint32_t)random_below(&random, 3), per_machine = 1 + (uint32_t)random_below(&random, 3);
+        found(1 + (uint32_t)random_below(&random, 9), zones, per_machine);
+        shard(1 + (uint32_t)random_below(&random, 60));
+        add_nodes(zones * per_machine + (uint32_t)random_below(&random, 12), zones, per_machine);
+        for (uint32_t i = 1; i < cluster.group_count; i++) {
+            fill(&groups[i], random_below(&random, 500) * MIB);
+            groups[i].load = random_below(&random, 10000);
+        }
+        settle();
+        assert_safe();
+        assert_int_equal(settle(), 0);
+        int late = 0;
+        for (uint32_t swing = 0; swing < 12; swing++) {
+            for (uint32_t i = 1; i < cluster.group_count; i++)
+                groups[i].load += (i + swing) % 2 == 0 ? 100 : groups[i].load >= 100 ? (uint64_t)-100 : 0;
+            int count = settle();
+            late += swing >= 8 ? count : 0;
+        }
+        assert_int_equal(late, 0);
+    }
+}
+
+static void a_hundred_nodes_take_a_thousand_shards(void **state)
+{
+    (void)state;
+    found(9, 3, 1);
+    shard(1000);
+    add_nodes(90, 3, 1);
+    assert_in_range(settle(), 2500, 4500); /* nine tenths of 3,000 copies must move, and some leaders */
+    assert_safe();
+    for (uint32_t id = 1; id <= 99; id++) {
+        assert_in_range(copies_on(id), 27, 33);
+        assert_in_range(led_by(id), 9, 11);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_cluster_gets_equal_shards_evenly_spread),
+        cmocka_unit_test(dividing_again_gives_exactly_that_many),
+        cmocka_unit_test(copies_of_a_node_are_replaced_only_once_it_is_dead),
+        cmocka_unit_test(a_dead_machine_does_not_put_two_copies_on_another),
+        cmocka_unit_test(a_drain_and_a_move_go_on_while_paused),
+        cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
+        cmocka_unit_test(large_and_hot_shards_split_if_there_is_room),
+        cmocka_unit_test(a_full_node_gives_copies_away),
+        cmocka_unit_test(the_rate_of_moves_is_limited),
+        cmocka_unit_test(leaders_of_fixed_groups_spread),
+        cmocka_unit_test(random_clusters_become_safe_and_stay_put),
+        cmocka_unit_test(a_hundred_nodes_take_a_thousand_shards),
+    };
+    heap = heap_create_system(64 << 20);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    heap_destroy_system(heap);
+    return failed;
+}
