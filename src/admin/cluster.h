@@ -13,7 +13,7 @@
 
 #include "admin/resp_client.h"
 
-enum { CLUSTER_NODES_MAX = 128, CLUSTER_ADDRESS_SIZE = 264, CLUSTER_WHY_SIZE = 512 };
+enum { CLUSTER_NODES_MAX = 192, CLUSTER_ADDRESS_SIZE = 264, CLUSTER_WHY_SIZE = 512 };
 
 enum cluster_outcome {
     CLUSTER_OK,

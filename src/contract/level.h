@@ -18,6 +18,7 @@
  *   8   the directory keeps settings for a group's protocol
  *   9   the key-value service has the commands and options of Redis 8.8 and Valkey 9.1; nodes tell each other their
  *       ports for clients of Redis Cluster
+ *  10   shards
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -36,7 +37,8 @@ enum {
     LEVEL_DISTANCE = 7, /* gateways measure round trips; markers and the deadlock rule allow for them */
     LEVEL_SETTINGS = 8,
     LEVEL_REDIS_8 = 9,
-    LEVEL_NEWEST = 9,
+    LEVEL_SHARDS = 10,
+    LEVEL_NEWEST = 10,
 };
 
 #endif

@@ -95,6 +95,16 @@ const char *front_group_members(struct span text, uint32_t members[DIRECTORY_MEM
     return NULL;
 }
 
+static const char *check_followers(const struct front *front, const struct wish *wish)
+{
+    struct cluster_node listed;
+    for (uint32_t i = 0; i < wish->spec.member_count; i++)
+        if (node_cluster_node(front->node, wish->members[i], &listed) && !listed.ready &&
+            (listed.seat.flags & SEAT_FOLLOWS) != 0)
+            return "TRYAGAIN one of these members has not finished joining the cluster; start it, or wait for it";
+    return NULL;
+}
+
 /* Without a text they are those of `default`. */
 static const char *read_members(const struct front *front, struct wish *wish)
 {
@@ -207,6 +217,8 @@ static const char *check(struct front_call *call, struct wish *wish)
         return "ERR more than 16 groups beside default need all nodes of the cluster upgraded and connected, and its "
                "level raised to 6";
     error = read_members(front, wish);
+    if (error == NULL)
+        error = check_followers(front, wish);
     if (error == NULL)
         error = check_protocol(front, status.spec, wish->spec.protocol);
     if (error == NULL)

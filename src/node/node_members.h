@@ -30,8 +30,29 @@ bool node_is_filled(const struct node *node, uint32_t group, uint32_t id);
 
 enum { NODE_WHY_SIZE = 256 };
 
+/* ---- the nodes of the cluster ---- */
+
+struct cluster_node {
+    struct seat seat; /* a follower has the flag SEAT_FOLLOWS, and a voter of the first group SEAT_MEMBER */
+    bool up;          /* as far as this node can tell */
+    bool ready;       /* it may be named as a first member of a new group */
+};
+/* The numbers of all nodes in ascending order, this one included; returns their count. That is 0 in a cluster that was
+ * founded with more than ROSTER_MEMBERS_MAX nodes. */
+uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_MAX]);
+/* False: the cluster has no such node. */
+bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node *out);
+/* Is that node a follower of the first group? */
+bool node_follows(const struct node *node, uint32_t id);
+/* Plans the voters of the first group. Followers among them are promoted, and voters that are left out stay as
+ * followers. The group then tolerates as many failures as its voters allow. */
+bool node_plan_voters(struct node *node, const uint32_t *voters, uint32_t count, uint64_t cookie,
+                      char why[NODE_WHY_SIZE]);
+
+/* ---- changes ---- */
+
 /* Gives a node, whose number is above the roster's highest, a seat in the first group; or one that has a seat another
- * address or key. */
+ * address or key. With the flag SEAT_FOLLOWS, a node that has no vote becomes a follower. */
 bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE]);
 /* Makes one leave that was admitted and is no member of any group. */
 bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE]);
@@ -43,6 +64,7 @@ struct member_plan {
     uint32_t members[ROSTER_MEMBERS_MAX], member_count; /* none: the plan that there is is given up */
     uint32_t k;
     uint32_t first; /* who is to order; 0: who does, if it stays */
+    bool stay;      /* in the first group: members that are left out become followers */
 };
 /* Takes the place of an earlier plan. A member of any group needs a seat in the first group, with or without a vote, so
  * it leaves that group last. */

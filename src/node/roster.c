@@ -30,6 +30,14 @@ int roster_place(const struct roster *roster, uint32_t node)
     return -1;
 }
 
+int followers_place(const struct followers *followers, uint32_t node)
+{
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++)
+        if (followers->nodes[i] == node)
+            return (int)i;
+    return -1;
+}
+
 bool roster_has(const struct roster *roster, uint32_t node, enum seat_flag flag)
 {
     int place = roster_place(roster, node);

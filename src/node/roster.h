@@ -1,8 +1,8 @@
 /* The roster of a group: who its members are, who is to be, and who is filled or served beside them.
  *
  * It is replicated state of the group, beside its sessions, and nodes tell each other the newest that they know. The
- * roster of the first group lists all nodes of the cluster. Until its first change a group has none in its state: that
- * of version 0 is made from the options, or from the directory. */
+ * roster of the first group and the list of its followers name all nodes of the cluster. Until its first change a group
+ * has none in its state: that of version 0 is made from the options, or from the directory. */
 #ifndef LOCKSTEP_NODE_ROSTER_H
 #define LOCKSTEP_NODE_ROSTER_H
 
@@ -11,6 +11,7 @@
 enum {
     ROSTER_MEMBERS_MAX = 16,
     ROSTER_SEATS_MAX = 24,
+    ROSTER_NODES_MAX = 160,    /* of a cluster: seats in the first group and followers together */
     ROSTER_ADDRESS_SIZE = 128, /* with its zero */
     ROSTER_BYTES_MAX = 68 + 4 * ROSTER_MEMBERS_MAX + ROSTER_SEATS_MAX * (16 + PROOF_KEY_SIZE + ROSTER_ADDRESS_SIZE),
 };
@@ -21,6 +22,9 @@ enum seat_flag {
     SEAT_PLANNED = 2, /* as a member of the successor */
     SEAT_LEAVES = 4,  /* it goes when its clients have */
     SEAT_FORMER = 8,  /* it was a member of the instance before */
+    /* In the first group: the node stays in the cluster without a vote. A seat with no other flag is given up, and its
+     * node is entered in the list of followers. */
+    SEAT_FOLLOWS = 16,
 };
 
 struct seat {
@@ -44,6 +48,18 @@ struct roster {
     uint32_t seat_count;
     struct seat seats[ROSTER_SEATS_MAX]; /* ascending */
 };
+
+/* The nodes that replicate the first group for good, and have no seat in it. The list changes only together with the
+ * roster, and has its version. There are no followers where members may be Byzantine, so they need no keys. */
+struct followers {
+    uint32_t count;
+    uint32_t nodes[ROSTER_NODES_MAX]; /* ascending */
+    char addresses[ROSTER_NODES_MAX][ROSTER_ADDRESS_SIZE];
+};
+enum { FOLLOWERS_BYTES_MAX = 8 + ROSTER_NODES_MAX * (4 + ROSTER_ADDRESS_SIZE) };
+
+/* The place of a node in the list, or -1. A list that is NULL is empty. */
+int followers_place(const struct followers *followers, uint32_t node);
 
 /* Version 0. False: they are too many. */
 bool roster_found(struct roster *out, const uint32_t *members, uint32_t count, uint32_t k);

@@ -10,7 +10,8 @@
  *        48 u64 tag (0: the cluster)    56 u64 since    64 cluster's name    128 protocol
  *       192 lives, each u32 node and u64 since    960 u64 boot    968 for each life u64 latest start
  *      1480 8 u64 starts before the last one, the latest first
- *      1544 u32 count of first members    1548 u32 each of them    then zeros
+ *      1544 u32 count of first members    1548 u32 each of them
+ *      1804 lives beyond the first 64, each u32 node, u64 since and u64 latest start    then zeros
  *
  * The version is the level of the newest thing that the directory may hold, at least 1: a build that does not speak it
  * refuses the directory. One of level 1 ignores what stands behind the node, and writes zeros there. Builds
@@ -36,11 +37,14 @@ enum {
     AT_PROTOCOL = AT_NAME + IDENTITY_TEXT_MAX,
     AT_LIVES = AT_PROTOCOL + IDENTITY_TEXT_MAX,
     LIFE_SIZE = 12,
-    AT_BOOT = AT_LIVES + IDENTITY_LIVES_MAX * LIFE_SIZE,
+    FIRST_LIVES = 64,
+    AT_BOOT = AT_LIVES + FIRST_LIVES * LIFE_SIZE,
     AT_LATEST = AT_BOOT + 8,
-    AT_STARTS = AT_LATEST + IDENTITY_LIVES_MAX * 8,
+    AT_STARTS = AT_LATEST + FIRST_LIVES * 8,
     AT_FOUNDERS = AT_STARTS + IDENTITY_STARTS_MAX * 8,
+    AT_MORE_LIVES = AT_FOUNDERS + 4 + IDENTITY_FOUNDERS_MAX * 4,
 };
+_Static_assert(AT_MORE_LIVES + (IDENTITY_LIVES_MAX - FIRST_LIVES) * (LIFE_SIZE + 8) <= COPY_SIZE, "all lives fit");
 _Static_assert(AT_BOOT == 960 && AT_STARTS == 1480 && AT_FOUNDERS == 1544, "as the format above says");
 
 static const char file_name[] = "identity";
@@ -51,6 +55,16 @@ struct copy {
     uint64_t number;
     struct identity identity;
 };
+
+static size_t life_offset(size_t place)
+{
+    return place < FIRST_LIVES ? AT_LIVES + place * LIFE_SIZE : AT_MORE_LIVES + (place - FIRST_LIVES) * (LIFE_SIZE + 8);
+}
+
+static size_t latest_offset(size_t place)
+{
+    return place < FIRST_LIVES ? AT_LATEST + place * 8 : life_offset(place) + LIFE_SIZE;
+}
 
 static void copy_encode(const struct identity *identity, uint64_t number, uint8_t *out)
 {
@@ -72,9 +86,9 @@ static void copy_encode(const struct identity *identity, uint64_t number, uint8_
     memcpy(out + AT_NAME, identity->name, IDENTITY_TEXT_MAX);
     memcpy(out + AT_PROTOCOL, identity->protocol, IDENTITY_TEXT_MAX);
     for (uint32_t i = 0; i < identity->life_count; i++) {
-        store_u32(out + AT_LIVES + i * LIFE_SIZE, identity->lives[i].node);
-        store_u64(out + AT_LIVES + i * LIFE_SIZE + 4, identity->lives[i].since);
-        store_u64(out + AT_LATEST + i * 8, identity->lives[i].latest);
+        store_u32(out + life_offset(i), identity->lives[i].node);
+        store_u64(out + life_offset(i) + 4, identity->lives[i].since);
+        store_u64(out + latest_offset(i), identity->lives[i].latest);
     }
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         store_u64(out + AT_STARTS + i * 8, identity->starts[i]);
@@ -113,12 +127,12 @@ static void copy_decode(const uint8_t *in, struct copy *out)
     memcpy(identity->protocol, in + AT_PROTOCOL, IDENTITY_TEXT_MAX);
     identity->name[IDENTITY_TEXT_MAX - 1] = identity->protocol[IDENTITY_TEXT_MAX - 1] = 0;
     for (uint32_t i = 0; i < identity->life_count; i++)
-        identity->lives[i] = (struct identity_life){.node = load_u32(in + AT_LIVES + i * LIFE_SIZE),
-                                                    .since = load_u64(in + AT_LIVES + i * LIFE_SIZE + 4),
-                                                    .latest = load_u64(in + AT_LATEST + i * 8)};
+        identity->lives[i] = (struct identity_life){.node = load_u32(in + life_offset(i)),
+                                                    .since = load_u64(in + life_offset(i) + 4),
+                                                    .latest = load_u64(in + latest_offset(i))};
     for (uint32_t i = 0; i < IDENTITY_STARTS_MAX; i++)
         identity->starts[i] = load_u64(in + AT_STARTS + i * 8);
-    for (uint32_t i = 0; i < load_u32(in + AT_FOUNDERS) && i < IDENTITY_LIVES_MAX; i++)
+    for (uint32_t i = 0; i < load_u32(in + AT_FOUNDERS) && i < IDENTITY_FOUNDERS_MAX; i++)
         identity->founders.ids[identity->founders.count++] = load_u32(in + AT_FOUNDERS + 4 + i * 4);
 }
 

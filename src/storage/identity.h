@@ -10,7 +10,7 @@
 #include "base/heap.h"
 #include "storage/disk.h"
 
-enum { IDENTITY_TEXT_MAX = 64, IDENTITY_LIVES_MAX = 64, IDENTITY_STARTS_MAX = 8 };
+enum { IDENTITY_TEXT_MAX = 64, IDENTITY_FOUNDERS_MAX = 64, IDENTITY_LIVES_MAX = 176, IDENTITY_STARTS_MAX = 8 };
 
 /* What is known of another member. */
 struct identity_life {
@@ -22,7 +22,7 @@ struct identity_life {
 /* The numbers of some nodes, in ascending order. */
 struct identity_nodes {
     uint32_t count;
-    uint32_t ids[IDENTITY_LIVES_MAX];
+    uint32_t ids[IDENTITY_FOUNDERS_MAX];
 };
 
 /* How far a directory has come. */

@@ -359,6 +359,25 @@ bool node_roster(const struct node *node, uint32_t group, struct roster *out)
     return found;
 }
 
+uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_MAX])
+{
+    struct roster roster;
+    if (!node_roster(node, 0, &roster))
+        return 0;
+    for (uint32_t i = 0; i < roster.seat_count; i++)
+        out[i] = roster.seats[i].node;
+    return roster.seat_count;
+}
+
+bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node *out)
+{
+    struct roster roster;
+    if (!node_roster(node, 0, &roster) || roster_place(&roster, id) < 0)
+        return false;
+    *out = (struct cluster_node){roster.seats[roster_place(&roster, id)], .up = id <= 2, .ready = true};
+    return true;
+}
+
 bool node_leaves_group(const struct node *node, uint32_t group)
 {
     struct roster roster;

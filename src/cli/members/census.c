@@ -80,15 +80,29 @@ static bool same_cluster(const struct member_view *one, const struct member_view
     return one->cluster == 0 || other->cluster == 0 || one->cluster == other->cluster;
 }
 
-static void look_around(struct census *census, const struct member_view *from, struct node_set *tried)
+/* The nodes that have been asked. */
+struct tried {
+    uint32_t count, nodes[ROSTER_NODES_MAX];
+};
+
+static bool was_tried(const struct tried *tried, uint32_t node)
+{
+    for (uint32_t i = 0; i < tried->count; i++)
+        if (tried->nodes[i] == node)
+            return true;
+    return false;
+}
+
+static void look_around(struct census *census, const struct member_view *from, struct tried *tried)
 {
     struct member_view view;
-    for (uint32_t i = 0; i < from->node_count && tried->count < ROSTER_SEATS_MAX; i++) {
+    for (uint32_t i = 0; i < from->node_count && tried->count < ROSTER_NODES_MAX; i++) {
         const struct listed_node *node = &from->nodes[i];
-        if (!node->connected || node->client_address[0] == '\0' || node_set_has(tried, node->seat.node) ||
+        if (!node->connected || node->client_address[0] == '\0' || was_tried(tried, node->seat.node) ||
+            (node->follower && census->skips_followers) ||
             census_view_of(census, node->seat.node) != NULL)
             continue;
-        node_set_add(tried, node->seat.node);
+        tried->nodes[tried->count++] = node->seat.node;
         if (look(census, node->client_address, &view) == ASKED_DONE && view.node == node->seat.node &&
             same_cluster(&view, from))
             census->views[census->count++] = view;
@@ -115,7 +129,7 @@ static enum asked look_at_contact(struct census *census, struct member_view *out
 enum asked census_take(struct census *census)
 {
     struct member_view first;
-    struct node_set tried = {0};
+    struct tried tried = {0};
     enum asked asked = census->count == 0 ? look_at_contact(census, &first) : ASKED_AGAIN;
     /* Members before others: one that has left hears nothing new. */
     for (int members = 1; members >= 0; members--)
@@ -202,6 +216,12 @@ bool census_is_up(const struct census *census, uint32_t node)
 {
     const struct listed_node *listed = member_view_node(census_witness(census, 0), node);
     return listed != NULL && listed->connected;
+}
+
+bool census_is_follower(const struct census *census, uint32_t node)
+{
+    const struct listed_node *listed = member_view_node(census_witness(census, 0), node);
+    return listed != NULL && listed->follower;
 }
 
 /* A refusal counts when no member takes the command: one may not be connected with a new node yet, or lie. */

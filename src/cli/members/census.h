@@ -14,8 +14,9 @@ struct census {
     const char *contact;                      /* a list of addresses (admin/addresses.h) */
     char local[SOCKET_ADDRESS_TEXT_SIZE_MAX]; /* from which this machine reaches it */
     char why[600];                            /* of the last thing that failed */
+    bool skips_followers;
     uint32_t count;
-    struct member_view views[ROSTER_SEATS_MAX + 1];
+    struct member_view views[ROSTER_NODES_MAX + 1];
 };
 
 enum asked {
@@ -38,6 +39,7 @@ const struct listed_group *census_group(const struct census *census, uint32_t gr
 /* Who names the groups that there are. */
 const struct member_view *census_directory(const struct census *census);
 bool census_is_up(const struct census *census, uint32_t node);
+bool census_is_follower(const struct census *census, uint32_t node);
 
 /* Hands the words, which end with NULL, to one member of the group after the other, until it is done or refused. */
 enum asked census_command(struct census *census, const struct listed_group *group, const char *const *words);

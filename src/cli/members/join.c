@@ -134,7 +134,7 @@ static enum asked attempt(struct census *census, const struct join_wish *wish, s
     if (seated != NULL && seated->connected) {
         snprintf(census->why, sizeof census->why, "node %u is running, at %s; leave --id out to join as a new node",
                  own.node, seated->client_address);
-        return census_view_of(census, own.node) != NULL ? ASKED_REFUSED : ASKED_AGAIN;
+        return seated->follower || census_view_of(census, own.node) != NULL ? ASKED_REFUSED : ASKED_AGAIN;
     }
     if (!is_like(seated, &own))
         return admit(census, &own, seated != NULL);
@@ -148,6 +148,7 @@ static int join_ask(const struct join_wish *wish, struct joining *out, char *why
     if (census == NULL)
         return ERROR_NO_MEMORY;
     census->contact = wish->contact;
+    census->skips_followers = true;
     int64_t until_ns = clock_monotone_ns() + CENSUS_PATIENCE_S * NS_PER_S;
     enum asked asked = attempt(census, wish, out);
     if (census->count == 0 && names_peer_port(census))

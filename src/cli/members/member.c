@@ -92,7 +92,8 @@ static void set_goal(struct pursuit *pursuit, const struct wish *wish, const str
         if (!meant && !takes_part(group, wish->named[i]))
             continue;
         node_set_add(&goal.go, wish->named[i]);
-        if (wish->verb == REPLACE)
+        bool stays_voteless = group->number == 0 && census_is_follower(&pursuit->census, wish->named[i]);
+        if (wish->verb == REPLACE && !stays_voteless)
             node_set_add(&goal.come, wish->named[i + 1]);
     }
     if (!meant && goal.k > group->k) /* one that was made to mask less stays so */
@@ -125,7 +126,8 @@ static bool dismiss(struct pursuit *pursuit, uint32_t node)
     snprintf(number, sizeof number, "%u", node);
     for (int64_t begun_ns = clock_monotone_ns();; (void)census_take(census)) {
         const struct listed_group *first = census_group(census, 0);
-        if (!node_set_has(&first->seated, node) || node_set_has(&first->leaving, node))
+        bool belongs = node_set_has(&first->seated, node) || census_is_follower(census, node);
+        if (!belongs || node_set_has(&first->leaving, node))
             return true;
         enum asked asked = census_command(census, first, (const char *const[]){"MEMBER.DISMISS", number, NULL});
         /* A member may refuse because it has yet to hear that the node has left the other groups. */

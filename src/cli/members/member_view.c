@@ -85,6 +85,7 @@ static void node_read(const json_t *object, struct listed_node *out)
     seat_read(object, &out->seat);
     copy_word(object, "client_address", out->client_address, sizeof out->client_address);
     out->connected = json_is_true(json_object_get(object, "connected"));
+    out->follower = json_is_true(json_object_get(object, "follower"));
 }
 
 /* Those with that flag; NULL: all. */
@@ -128,7 +129,7 @@ bool member_view_read(struct member_view *out, const char *json, size_t size)
                                 .signatures = json_is_true(json_object_get(root, "signatures"))};
     snprintf(out->name, sizeof out->name, "%s", text_of(root, "name"));
     const json_t *list = json_object_get(root, "nodes");
-    for (size_t i = 0; i < json_array_size(list) && i < ROSTER_SEATS_MAX; i++)
+    for (size_t i = 0; i < json_array_size(list) && i < ROSTER_NODES_MAX; i++)
         node_read(json_array_get(list, i), &out->nodes[out->node_count++]);
     list = json_object_get(root, "gateways");
     for (size_t i = 0; i < json_array_size(list) && i < DIRECTORY_CLIENTS_MAX; i++)

@@ -21,7 +21,7 @@ const char *node_set_print(const struct node_set *set, char out[NODE_SET_TEXT_SI
 struct listed_node {
     struct seat seat;
     char client_address[MEMBERS_ADDRESS_SIZE_MAX];
-    bool connected;
+    bool connected, follower;
 };
 
 struct listed_group {
@@ -41,7 +41,7 @@ struct member_view {
     uint64_t cluster, tag, directory;
     bool signatures;
     uint32_t node_count, gateway_count, group_count;
-    struct listed_node nodes[ROSTER_SEATS_MAX];
+    struct listed_node nodes[ROSTER_NODES_MAX];
     struct seat gateways[DIRECTORY_CLIENTS_MAX];
     struct listed_group groups[DIRECTORY_GROUPS_MAX + 1]; /* `default` first */
 };

@@ -66,10 +66,9 @@ static bool read_address(struct span word, char out[ROSTER_ADDRESS_SIZE])
 /* Two machines that join at one time ask for the same number. */
 static bool is_anothers(const struct front *front, const struct seat *seat)
 {
-    struct roster roster;
-    int place = node_roster(front->node, 0, &roster) ? roster_place(&roster, seat->node) : -1;
-    return place >= 0 && (strcmp(roster.seats[place].address, seat->address) != 0 ||
-                          memcmp(roster.seats[place].key, seat->key, sizeof seat->key) != 0);
+    struct cluster_node listed;
+    return node_cluster_node(front->node, seat->node, &listed) &&
+           (strcmp(listed.seat.address, seat->address) != 0 || memcmp(listed.seat.key, seat->key, sizeof seat->key) != 0);
 }
 
 static const char *read_seat(const struct front_call *call, struct seat *seat)
@@ -82,8 +81,10 @@ static const char *read_seat(const struct front_call *call, struct seat *seat)
     for (uint32_t i = 3; i < call->words.count; i++) {
         if (front_same(call_argument(call, i), "REPLACE"))
             replace = true;
+        else if (front_same(call_argument(call, i), "FOLLOWER"))
+            seat->flags = SEAT_FOLLOWS;
         else if (!front_same(call_argument(call, i), "KEY") || ++i == call->words.count)
-            return "ERR syntax error; it is MEMBER.ADMIT number host:port [KEY digits] [REPLACE]";
+            return "ERR syntax error; it is MEMBER.ADMIT number host:port [KEY digits] [REPLACE] [FOLLOWER]";
         else if (!front_group_key(call_argument(call, i), seat->key))
             return "ERR the public keys are 128 hexadecimal digits, which `lockstep keys show` prints";
     }
@@ -145,13 +146,15 @@ static const char *read_group(const struct front_call *call, uint32_t *group)
 static const char *read_plan(const struct front_call *call, struct member_plan *plan, bool *only_check)
 {
     static const char usage[] =
-        "ERR syntax error; it is MEMBER.PLAN group 1,2,3 [K k] [LEADER number] [VERSION version] [CHECK]";
+        "ERR syntax error; it is MEMBER.PLAN group 1,2,3 [K k] [LEADER number] [VERSION version] [STAY] [CHECK]";
     struct roster roster;
     for (uint32_t i = 3; i < call->words.count; i++) {
         struct span word = call_argument(call, i);
         uint64_t number = 0;
         if (front_same(word, "CHECK"))
             *only_check = true;
+        else if (front_same(word, "STAY") && plan->group == 0)
+            plan->stay = true;
         else if (++i == call->words.count || !front_number(call_argument(call, i), &number))
             return usage;
         else if (front_same(word, "K") && number < ROSTER_MEMBERS_MAX)

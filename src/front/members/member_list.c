@@ -39,11 +39,15 @@ static void put_nodes(const struct front_call *call, const struct roster *roster
     while (peer_of(call->front, next).client || next == node_id(call->front->node))
         next++;
     front_print(out, ",\"next\":%u,\"nodes\":[", next);
-    for (uint32_t i = 0; i < roster->seat_count; i++) {
-        struct node_peer_status peer = peer_of(call->front, roster->seats[i].node);
-        bool own = roster->seats[i].node == node_id(call->front->node);
-        open_seat(out, i, &roster->seats[i]);
-        put_text(out, "peer_address", roster->seats[i].address);
+    uint32_t nodes[ROSTER_NODES_MAX], count = node_cluster_nodes(call->front->node, nodes);
+    struct cluster_node listed;
+    for (uint32_t i = 0; i < count && node_cluster_node(call->front->node, nodes[i], &listed); i++) {
+        struct node_peer_status peer = peer_of(call->front, nodes[i]);
+        bool own = nodes[i] == node_id(call->front->node);
+        open_seat(out, i, &listed.seat);
+        put_text(out, "peer_address", listed.seat.address);
+        front_print(out, ",\"follower\":%s,\"ready\":%s",
+                    truth((listed.seat.flags & (SEAT_FOLLOWS | SEAT_MEMBER)) == SEAT_FOLLOWS), truth(listed.ready));
         front_print(out, ",\"connected\":%s,", truth(own || peer.connected));
         front_print_client_address(
             call, own ? front_own_address(call->connection) : front_peer_address(call->connection, &peer), out);

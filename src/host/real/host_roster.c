@@ -50,6 +50,7 @@ static void follow_first(struct real_host *host, const struct roster *roster)
 {
     char why[512];
     uint8_t former[PROOF_KEY_SIZE];
+    uint32_t nodes[ROSTER_NODES_MAX];
     /* Who has lost its disk has another key than its file here, which the door would keep. */
     for (uint32_t i = 0; i < roster->seat_count && host->keys != NULL; i++)
         if (seat_has_key(&roster->seats[i]) && roster->seats[i].node != host->options.id &&
@@ -57,7 +58,7 @@ static void follow_first(struct real_host *host, const struct roster *roster)
             proof_sodium_set(host->keys, roster->seats[i].node, roster->seats[i].key);
     if (host->options.gateway && host->note_members_ns == 0)
         host->note_members_ns = clock_monotone_ns() + NOTE_DELAY_NS;
-    if (!host->options.gateway && roster->seat_count > 1 && !host_expect_nodes(host, "", why, sizeof why))
+    if (!host->options.gateway && node_cluster_nodes(host->node, nodes) > 1 && !host_expect_nodes(host, "", why, sizeof why))
         report(&host->report, REPORT_WARNING, "node %u cannot open its port for other nodes, so it dials them: %s",
                host->options.id, why);
 }
@@ -121,6 +122,12 @@ static struct roster_told tell(struct real_host *host, const struct group_spec *
                               .seated = place >= 0,
                               .planned = roster_list(roster, SEAT_PLANNED, NULL) > 0,
                               .version = roster->version};
+    if (!now.seated && spec->group == 0 && node_follows(host->node, host->options.id)) {
+        now.flags = SEAT_FOLLOWS;
+        if (before.flags != SEAT_FOLLOWS)
+            report(&host->report, REPORT_NOTICE, "node %u is a follower of group default, and has no vote there",
+                   host->options.id);
+    }
     if (now.instance != before.instance)
         tell_members(host, spec, roster);
     if (now.seated && (!before.seated || now.flags != before.flags))

@@ -89,7 +89,7 @@ static int entries_parse(const char *text, struct members *out, char *why, size_
             return ERROR_INVALID;
         }
         if (out->count == MEMBERS_MAX) {
-            snprintf(why, why_size, "--peers lists more than %d nodes", MEMBERS_MAX);
+            snprintf(why, why_size, "--peers lists more than %d nodes; list three to seven, and start the others with --join", MEMBERS_MAX);
             return ERROR_INVALID;
         }
         status = insert(out, node, address, why, why_size);
@@ -165,7 +165,7 @@ uint64_t members_tag(const struct members *members, const char *cluster_name, co
 
 enum { GUESSED_NODES_MAX = 16 };
 static const char digits[] = "0123456789";
-_Static_assert((int)MEMBERS_MAX <= (int)IDENTITY_LIVES_MAX, "an identity has room for every list");
+_Static_assert((int)MEMBERS_MAX <= (int)IDENTITY_FOUNDERS_MAX, "an identity has room for every list");
 
 /* Makes the list of the nodes 1 to GUESSED_NODES_MAX. `number` points at the digits, within the first address of
  * `given`, that are counted on for the nodes that it lacks. */

@@ -354,7 +354,7 @@ int transport_listen(struct transport *transport, const char *address, char *why
 
 int transport_create(struct transport **out, const struct transport_options *options, char *why, size_t why_size)
 {
-    uint32_t capacity = options->peer_count + DIRECTORY_CLIENTS_MAX + 2 * ROSTER_SEATS_MAX;
+    uint32_t capacity = options->peer_count + DIRECTORY_CLIENTS_MAX + ROSTER_NODES_MAX + ROSTER_SEATS_MAX;
     struct transport *transport = calloc(1, sizeof *transport);
     struct peer **peers = calloc(capacity + 1, sizeof(struct peer *));
     if (transport == NULL || peers == NULL) {

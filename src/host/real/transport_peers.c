@@ -75,15 +75,15 @@ static void peer_move(struct peer *peer, const char *address)
     peer_dial_in_turn(peer);
 }
 
-static void follow_node(struct transport *transport, const struct roster *roster, uint32_t node)
+static void follow_node(struct transport *transport, uint32_t node)
 {
     struct peer *peer = peer_find(transport, node);
     if (peer == NULL && (peer = transport_add_peer(transport, node)) == NULL)
         return;
     const char *named = transport->named != NULL ? members_address(transport->named, node) : "";
-    int place = roster_place(roster, node);
+    struct cluster_node listed;
     peer->visits = false;
-    peer_move(peer, named[0] == '\0' && place >= 0 ? roster->seats[place].address : named);
+    peer_move(peer, named[0] == '\0' && node_cluster_node(transport->node, node, &listed) ? listed.seat.address : named);
 }
 
 static bool find_status(const struct peer *peer, struct node_peer_status *out)
@@ -133,12 +133,12 @@ void transport_follow(struct transport *transport)
         peer_free(transport->peers[i]);
         transport->peers[i] = transport->peers[--transport->peer_count];
     }
-    struct roster roster;
     struct node_peer_status status;
+    struct roster roster;
     if (!node_roster(transport->node, 0, &roster))
         return;
     for (uint32_t place = 0; node_peer_status(transport->node, place, &status); place++)
         if (!status.client)
-            follow_node(transport, &roster, status.node);
+            follow_node(transport, status.node);
     transport_schedule(transport);
 }

@@ -344,6 +344,8 @@ static void node_leaving_complete(struct node *node, uint64_t token, int status)
 static uint64_t bound_of_promises(const struct node *node)
 {
     if (node->first_from != FIRST_FROM_UNKNOWN) return node->first_from;
+    if (node_entered_index(node) != 0)
+        return node_entered_index(node);
     const struct member *first = node->members[0];
     struct member_status status;
     member_status(first, &status);

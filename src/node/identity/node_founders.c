@@ -23,7 +23,7 @@ static bool set_has(const struct identity_nodes *set, uint32_t id)
 
 static void set_add(struct identity_nodes *set, const uint32_t *ids, uint32_t count)
 {
-    for (uint32_t i = 0; i < count && set->count < IDENTITY_LIVES_MAX; i++) {
+    for (uint32_t i = 0; i < count && set->count < IDENTITY_FOUNDERS_MAX; i++) {
         if (set_has(set, ids[i]))
             continue;
         uint32_t place = set->count++;

@@ -493,7 +493,7 @@ static bool all_count(const struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member_status status;
         member_status(node->members[i], &status);
-        if (!status.voter)
+        if (!status.voter && !(i == 0 && node_follows(node, node->options->id)))
             return false;
     }
     return true;

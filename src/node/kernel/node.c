@@ -83,7 +83,7 @@ static void make_peers(struct node *node)
     const struct node_options *options = node->options;
     uint32_t given = options->peer_count + options->client_count;
     /* Who has lost its seat is a stranger for a while, beside who has taken it. */
-    uint32_t count = given + DIRECTORY_CLIENTS_MAX + 2 * ROSTER_SEATS_MAX + STRANGERS_MAX;
+    uint32_t count = given + DIRECTORY_CLIENTS_MAX + ROSTER_NODES_MAX + ROSTER_SEATS_MAX + STRANGERS_MAX;
     node->peer_count = given;
     node->peer_capacity = count;
     node->peers = heap_alloc_zero(node->heap, count * sizeof(struct peer));

@@ -259,6 +259,13 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     PARTS_CALL(after_bundle, member, deliver);
 }
 
+/* Every node of a sharded cluster may be a client of any group. The limit of sessions remains where a client may be
+ * Byzantine. */
+static bool takes_any_session(const struct member *member)
+{
+    return member_level(member) >= LEVEL_SHARDS && !spec_proven(member->spec);
+}
+
 void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
 {
     struct bundle bundle;
@@ -270,7 +277,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     bool ordered = member->protocol->traits.sessions == SESSIONS_BY_NODE && deliver->kind == DELIVER_UPDATE;
     /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
     bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->instance.roster->departed ||
-                    member_seats(member, bundle.node);
+                    member_seats(member, bundle.node) || takes_any_session(member);
     struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
     if (ordered && session == NULL && bundle.count > 0 && own(member, &bundle)) {
         parts_on_member(member, MEMBER_OVERTAKEN);

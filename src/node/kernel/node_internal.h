@@ -252,7 +252,8 @@ static inline uint8_t member_record_slot(const struct member *member)
 /* By the state: a member, or a learner. */
 static inline bool member_seats(const struct member *member, uint32_t node)
 {
-    return spec_member_place(member->spec, node) >= 0 || roster_place(member->instance.roster, node) >= 0;
+    return spec_member_place(member->spec, node) >= 0 || roster_place(member->instance.roster, node) >= 0 ||
+           followers_place(member->instance.followers, node) >= 0;
 }
 /* Makes a member, which draws from that seed, in memory of the node's heap; false, and nothing is kept, when it has no
  * room. */

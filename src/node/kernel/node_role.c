@@ -10,6 +10,8 @@ static bool may_receive(const struct member *member, const struct peer *from, en
         return peer_is_gateway(from) && kind == HEADER_CLIENT;
     if (spec_member_place(member->spec, from->id) >= 0)
         return kind != HEADER_CLIENT;
+    if (from->follows && member == member->node->members[0])
+        return kind != HEADER_MESSAGE;
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     return kind != HEADER_MESSAGE && known != NULL && roster_place(known, from->id) >= 0; /* a learner */
 }

@@ -213,6 +213,7 @@ struct instance {
     struct group_spec spec; /* the member's, from the first roster on; the service's always */
     uint32_t members[ROSTER_MEMBERS_MAX];
     const struct roster *roster; /* as the replicated state has it; version 0: the members have never changed */
+    struct followers *followers; /* the same; NULL if the group has never had any */
     bool stopped;                /* the state is at the end of the instance, */
     bool closed;                 /* and what the core still delivers is dropped */
     uint64_t stop_position;      /* of the record that says so; it is not the core's */
@@ -343,6 +344,7 @@ enum peer_kind {
 struct peer {
     uint32_t id; /* 0: the slot is free */
     enum peer_kind kind;
+    bool follows; /* it is in the list of followers */
     bool keyed; /* the door of proofs knows its key */
     bool connected;
     bool heard;                             /* since it was connected */

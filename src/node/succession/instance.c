@@ -141,7 +141,7 @@ static void begin(struct member *member, const struct roster *known)
     member_renew_core(member, true);
     member_store_role(member, RECORD_BEGIN);
     member->instance.unpromised = true;
-    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++) {
+    for (uint32_t i = 0; i < succession_of(member)->fellow_count; i++) {
         buffer_free(&succession_of(member)->fellows[i].batch);
         succession_of(member)->fellows[i].taken = 0;
     }
@@ -264,6 +264,7 @@ void member_found_instance(struct member *member, const struct roster *roster)
 {
     struct plan *plan = &succession_of(member)->plan;
     *plan = (struct plan){.roster = *roster};
+    member_set_followers(member, &(struct followers){0});
     plan->roster.instance = 1;
     plan->roster.version = plan->roster.index = member->state_index;
     plan->roster.time_ns = member->state_time_ns;

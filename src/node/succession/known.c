@@ -75,11 +75,33 @@ const struct roster *known_roster(const struct node *node, uint32_t group)
                                                                             : NULL;
 }
 
-void node_know(struct node *node, uint32_t group, const struct roster *roster)
+static bool is_news(struct node *node, uint32_t group, const struct roster *roster)
 {
-    if (roster->version == 0 || roster->version <= node_known(node, group)->roster.version)
+    return roster->version > 0 && roster->version > node_known(node, group)->roster.version;
+}
+
+static bool may_have_followers(const struct node *node, uint32_t group)
+{
+    return group == node->options->groups[0].group && !node_doubts(node);
+}
+
+/* Their bytes stand in the place of the chain, so they are told and stored with the roster. */
+static void know_followers(struct node *node, struct known *known, const struct followers *followers)
+{
+    rosters_of(node)->followers.count = 0;
+    if (followers != NULL)
+        rosters_of(node)->followers = *followers;
+    buffer_clear(&known->chain);
+    invariant(followers_write(followers, &known->chain), "the list of followers has room in the node's heap");
+}
+
+static void know(struct node *node, uint32_t group, const struct roster *roster, const struct followers *followers)
+{
+    if (!is_news(node, group, roster))
         return;
     struct known *known = node_known(node, group);
+    if (may_have_followers(node, group))
+        know_followers(node, known, followers);
     known->roster = *roster;
     known->claim_count = 0;
     rosters_of(node)->known_changes++;
@@ -92,6 +114,21 @@ void node_know(struct node *node, uint32_t group, const struct roster *roster)
         succession_of(member)->next_ns = 0;
         member_wake(member);
     }
+}
+
+void node_know(struct node *node, uint32_t group, const struct roster *roster)
+{
+    know(node, group, roster, node->members[0]->instance.followers);
+}
+
+bool node_know_told(struct node *node, uint32_t group, const struct roster *roster, struct span rest)
+{
+    struct followers followers;
+    followers.count = 0;
+    if (may_have_followers(node, group) && !followers_read(&followers, &rest))
+        return false;
+    know(node, group, roster, &followers);
+    return true;
 }
 
 /* ---- looking in ---- */
@@ -182,12 +219,11 @@ bool node_known_read(struct node *node, uint32_t group, struct span bytes, struc
     if (!roster_decode(&bytes, out))
         return false;
     struct known *known = node_known(node, group);
-    if (out->version >= known->roster.version) {
+    if (out->version >= known->roster.version && !may_have_followers(node, group)) {
         buffer_clear(&known->chain);
         (void)buffer_append(&known->chain, bytes.data, bytes.size);
     }
-    node_know(node, group, out);
-    return true;
+    return node_know_told(node, group, out, bytes);
 }
 
 static bool note_one(const struct node *node, const struct known *known, bool chained, struct buffer *out)
@@ -282,9 +318,9 @@ void node_known_noted(struct node *node)
 
 /* ---- peers ---- */
 
-static bool has_left(const struct roster *cluster, uint32_t node)
+static bool has_left(const struct node *node, const struct roster *cluster, uint32_t id)
 {
-    return node <= cluster->highest && roster_place(cluster, node) < 0;
+    return id <= cluster->highest && roster_place(cluster, id) < 0 && !node_follows(node, id);
 }
 
 static void seat_peer(struct node *node, const struct seat *seat)
@@ -309,7 +345,7 @@ void node_seat_peers(struct node *node)
     if (cluster == NULL)
         return;
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
-        if (!peer_is_node(peer) || !has_left(cluster, peer->id))
+        if (!peer_is_node(peer) || !has_left(node, cluster, peer->id))
             continue;
         peer->kind = PEER_KIND_STRANGER; /* until it has heard so */
         peer->stranger_ns = node->now_ns;
@@ -319,6 +355,12 @@ void node_seat_peers(struct node *node)
     for (const struct seat *seat = cluster->seats; seat < cluster->seats + cluster->seat_count; seat++)
         if (seat->node != node->options->id)
             seat_peer(node, seat);
+    const struct followers *followers = &rosters_of(node)->followers;
+    for (uint32_t i = 0; i < followers->count; i++)
+        if (followers->nodes[i] != node->options->id)
+            seat_peer(node, &(struct seat){.node = followers->nodes[i]});
+    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        peer->follows = followers_place(followers, peer->id) >= 0;
 }
 
 /* True: some stay. */
@@ -345,7 +387,7 @@ void node_known_turn(struct node *node)
     bool again = see_strangers_out(node);
     again |= first->served_by == NULL && node_tell_rosters(node);
     rosters_of(node)->known_next_ns = again ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
-    if (cluster == NULL || first->served_by != NULL || !has_left(cluster, node->options->id) || node->failed ||
+    if (cluster == NULL || first->served_by != NULL || !has_left(node, cluster, node->options->id) || node->failed ||
         !(node->arriving || node_known_is_noted(node)))
         return;
     rosters_of(node)->removed = true;

@@ -224,7 +224,7 @@ static void judge(struct node *node, uint32_t group, uint32_t from, struct span 
 {
     struct roster roster;
     const uint8_t *signature = span_take(&rest, PROOF_SIGNATURE_SIZE), *bytes = rest.data;
-    if (signature == NULL || rest.size > ROSTER_BYTES_MAX + CHAIN_BYTES_MAX || !roster_decode(&rest, &roster)) {
+    if (signature == NULL || rest.size > ROSTER_BYTES_MAX + CHAIN_BYTES_MAX + FOLLOWERS_BYTES_MAX || !roster_decode(&rest, &roster)) {
         node_reject(node, REJECT_BODY);
         return;
     }
@@ -232,8 +232,9 @@ static void judge(struct node *node, uint32_t group, uint32_t from, struct span 
     while (is_signed(node, group) && is_proven(node, group) && node_take_certificate(node, group, &rest)) {
     }
     if (roster.version > node_known(node, group)->roster.version &&
-        (!is_signed(node, group) || enough_know(node, group, from, said, signature)))
-        node_know(node, group, &roster);
+        (!is_signed(node, group) || enough_know(node, group, from, said, signature)) &&
+        !node_know_told(node, group, &roster, rest))
+        node_reject(node, REJECT_BODY);
 }
 
 void node_hears_roster(struct node *node, struct peer *from, uint32_t group, const struct say_roster *said)

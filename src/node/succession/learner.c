@@ -8,6 +8,16 @@
 
 enum { UNWRITTEN_BYTES_MAX = 8 << 20, ASKS_BEFORE_CHECKPOINT = 4 };
 
+/* A command of this life is ordered after the creation of every group that a former life can have known. */
+static void note_entry(const struct member *member)
+{
+    struct rosters *rosters = rosters_of(member->node);
+    if (rosters->entered_index == 0 && member == member->node->members[0] && member->started &&
+        member->adopting.phase == ADOPT_NONE && member_has_session(member, member->spec->self) &&
+        !member_life_is_untold(member))
+        rosters->entered_index = member->state_index;
+}
+
 void member_learn(struct member *member, const struct stream_delivery *delivery, uint64_t position)
 {
     member_deliver(member, &(struct effect_deliver){.index = delivery->index,
@@ -16,6 +26,7 @@ void member_learn(struct member *member, const struct stream_delivery *delivery,
                                                     .bundle = delivery->bundle});
     succession_of(member)->trail.stored_index = member->state_index;
     succession_of(member)->learnt_bytes += delivery->whole.size;
+    note_entry(member);
 }
 
 /* ---- believing ---- */
@@ -64,14 +75,14 @@ static bool next_of(const struct member *member, struct fellow *fellow, struct s
 
 static bool next_believed(struct member *member, const struct roster *known, struct stream_delivery *out)
 {
-    struct fellow *fellows = succession_of(member)->fellows, *end = fellows + ROSTER_SEATS_MAX;
+    struct fellow *fellows = succession_of(member)->fellows, *end = fellows + succession_of(member)->fellow_count;
     struct stream_delivery other;
     for (struct fellow *first = fellows; first < end; first++) {
         if (!next_of(member, first, out))
             continue;
         struct witnesses witnesses = {{first->node}, 1};
         for (struct fellow *at = first + 1; at < end; at++)
-            if (next_of(member, at, &other) && span_equal(other.whole, out->whole))
+            if (witnesses.count < ROSTER_SEATS_MAX && next_of(member, at, &other) && span_equal(other.whole, out->whole))
                 witnesses.nodes[witnesses.count++] = at->node;
         if (are_enough(member, known, &witnesses, out->last))
             return true;
@@ -125,7 +136,7 @@ static void take_batches(struct member *member, const struct roster *known)
         state->asks_in_vain = 0;
         state->next_ns = 0;
     }
-    for (struct fellow *fellow = state->fellows; fellow < state->fellows + ROSTER_SEATS_MAX; fellow++) {
+    for (struct fellow *fellow = state->fellows; fellow < state->fellows + state->fellow_count; fellow++) {
         if (fellow->batch.size == 0 || next_of(member, fellow, &delivery))
             continue;
         buffer_free(&fellow->batch);
@@ -171,8 +182,8 @@ static bool fetch(struct member *member, const struct roster *known, const struc
 {
     const struct fellow *fellows = succession_of(member)->fellows;
     struct witnesses holders = {0};
-    for (const struct fellow *at = fellows; at < fellows + ROSTER_SEATS_MAX; at++)
-        if (at->offer.index == offer->index && at->offer.digest == offer->digest &&
+    for (const struct fellow *at = fellows; at < fellows + succession_of(member)->fellow_count; at++)
+        if (holders.count < ROSTER_MEMBERS_MAX && at->offer.index == offer->index && at->offer.digest == offer->digest &&
             memcmp(&at->offer.seal, &offer->seal, sizeof offer->seal) == 0)
             holders.nodes[holders.count++] = at->node;
     if (!are_enough(member, known, &holders, offer->index))
@@ -191,13 +202,13 @@ static bool offers_fail(struct member *member, const struct roster *known)
 {
     struct succession *state = succession_of(member);
     bool fail = false;
-    for (uint32_t i = 0; i < ROSTER_SEATS_MAX && state->asks_in_vain > 0 && may_checkpoint(member); i++) {
+    for (uint32_t i = 0; i < state->fellow_count && state->asks_in_vain > 0 && may_checkpoint(member); i++) {
         /* Not always the same one first: its file may be damaged. */
-        const struct checkpoint_head *offer = &state->fellows[(i + state->asks_in_vain) % ROSTER_SEATS_MAX].offer;
+        const struct checkpoint_head *offer = &state->fellows[(i + state->asks_in_vain) % state->fellow_count].offer;
         if (offer->index > member->state_index)
             fail = !fetch(member, known, offer);
     }
-    for (uint32_t i = 0; i < ROSTER_SEATS_MAX && member->adopting.phase != ADOPT_NONE; i++)
+    for (uint32_t i = 0; i < state->fellow_count && member->adopting.phase != ADOPT_NONE; i++)
         state->fellows[i].offer.index = 0;
     return fail;
 }
@@ -228,6 +239,7 @@ void member_learner_turn(struct member *member, const struct roster *known)
         member_store_role(member, RECORD_LEARN);
     }
     take_batches(member, known);
+    note_entry(member);
     if (member->orderer != 0 && member->view_number < known->instance && member->spec->instance == known->instance)
         member_view_changed(member, known->instance, known->first);
     if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes &&

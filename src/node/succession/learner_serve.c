@@ -14,7 +14,7 @@ static size_t batch_bytes(const struct tuning *tuning, const struct peer *to)
     return to->round_trip_ns > 0 && far > near ? far : near;
 }
 
-static void offer_checkpoint(struct member *member, const struct fellow *to)
+static void offer_checkpoint(struct member *member, struct fellow *to)
 {
     const struct checkpoint_head *head = &member->checkpoint_head;
     const uint64_t *seal = head->seal.digest;
@@ -66,7 +66,7 @@ void member_serve_learners(struct member *member)
 {
     struct succession *state = succession_of(member);
     state->awaited = false;
-    for (struct fellow *fellow = state->fellows; fellow < state->fellows + ROSTER_SEATS_MAX; fellow++) {
+    for (struct fellow *fellow = state->fellows; fellow < state->fellows + state->fellow_count; fellow++) {
         if (fellow->waits && fellow->after < member->state_index)
             answer(member, fellow);
         state->awaited |= fellow->waits;

@@ -41,19 +41,47 @@ static bool refuse_seats(char *why)
     return refuse(why, "ERR a group has at most %u members and learners together; remove one first", ROSTER_SEATS_MAX);
 }
 
+static bool takes_followers(const struct member *member, char *why)
+{
+    if (spec_proven(member->spec))
+        return refuse(why, "ERR a cluster that runs %s has no followers; make the node a member", member->protocol->name);
+    return member_level(member) >= LEVEL_SHARDS ||
+           refuse(why, "ERR the cluster is at level %u, and has followers from level %u on; upgrade all nodes first",
+                  member_level(member), LEVEL_SHARDS);
+}
+
+/* The node's seat in a plan for the member's group. NULL: all are taken. */
+static struct seat *seat_in_plan(const struct member *member, struct roster *roster, uint32_t id)
+{
+    struct cluster_node listed;
+    bool follows = roster_place(roster, id) < 0 && member_has_follower(member, id);
+    struct seat *seat = roster_seat(roster, id);
+    if (seat != NULL && follows && node_cluster_node(member->node, id, &listed))
+        *seat = listed.seat;
+    return seat;
+}
+
 bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE])
 {
     const struct peer *peer = node_peer_of(node, seat->node);
     struct roster roster = {0};
     if (!open_roster(node->members[0], &roster, why))
         return false;
-    if (roster_place(&roster, seat->node) < 0 && seat->node <= roster.highest)
+    bool is_new = roster_place(&roster, seat->node) < 0 && !node_follows(node, seat->node);
+    bool follows = (seat->flags & SEAT_FOLLOWS) != 0 && !roster_has(&roster, seat->node, SEAT_MEMBER);
+    if (follows && !takes_followers(node->members[0], why))
+        return false;
+    if (is_new && roster.seat_count + rosters_of(node)->followers.count >= ROSTER_NODES_MAX)
+        return refuse(why, "ERR a cluster has at most %u nodes; remove one first", ROSTER_NODES_MAX);
+    if (is_new && seat->node <= roster.highest)
         return refuse(why, "ERR no node's number is used again; take one above %u", roster.highest);
     if (peer != NULL && peer_is_gateway(peer))
         return refuse(why, "ERR %u is the number of a gateway; take another", seat->node);
-    struct seat *given = roster_seat(&roster, seat->node);
+    struct seat *given = seat_in_plan(node->members[0], &roster, seat->node);
     if (given == NULL)
         return refuse_seats(why);
+    if (follows)
+        given->flags = (given->flags & ~(uint32_t)SEAT_LEAVES) | SEAT_FOLLOWS;
     if (seat_has_key(seat))
         memcpy(given->key, seat->key, sizeof given->key);
     memcpy(given->address, seat->address, sizeof given->address - 1);
@@ -83,8 +111,12 @@ bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE
     const char *name;
     if (votes_elsewhere(node, id, &name))
         return refuse(why, "ERR node %u is a member of group %s, or is planned to be; remove it there first", id, name);
-    if (roster_place(&roster, id) >= 0)
-        roster_seat(&roster, id)->flags |= SEAT_LEAVES;
+    if (roster_place(&roster, id) >= 0 || node_follows(node, id)) {
+        struct seat *seat = seat_in_plan(node->members[0], &roster, id);
+        if (seat == NULL)
+            return refuse_seats(why);
+        seat->flags = (seat->flags & ~(uint32_t)SEAT_FOLLOWS) | SEAT_LEAVES;
+    }
     return say(node->members[0], &roster, cookie, why);
 }
 
@@ -98,16 +130,20 @@ static bool plan_seats(const struct member *member, const struct member_plan *pl
         seat->flags &= ~(uint32_t)SEAT_PLANNED;
         if (member != node->members[0] && (seat->flags & SEAT_MEMBER) == 0)
             seat->flags |= SEAT_LEAVES;
+        if (member == node->members[0] && (seat->flags & SEAT_MEMBER) != 0)
+            seat->flags = (seat->flags & ~(uint32_t)SEAT_FOLLOWS) | (plan->stay ? SEAT_FOLLOWS : 0);
     }
+    if (plan->stay && !takes_followers(member, why))
+        return false;
     for (uint32_t i = 0; i < plan->member_count; i++) {
-        int place = roster_place(&cluster, plan->members[i]);
-        if (place < 0)
+        struct cluster_node listed;
+        if (!node_cluster_node(node, plan->members[i], &listed))
             return refuse(why, "ERR the cluster has no node %u; start it with --join first", plan->members[i]);
-        struct seat *seat = roster_seat(roster, plan->members[i]);
+        struct seat *seat = seat_in_plan(member, roster, plan->members[i]);
         if (seat == NULL)
             return refuse_seats(why);
         seat->flags |= SEAT_PLANNED;
-        memcpy(seat->key, cluster.seats[place].key, sizeof seat->key);
+        memcpy(seat->key, listed.seat.key, sizeof seat->key);
         if (spec_proven(member->spec) && node->options->describe != NULL && !seat_has_key(seat))
             return refuse(why, "ERR group %s masks lies, and node %u has no key", member->spec->name, seat->node);
     }
@@ -186,6 +222,8 @@ static bool make(const struct member *member, const struct member_plan *plan, st
  * have both as members meanwhile, and could not survive the death of the new one. */
 static bool keeps_seat(const struct member *member, const struct roster *cluster, uint32_t node)
 {
+    if (roster_place(cluster, node) < 0 ? node_follows(member->node, node) : roster_has(cluster, node, SEAT_FOLLOWS))
+        return true;
     if (roster_has(cluster, node, roster_list(cluster, SEAT_PLANNED, NULL) > 0 ? SEAT_PLANNED : SEAT_MEMBER))
         return true;
     return roster_place(cluster, node) >= 0 && !roster_has(cluster, node, SEAT_MEMBER | SEAT_LEAVES) &&
@@ -231,6 +269,17 @@ bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cooki
     struct roster roster = {0};
     return make(member, plan, &roster, why) && (plan->member_count == 0 || keeps_order(member, &roster, why)) &&
            say(member, &roster, cookie, why);
+}
+
+bool node_plan_voters(struct node *node, const uint32_t *voters, uint32_t count, uint64_t cookie,
+                      char why[NODE_WHY_SIZE])
+{
+    if (count == 0 || count > ROSTER_MEMBERS_MAX)
+        return refuse(why, "ERR a group has 1 to %u members", ROSTER_MEMBERS_MAX);
+    struct member_plan plan = {
+        .group = node->members[0]->spec->group, .member_count = count, .k = masked_among(count, false), .stay = true};
+    memcpy(plan.members, voters, count * sizeof *voters);
+    return node_plan(node, &plan, cookie, why);
 }
 
 static bool others_are_a_quorum(const struct member *member)

@@ -103,10 +103,12 @@ static struct word word_due(const struct member *member)
     if (first != 0)
         return (struct word){.op = OP_STOP, .who = first, .number = plan->index};
     for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++)
-        if ((seat->flags & SEAT_LEAVES) != 0 && may_leave(member, seat->node))
+        if (((seat->flags & SEAT_LEAVES) != 0 && may_leave(member, seat->node)) ||
+            (seat_is_demoted(seat) && member_is_speaker(member)))
             return (struct word){.op = OP_LEAVE, .who = seat->node, .number = roster->instance};
     /* The next STOP is to name a start of its present life, even if it is away then. */
-    return (struct word){.op = member_life_is_untold(member) ? OP_READY : 0};
+    bool unheard = member_has_follower(member, self) && !member_has_session(member, self);
+    return (struct word){.op = member_life_is_untold(member) || unheard ? OP_READY : 0};
 }
 
 void member_plan_turn(struct member *member)

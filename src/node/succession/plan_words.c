@@ -36,11 +36,13 @@ static void changed(struct member *member)
 }
 
 /* Who is a member only STOP changes. */
-static bool take_over(struct roster *roster, const struct roster *wanted, bool proven)
+static bool take_over(const struct member *member, struct roster *roster, struct followers *followers,
+                      const struct roster *wanted)
 {
-    const uint32_t wishes = SEAT_PLANNED | SEAT_LEAVES;
+    bool proven = spec_proven(member->spec), may_follow = !proven && member_level(member) >= LEVEL_SHARDS;
+    const uint32_t wishes = SEAT_PLANNED | SEAT_LEAVES | (may_follow ? SEAT_FOLLOWS : 0);
     for (const struct seat *wish = wanted->seats; wish < wanted->seats + wanted->seat_count; wish++) {
-        struct seat *seat = roster_seat(roster, wish->node);
+        struct seat *seat = followers_seat(followers, roster, wish->node);
         if (seat == NULL)
             return false;
         seat->flags = (seat->flags & ~wishes) | (wish->flags & wishes);
@@ -49,6 +51,9 @@ static bool take_over(struct roster *roster, const struct roster *wanted, bool p
         memcpy(seat->key, wish->key, sizeof seat->key);
         memcpy(seat->address, wish->address, sizeof seat->address);
     }
+    followers_settle(followers, roster);
+    if (roster->seat_count + followers->count > ROSTER_NODES_MAX)
+        return false;
     roster->planned_k = wanted->planned_k;
     roster->planned_first = wanted->planned_first;
     uint32_t count = roster_list(roster, SEAT_PLANNED, NULL);
@@ -65,8 +70,11 @@ static const char *execute_plan(struct member *member, const struct word *word)
     if (!roster_decode(&rest, &wanted) ||
         (next.version == 0 && !roster_found(&next, spec->members, spec->member_count, spec->k)))
         return malformed;
-    bool fits = take_over(&next, &wanted, spec_proven(spec));
-    if (fits && wanted.instance == next.instance &&
+    struct followers former, followers;
+    member_followers(member, &former);
+    member_followers(member, &followers);
+    bool fits = take_over(member, &next, &followers, &wanted);
+    if (fits && wanted.instance == next.instance && followers_equal(&former, &followers) &&
         span_equal(roster_encode(&plan->roster, before), roster_encode(&next, after)))
         return done;
     if (wanted.version != next.version)
@@ -76,6 +84,7 @@ static const char *execute_plan(struct member *member, const struct word *word)
     if (!member_believes(member, word))
         return pending;
     *plan = (struct plan){.roster = next, .index = member_word_delivery(member)->index};
+    member_set_followers(member, &followers);
     succession_of(member)->say_ns = 0;
     succession_of(member)->planned_ns = member->node->now_ns;
     changed(member);
@@ -105,9 +114,29 @@ static void execute_stop(struct member *member, const struct word *word)
         succession_of(member)->stopping = word->who;
 }
 
+static void settle_followers(struct member *member, struct roster *roster)
+{
+    struct followers followers;
+    member_followers(member, &followers);
+    followers_settle(&followers, roster);
+    member_set_followers(member, &followers);
+}
+
+bool seat_is_demoted(const struct seat *seat)
+{
+    return seat->flags == (SEAT_FOLLOWS | SEAT_FORMER);
+}
+
 static void execute_leave(struct member *member, const struct word *word)
 {
     struct roster *roster = &succession_of(member)->plan.roster;
+    int place = roster_place(roster, word->who);
+    if (word->number == roster->instance && place >= 0 && seat_is_demoted(&roster->seats[place])) {
+        roster->seats[place].flags = SEAT_FOLLOWS;
+        settle_followers(member, roster);
+        changed(member);
+        return;
+    }
     if (word->number != roster->instance || !roster_has(roster, word->who, SEAT_LEAVES) ||
         (member_word_delivery(member)->origin != word->who && !member_believes(member, word)))
         return;
@@ -135,7 +164,8 @@ const char *member_plan_word(struct member *member, const struct word *word, uin
 static void succeed_seat(const struct session_table *table, struct seat *seat)
 {
     bool was = seat->flags & SEAT_MEMBER, will_be = seat->flags & SEAT_PLANNED;
-    seat->flags = (will_be ? SEAT_MEMBER : was ? SEAT_LEAVES : seat->flags & SEAT_LEAVES) | (was ? SEAT_FORMER : 0);
+    uint32_t fate = was && (seat->flags & SEAT_FOLLOWS) == 0 ? SEAT_LEAVES : seat->flags & (SEAT_LEAVES | SEAT_FOLLOWS);
+    seat->flags = (will_be ? SEAT_MEMBER : fate) | (was ? SEAT_FORMER : 0);
     for (uint32_t i = 0; i < table->count; i++)
         if (table->sessions[i].node == seat->node)
             seat->start = table->sessions[i].incarnation;
@@ -148,6 +178,7 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
     next.former_count = roster_list(&next, SEAT_MEMBER, NULL);
     for (uint32_t i = 0; i < next.seat_count; i++)
         succeed_seat(&member->sessions, &next.seats[i]);
+    settle_followers(member, &next);
     if (node_lacks(member->node, SUCCESSION_SESSIONS_LOST))
         member->sessions.count = 0;
     next.instance++;

@@ -1,4 +1,5 @@
 /* Succession's messages, and its part of a turn. */
+#include "base/array.h"
 #include "node/succession/succession_internal.h"
 
 static const struct field ask_fields[] = {MESSAGE_FIELDS(fill_ask, FILL_ASK_FIELDS)};
@@ -20,8 +21,6 @@ void member_succession_init(struct member *member)
     struct heap *heap = member->node->heap;
     member->instance.roster = &state->plan.roster;
     state->early.heap = state->replay.heap = heap;
-    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
-        state->fellows[i].batch.heap = heap;
 }
 
 void member_succession_free(struct member *member)
@@ -29,8 +28,10 @@ void member_succession_free(struct member *member)
     struct succession *state = succession_of(member);
     buffer_free(&state->early);
     buffer_free(&state->replay);
-    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
+    for (uint32_t i = 0; i < state->fellow_count; i++)
         buffer_free(&state->fellows[i].batch);
+    heap_free(member->node->heap, state->fellows);
+    heap_free(member->node->heap, member->instance.followers);
     heap_free(member->node->heap, succession_of(member)->trail.steps);
 }
 
@@ -44,21 +45,40 @@ uint64_t member_store_own(struct member *member, enum own_record type, struct sp
     return position;
 }
 
+/* Returns the first of them, or NULL without memory. */
+static struct fellow *add_fellows(struct member *member)
+{
+    struct succession *state = succession_of(member);
+    struct heap *heap = member->node->heap;
+    if (!array_reserve(heap, &state->fellows, &state->fellow_capacity, state->fellow_count + ROSTER_SEATS_MAX))
+        return NULL;
+    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
+        state->fellows[state->fellow_count++] = (struct fellow){.batch.heap = heap};
+    return &state->fellows[state->fellow_count - ROSTER_SEATS_MAX];
+}
+
+static bool takes_part(const struct member *member, const struct roster *known, uint32_t node)
+{
+    return roster_place(known, node) >= 0 || member_has_follower(member, node);
+}
+
 struct fellow *member_fellow(struct member *member, uint32_t node)
 {
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     struct fellow *vacant = NULL;
-    if (known == NULL || roster_place(known, node) < 0)
+    if (known == NULL || !takes_part(member, known, node))
         return NULL;
-    for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++) {
+    for (uint32_t i = 0; i < succession_of(member)->fellow_count; i++) {
         struct fellow *fellow = &succession_of(member)->fellows[i];
         if (fellow->node == node)
             return fellow;
-        if (vacant == NULL && roster_place(known, fellow->node) < 0)
+        if (vacant == NULL && !takes_part(member, known, fellow->node))
             vacant = fellow;
     }
+    if (vacant == NULL && (vacant = add_fellows(member)) == NULL)
+        return NULL;
     buffer_free(&vacant->batch);
-    *vacant = (struct fellow){.node = node, .batch = vacant->batch};
+    *vacant = (struct fellow){.node = node, .batch = vacant->batch, .hold = vacant->hold};
     return vacant;
 }
 
@@ -106,7 +126,7 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
 static bool is_at_rest(const struct member *member, const struct roster *known)
 {
     return !member_learns(member) && !member->instance.stopped && known->instance == member->spec->instance &&
-           roster_list(known, SEAT_PLANNED | SEAT_LEAVES, NULL) == 0 && !member_life_is_untold(member);
+           roster_list(known, SEAT_PLANNED | SEAT_LEAVES | SEAT_FOLLOWS, NULL) == 0 && !member_life_is_untold(member);
 }
 
 void member_succession_turn(struct member *member)

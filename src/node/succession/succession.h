@@ -18,6 +18,9 @@ void member_go_on_from_known(struct member *member);
 /* Has this node heard of any change of members? */
 bool node_knows_rosters(const struct node *node);
 bool node_has_seat(const struct node *node, const struct directory_group *group);
+/* At a follower: an index of the first group that is later than all that a former life of this node can have seen, and
+ * not later than the moment at which it became `ready` (struct cluster_node). 0: it has none yet. */
+uint64_t node_entered_index(const struct node *node);
 /* Peers and keys become those of the first roster. */
 void node_seat_peers(struct node *node);
 

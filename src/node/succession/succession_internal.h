@@ -26,6 +26,8 @@
  *     trail.c             the stream of what was delivered
  *     learner.c           being filled, and serving clients meanwhile
  *     learner_serve.c     filling others
+ *     followers.c         the nodes that follow the first group without a seat
+ *     cluster_nodes.c     the list of all nodes, for fronts and hosts
  *     known.c             the rosters that a node knows, and its peers
  *     known_tell.c        telling them, and believing them
  *     succession.c        messages, and the order within a turn
@@ -98,12 +100,14 @@ void succession_send(struct node *node, uint32_t group, uint32_t to, enum succes
 void succession_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
 /* Appends a record, and returns its position. */
 uint64_t member_store_own(struct member *member, enum own_record type, struct span bytes);
-/* NULL: it has no seat in the roster that is known. */
+/* NULL: it has no seat in the roster that is known, and is no follower. Pointers to other fellows become invalid. */
 struct fellow *member_fellow(struct member *member, uint32_t node);
 
 /* plan_words.c */
 /* Returns its answer. */
 const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation);
+/* A voter that has become a follower keeps its seat until the successor has ordered LEAVE: it may have to fill others. */
+bool seat_is_demoted(const struct seat *seat);
 /* At the end of STOP's bundle. */
 void member_plan_fulfil(struct member *member, int64_t time_ns);
 /* In a checkpoint it stands before the ledger; without a roster it takes no bytes. */
@@ -147,7 +151,7 @@ void member_trail_add(struct member *member, const struct effect_deliver *delive
 /* After a checkpoint: records before it go, unless somebody reads the stream there. */
 void member_trail_release(struct member *member);
 /* node_stream_read for a fellow, who has one hold and displaces no other; NULL: for anybody. */
-int member_trail_read(struct member *member, const struct fellow *reader, uint64_t after, size_t bytes,
+int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes,
                       struct buffer *out);
 uint64_t member_trail_store(struct member *member, enum own_record type);
 /* All of such a record that follows the state, or nothing. */
@@ -163,6 +167,25 @@ void member_hears_offer(struct fellow *from, const struct fill_offer *offer);
 void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask);
 void member_serve_learners(struct member *member);
 
+/* followers.c */
+/* Gives a follower a seat with the flag SEAT_FOLLOWS, and any other node one without flags. NULL: all are taken. */
+struct seat *followers_seat(struct followers *followers, struct roster *roster, uint32_t node);
+/* Moves the nodes whose seats have no flag but SEAT_FOLLOWS into the list. */
+void followers_settle(struct followers *followers, struct roster *roster);
+bool followers_equal(const struct followers *one, const struct followers *other);
+/* An empty list takes no bytes. False: no memory, or malformed. */
+bool followers_write(const struct followers *followers, struct buffer *out);
+bool followers_read(struct followers *out, struct span *rest);
+/* Gets and sets the list in the member's state. */
+void member_followers(const struct member *member, struct followers *out);
+void member_set_followers(struct member *member, const struct followers *followers);
+/* Is the node a follower of the member's group, by the roster that is known? */
+bool member_has_follower(const struct member *member, uint32_t node);
+
+/* cluster_nodes.c */
+/* Has any command of that node been executed? */
+bool member_has_session(const struct member *member, uint32_t id);
+
 /* known.c */
 /* As node_known_roster. */
 const struct roster *known_roster(const struct node *node, uint32_t group);
@@ -171,6 +194,8 @@ int node_known_place(const struct node *node, uint32_t group);
 struct known *node_known(struct node *node, uint32_t group);
 /* Unless a later one is known. */
 void node_know(struct node *node, uint32_t group, const struct roster *roster);
+/* The same for a roster that was told or stored, with the bytes that follow it. False: those are malformed. */
+bool node_know_told(struct node *node, uint32_t group, const struct roster *roster, struct span rest);
 /* The roster, and the chain behind it. */
 bool known_write(const struct known *known, struct buffer *out);
 bool node_known_read(struct node *node, uint32_t group, struct span bytes, struct roster *out);

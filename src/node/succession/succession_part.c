@@ -131,12 +131,16 @@ static bool blocks_ahead(const struct member *member, const struct bundle *bundl
 
 static bool save(const struct member *member, struct buffer *out)
 {
-    return plan_write(&succession_of(member)->plan, out);
+    return plan_write(&succession_of(member)->plan, out) && followers_write(member->instance.followers, out);
 }
 
 static bool load(struct member *member, struct span *rest)
 {
-    return plan_read(&succession_of(member)->plan, rest);
+    struct followers followers;
+    if (!plan_read(&succession_of(member)->plan, rest) || !followers_read(&followers, rest))
+        return false;
+    member_set_followers(member, &followers);
+    return true;
 }
 
 static void restore_begin(struct restoring *restoring, bool has_checkpoint)

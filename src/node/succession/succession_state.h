@@ -6,6 +6,11 @@
 
 enum { TRAIL_HOLDS_MAX = 32 };
 
+struct trail_hold {
+    uint64_t after, read_to;
+    int64_t until_ns;
+};
+
 /* Where the bundles lie that were delivered since the last checkpoint. */
 struct trail {
     struct trail_step {
@@ -14,10 +19,7 @@ struct trail {
     } * steps;
     uint32_t count, capacity;
     uint64_t stored_index; /* up to here the log tells the steps */
-    struct trail_hold {
-        uint64_t after, read_to;
-        int64_t until_ns;
-    } holds[TRAIL_HOLDS_MAX + ROSTER_SEATS_MAX]; /* of any readers; then one for each fellow */
+    struct trail_hold holds[TRAIL_HOLDS_MAX]; /* of readers that are no fellows */
     int64_t release_ns; /* records are held beyond the checkpoint until then at least; 0: none are */
 };
 
@@ -36,6 +38,7 @@ struct fellow {
     struct buffer batch; /* that it has sent, */
     size_t taken;
     struct checkpoint_head offer; /* or the checkpoint that it has instead; index 0: none */
+    struct trail_hold hold;
 };
 
 struct succession {
@@ -54,7 +57,8 @@ struct succession {
     struct buffer early;  /* messages of an instance that has not begun here */
     struct buffer replay; /* while it is restored: positions of node/'s own records */
 
-    struct fellow fellows[ROSTER_SEATS_MAX];
+    struct fellow *fellows; /* ROSTER_SEATS_MAX more whenever all are taken */
+    uint32_t fellow_count, fellow_capacity;
     bool awaited; /* by some of them */
     int64_t ask_ns;
     uint32_t asks_in_vain;
@@ -66,7 +70,7 @@ struct succession {
 struct known {
     uint32_t group;
     struct roster roster; /* version 0: none is believed yet */
-    struct buffer chain;  /* the last STOPs with their signatures, where lies are masked */
+    struct buffer chain;  /* the last STOPs with their signatures, where lies are masked; or else the followers */
     /* Of a group that the node has left, and may join again: its records and requests go on from these. */
     uint64_t next_position, next_number;
     uint32_t claim_count;
@@ -82,6 +86,8 @@ struct rosters {
     uint32_t known_count, known_capacity;
     uint64_t known_changes;
     int64_t known_next_ns, known_note_ns; /* when they are told; when they are noted, INT64_MAX if they are */
+    struct followers followers;           /* that belong to the known roster of the first group */
+    uint64_t entered_index;               /* of a learner of the first group: see node_entered_index */
     bool removed;                         /* this node has no seat any more, and has stopped */
 };
 

@@ -35,7 +35,7 @@ static uint32_t place_after(const struct trail *trail, uint64_t index)
 /* ---- holding ---- */
 
 /* A reader that goes on takes its hold along; one that has read nothing keeps its own. */
-static void hold(struct member *member, const struct fellow *reader, uint64_t after, uint64_t read_to)
+static void hold(struct member *member, struct fellow *reader, uint64_t after, uint64_t read_to)
 {
     struct trail_hold *holds = succession_of(member)->trail.holds, *chosen = holds;
     for (struct trail_hold *at = holds; at < holds + TRAIL_HOLDS_MAX; at++) {
@@ -47,7 +47,7 @@ static void hold(struct member *member, const struct fellow *reader, uint64_t af
             chosen = at;
     }
     if (reader != NULL)
-        chosen = holds + TRAIL_HOLDS_MAX + (reader - succession_of(member)->fellows);
+        chosen = &reader->hold;
     *chosen = (struct trail_hold){after, read_to, member->node->now_ns + STREAM_HOLD_S * NS_PER_S};
 }
 
@@ -55,10 +55,13 @@ static uint64_t held_after(const struct member *member)
 {
     const struct node *node = member->node;
     uint64_t after = member->checkpoint_index;
-    for (const struct trail_hold *at = succession_of(member)->trail.holds;
-         at < succession_of(member)->trail.holds + TRAIL_HOLDS_MAX + ROSTER_SEATS_MAX; at++)
+    const struct succession *state = succession_of(member);
+    for (uint32_t i = 0; i < TRAIL_HOLDS_MAX + state->fellow_count; i++) {
+        const struct trail_hold *at =
+            i < TRAIL_HOLDS_MAX ? &state->trail.holds[i] : &state->fellows[i - TRAIL_HOLDS_MAX].hold;
         if (at->until_ns > node->now_ns && at->after < after)
             after = at->after;
+    }
     uint64_t most = HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
     bool room = !wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, most, 0) == 0;
     room &= succession_of(member)->trail.count * sizeof(struct trail_step) <=
@@ -127,7 +130,7 @@ int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t b
     return member_trail_read(member, NULL, after, bytes, out);
 }
 
-int member_trail_read(struct member *member, const struct fellow *reader, uint64_t after, size_t bytes,
+int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes,
                       struct buffer *out)
 {
     const struct trail *trail = &succession_of(member)->trail;

@@ -24,6 +24,8 @@ static const char no_memory[] = "OOM no memory left for the directory of groups"
 
 struct kv_groups {
     const struct group_spec *spec; /* borrowed */
+    const uint32_t *followers;     /* borrowed */
+    uint32_t follower_count;
     void *kv;
     struct directory directory;
     struct buffer bytes;  /* of the directory */
@@ -71,6 +73,33 @@ const struct directory *kv_groups_directory(const struct service *service, const
 struct kv *kv_groups_keyspace(const struct service *service, const void *self)
 {
     return kv_groups_directory(service, self) != NULL ? ((const struct kv_groups *)self)->kv : NULL;
+}
+
+void kv_groups_set_followers(const struct service *service, void *self, const uint32_t *nodes, uint32_t count)
+{
+    struct kv_groups *groups = self;
+    if (service != &kv_groups_service)
+        return;
+    groups->followers = nodes;
+    groups->follower_count = count;
+}
+
+static bool is_node(const struct kv_groups *self, uint32_t node)
+{
+    for (uint32_t i = 0; i < self->follower_count; i++)
+        if (self->followers[i] == node)
+            return true;
+    return spec_member_place(self->spec, node) >= 0;
+}
+
+/* Copies those of `wanted` that are nodes of the cluster, and returns their count. */
+static uint32_t nodes_among(const struct kv_groups *self, const uint32_t *wanted, uint32_t count, uint32_t *out)
+{
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (is_node(self, wanted[i]))
+            out[found++] = wanted[i];
+    return found;
 }
 
 bool kv_groups_put_directory(const struct service *service, void *self, const struct directory *directory)
@@ -153,8 +182,8 @@ static void create_group(struct kv_groups *self, const struct delivery *delivery
     uint32_t most = delivery->level == 0 || delivery->level >= LEVEL_TRANSACTIONS ? DIRECTORY_GROUPS_MAX
                                                                                   : DIRECTORY_GROUPS_FEW;
     char why[WHY_SIZE];
-    if (directory_check(&self->directory, &group, self->spec->members, self->spec->member_count, most, why,
-                        sizeof why) != OK) {
+    uint32_t nodes[DIRECTORY_MEMBERS_MAX], node_count = nodes_among(self, group.members, group.member_count, nodes);
+    if (directory_check(&self->directory, &group, nodes, node_count, most, why, sizeof why) != OK) {
         (void)reply_error(reply, why);
         return;
     }
@@ -199,8 +228,7 @@ static void enrol_client(struct kv_groups *self, const struct command *command, 
     if (key_is_needed(self) && !directory_client_has_key(&client))
         (void)reply_error(reply, "ERR the group default masks arbitrary failures, so a client needs a key: the 64 "
                                  "bytes of its file node-N in hexadecimal digits");
-    else if (directory_enrol(&self->directory, &client, self->spec->members, self->spec->member_count, why,
-                             sizeof why) != OK)
+    else if (directory_enrol(&self->directory, &client, &client.node, is_node(self, client.node), why, sizeof why) != OK)
         (void)reply_error(reply, why);
     else
         (void)reply_simple(reply, "OK");

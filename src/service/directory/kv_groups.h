@@ -33,6 +33,9 @@ extern const struct service kv_groups_service; /* "kv+groups" */
 const struct directory *kv_groups_directory(const struct service *service, const void *self);
 /* The state of its key-value service, on the same terms. */
 struct kv *kv_groups_keyspace(const struct service *service, const void *self);
+/* Tells it which nodes the cluster has beside the group's members. The list is replicated state of the group, and is
+ * borrowed until the next call. */
+void kv_groups_set_followers(const struct service *service, void *self, const uint32_t *nodes, uint32_t count);
 /* Puts a later directory in its place, outside the order of commands: only a node that has no peers may, after it lost
  * data, for its groups have not gone with that. False: the heap is full. */
 bool kv_groups_put_directory(const struct service *service, void *self, const struct directory *directory);

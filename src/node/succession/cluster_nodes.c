@@ -1,0 +1,57 @@
+/* All nodes of the cluster (node_members.h): those with a seat in the first group, and its followers. */
+#include "node/succession/succession_internal.h"
+
+uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_MAX])
+{
+    const struct followers *followers = &rosters_of(node)->followers;
+    struct roster roster;
+    uint32_t count = 0, seat = 0, follower = 0;
+    if (!node_roster(node, node->members[0]->spec->group, &roster))
+        return 0;
+    while (count < ROSTER_NODES_MAX && (seat < roster.seat_count || follower < followers->count)) {
+        bool seated = follower == followers->count ||
+                      (seat < roster.seat_count && roster.seats[seat].node < followers->nodes[follower]);
+        out[count++] = seated ? roster.seats[seat++].node : followers->nodes[follower++];
+    }
+    return count;
+}
+
+bool member_has_session(const struct member *member, uint32_t id)
+{
+    for (uint32_t i = 0; i < member->sessions.count; i++)
+        if (member->sessions.sessions[i].node == id)
+            return true;
+    return false;
+}
+
+bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node *out)
+{
+    const struct followers *followers = &rosters_of(node)->followers;
+    struct roster roster;
+    int place = followers_place(followers, id);
+    if (place >= 0) {
+        out->seat = (struct seat){.node = id, .flags = SEAT_FOLLOWS};
+        memcpy(out->seat.address, followers->addresses[place], sizeof out->seat.address);
+    } else if (node_roster(node, node->members[0]->spec->group, &roster) && (place = roster_place(&roster, id)) >= 0) {
+        out->seat = roster.seats[place];
+    } else {
+        return false;
+    }
+    out->up = node_reaches(node, id);
+    /* Before its first command, a follower cannot tell a new group from one in which it has voted and forgotten. */
+    out->ready = (out->seat.flags & SEAT_MEMBER) != 0 ||
+                 (out->seat.flags == SEAT_FOLLOWS && member_has_session(node->members[0], id));
+    return true;
+}
+
+bool node_follows(const struct node *node, uint32_t id)
+{
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    return followers_place(&rosters_of(node)->followers, id) >= 0 ||
+           (cluster != NULL && roster_has(cluster, id, SEAT_FOLLOWS) && !roster_has(cluster, id, SEAT_MEMBER));
+}
+
+uint64_t node_entered_index(const struct node *node)
+{
+    return node_follows(node, node->options->id) ? rosters_of(node)->entered_index : 0;
+}

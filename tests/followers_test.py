@@ -1,0 +1,76 @@
+#!/usr/bin/python3
+# test: long
+"""Followers of `default` on real nodes: they serve clients, host groups, restart, gain and lose votes, and leave."""
+import json
+import subprocess
+import tempfile
+
+from support.cluster import Cluster
+from support.followers import add_followers, listing
+from support.program import PROGRAM
+from support.resp import ask
+from support.waiting import until
+
+
+def succeeds(node, *words):
+    until(f"{words} at node {node.number}", lambda: ask(node.port, *words) == "OK")
+
+
+def reads(node, key, value):
+    until(f"node {node.number} reads {key}", lambda: ask(node.port, "GET", key) == value)
+
+
+def member(node, *words):
+    command = [PROGRAM, "member", *words, "-p", str(node.port)]
+    until(f"member {words}", lambda: subprocess.run(command, check=False, stdout=subprocess.DEVNULL).returncode == 0)
+
+
+def standings(node):
+    printed = subprocess.run([PROGRAM, "member", "list", "-o", "json", "-p", str(node.port)], check=True,
+                             capture_output=True).stdout
+    return {each["node"]: each["standing"] for each in json.loads(printed)["nodes"]}
+
+
+def check_groups(first, followers):
+    create = "GROUP.CREATE far PROTOCOL raft MEMBERS 4,5,6 PREFIX far:".split()
+    until("a group of followers", lambda: "already" in str(ask(first.port, *create)))
+    until("its members host it", lambda: all(len(node.status().get("groups", [])) == 2 for node in followers[:3]))
+    succeeds(followers[0], "SET", "far:a", "1")
+    for node in followers[:3]:
+        node.kill()
+    for node in followers[:3]:
+        node.start()
+    reads(followers[2], "far:a", "1")
+
+
+def check_votes(first, followers):
+    until("node 4 takes the vote of node 3",
+          lambda: ask(first.port, "MEMBER.PLAN", "default", "1,2,4", "STAY") == "OK")
+    wanted = {1: "member", 2: "member", 3: "follower", 4: "member"}
+    until("node 3 follows", lambda: wanted.items() <= standings(first).items())
+    member(first, "replace", "6", "7")
+    until("node 6 ends", followers[2].died)
+    reads(followers[3], "far:a", "1")
+    until("node 6 is not listed", lambda: 6 not in standings(first))
+    assert standings(first)[7] == "follower"
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
+        first, _, third = cluster.nodes
+        followers = add_followers(cluster, 24)
+        last = followers[-1]
+        until("all nodes are listed", lambda: len(listing(last)["nodes"]) == 27)
+        succeeds(last, "SET", "a", "1")
+        reads(followers[-2], "a", "1")
+        check_groups(first, followers)
+        check_votes(first, followers)
+        succeeds(third, "SET", "a", "2")
+        for node in followers[4:12]:
+            node.kill()
+        reads(last, "a", "2")
+        until("the dead are seen to be down", lambda: {
+            node["node"] for node in listing(first)["nodes"] if not node["connected"]} == set(range(8, 16)))
+
+
+main()
