@@ -17,6 +17,7 @@
     PART(speech)     /* services that answer later, push to clients and call other groups */ \
     PART(gateway)    /* serves gateways, and runs one */ \
     PART(referral)   /* which client machines have asked a sentinel */ \
+    PART(presence)   /* which nodes are up, and which connections a large cluster keeps */ \
     /* end of the list */
 /* clang-format on */
 

@@ -99,8 +99,7 @@ static void look_around(struct census *census, const struct member_view *from, s
     for (uint32_t i = 0; i < from->node_count && tried->count < ROSTER_NODES_MAX; i++) {
         const struct listed_node *node = &from->nodes[i];
         if (!node->connected || node->client_address[0] == '\0' || was_tried(tried, node->seat.node) ||
-            (node->follower && census->skips_followers) ||
-            census_view_of(census, node->seat.node) != NULL)
+            (node->follower && census->skips_followers) || census_view_of(census, node->seat.node) != NULL)
             continue;
         tried->nodes[tried->count++] = node->seat.node;
         if (look(census, node->client_address, &view) == ASKED_DONE && view.node == node->seat.node &&

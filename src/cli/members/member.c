@@ -82,12 +82,21 @@ static bool is_on_all(const struct pursuit *pursuit, const struct wish *wish, co
     return before.count > 0 && node_set_without(&before, &group->members).count == 0 && listed_group_can_change(group);
 }
 
+static struct node_set without_followers(const struct census *census, const struct node_set *nodes)
+{
+    struct node_set rest = {0};
+    for (uint32_t i = 0; i < nodes->count; i++)
+        if (!census_is_follower(census, nodes->nodes[i]))
+            node_set_add(&rest, nodes->nodes[i]);
+    return rest;
+}
+
 static void set_goal(struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
 {
     bool meant = group->number == 0 || pursuit->group != NULL;
     struct goal goal = {group->number, .k = wish->k, .cancels = wish->verb == CANCEL};
     if (wish->verb == ADD && (meant || is_on_all(pursuit, wish, group)))
-        goal.come = wish->come;
+        goal.come = pursuit->group != NULL ? wish->come : without_followers(&pursuit->census, &wish->come);
     for (uint32_t i = 0; wish->verb > ADD && i < wish->count; i += wish->verb == REPLACE ? 2 : 1) {
         if (!meant && !takes_part(group, wish->named[i]))
             continue;

@@ -27,8 +27,7 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
     table_row(&table, "NODE\tADDRESS\tPEER ADDRESS\tSTANDING\tUP");
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
         table_row(&table, "%u\t%s\t%s\t%s\t%s", node->seat.node, or_dash(node->client_address),
-                  or_dash(node->seat.address), standing(&view->groups[0], node),
-                  node->connected ? "yes" : "no");
+                  or_dash(node->seat.address), standing(&view->groups[0], node), node->connected ? "yes" : "no");
     table_write(&table, false, stdout);
     table_clear(&table);
     putchar('\n');
@@ -67,8 +66,7 @@ static json_t *group_json(const struct listed_group *group)
 static json_t *node_json(const struct listed_group *first, const struct listed_node *node)
 {
     return json_pack("{s:I, s:s, s:s, s:s, s:b}", "node", (json_int_t)node->seat.node, "address", node->client_address,
-                     "peer_address", node->seat.address, "standing", standing(first, node), "up",
-                     (int)node->connected);
+                     "peer_address", node->seat.address, "standing", standing(first, node), "up", (int)node->connected);
 }
 
 static void print_json(const struct pursuit *pursuit, const struct member_view *view)

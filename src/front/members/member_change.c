@@ -68,7 +68,8 @@ static bool is_anothers(const struct front *front, const struct seat *seat)
 {
     struct cluster_node listed;
     return node_cluster_node(front->node, seat->node, &listed) &&
-           (strcmp(listed.seat.address, seat->address) != 0 || memcmp(listed.seat.key, seat->key, sizeof seat->key) != 0);
+           (strcmp(listed.seat.address, seat->address) != 0 ||
+            memcmp(listed.seat.key, seat->key, sizeof seat->key) != 0);
 }
 
 static const char *read_seat(const struct front_call *call, struct seat *seat)

@@ -58,7 +58,8 @@ static void follow_first(struct real_host *host, const struct roster *roster)
             proof_sodium_set(host->keys, roster->seats[i].node, roster->seats[i].key);
     if (host->options.gateway && host->note_members_ns == 0)
         host->note_members_ns = clock_monotone_ns() + NOTE_DELAY_NS;
-    if (!host->options.gateway && node_cluster_nodes(host->node, nodes) > 1 && !host_expect_nodes(host, "", why, sizeof why))
+    if (!host->options.gateway && node_cluster_nodes(host->node, nodes) > 1 &&
+        !host_expect_nodes(host, "", why, sizeof why))
         report(&host->report, REPORT_WARNING, "node %u cannot open its port for other nodes, so it dials them: %s",
                host->options.id, why);
 }

@@ -89,7 +89,9 @@ static int entries_parse(const char *text, struct members *out, char *why, size_
             return ERROR_INVALID;
         }
         if (out->count == MEMBERS_MAX) {
-            snprintf(why, why_size, "--peers lists more than %d nodes; list three to seven, and start the others with --join", MEMBERS_MAX);
+            snprintf(why, why_size,
+                     "--peers lists more than %d nodes; list three to seven, and start the others with --join",
+                     MEMBERS_MAX);
             return ERROR_INVALID;
         }
         status = insert(out, node, address, why, why_size);

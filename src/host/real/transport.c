@@ -49,7 +49,7 @@ const char *transport_trouble(const struct transport *transport, uint32_t node)
         complaint = peer->complaint;
         when_ns = peer->complained_ns;
     }
-    bool lasts = peer != NULL && peer->link == NULL;
+    bool lasts = peer != NULL && peer->link == NULL && node_peer_is_wanted(transport->node, node);
     bool shown = complaint[0] != '\0' && (node == 0 || peer != NULL) &&
                  (lasts || clock_monotone_ns() - when_ns < TROUBLE_NS);
     return shown ? complaint : "";
@@ -76,7 +76,9 @@ static bool peer_give(struct peer *peer)
 
 void peer_lost(struct peer *peer, const char *why)
 {
-    report(peer->transport->report, REPORT_WARNING, "lost the connection with node %u: %s", peer->node, why);
+    bool wanted = node_peer_is_wanted(peer->transport->node, peer->node);
+    report(peer->transport->report, wanted ? REPORT_WARNING : REPORT_VERBOSE, "lost the connection with node %u: %s",
+           peer->node, why);
     link_close(peer->link);
 }
 
@@ -189,8 +191,8 @@ void peer_adopt(struct peer *peer, struct link *link, const struct greeting *gre
     /* What the old connection left incomplete is void; the node may still be reading what it completed. */
     peer->taken = peer->filled;
     transport->counters.connected++;
-    report(transport->report, REPORT_NOTICE, "connected with node %u at %s%s", peer->node, link->address,
-           link->tls != NULL ? " by TLS" : "");
+    report(transport->report, node_peer_is_on_demand(transport->node, peer->node) ? REPORT_VERBOSE : REPORT_NOTICE,
+           "connected with node %u at %s%s", peer->node, link->address, link->tls != NULL ? " by TLS" : "");
     node_peer_connected(transport->node, greeting);
 }
 

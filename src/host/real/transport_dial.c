@@ -45,12 +45,13 @@ bool peer_must_dial(const struct peer *peer)
 {
     bool greeting = peer->dialing != NULL && !peer->dialing->connecting;
     bool asking = peer->resolving && peer->known[0] == '\0';
-    return peer->address != NULL && (peer->link == NULL || link_is_stale(peer->link)) && !greeting && !asking;
+    return peer->address != NULL && (peer->link == NULL || link_is_stale(peer->link)) && !greeting && !asking &&
+           node_peer_is_wanted(peer->transport->node, peer->node);
 }
 
 void peer_dial_in_turn(struct peer *peer)
 {
-    if (!peer->dialled)
+    if (!peer->dialled && (peer->link != NULL || !node_peer_is_on_demand(peer->transport->node, peer->node)))
         peer->dial_at_ns = clock_monotone_ns() + TRANSPORT_TURN_MS * NS_PER_MS;
 }
 

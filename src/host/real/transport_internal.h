@@ -7,6 +7,7 @@
 
 #include "host/real/socket.h"
 #include "host/real/transport.h"
+#include "node/node_links.h"
 
 /* One TCP connection. It is a stranger until its greeting was read; then its peer owns it. */
 struct link {
@@ -73,6 +74,7 @@ struct transport {
     uint32_t peer_count, peer_capacity;
     const struct members *named;
     uint64_t followed, followed_rosters; /* version of the directory; node_roster_changes */
+    uint64_t link_changes;               /* node_link_changes */
     bool settled;                        /* nothing changes until one of these does */
     struct acceptor *listeners[2];
     uv_timer_t timer;

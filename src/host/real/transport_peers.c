@@ -83,7 +83,8 @@ static void follow_node(struct transport *transport, uint32_t node)
     const char *named = transport->named != NULL ? members_address(transport->named, node) : "";
     struct cluster_node listed;
     peer->visits = false;
-    peer_move(peer, named[0] == '\0' && node_cluster_node(transport->node, node, &listed) ? listed.seat.address : named);
+    peer_move(peer,
+              named[0] == '\0' && node_cluster_node(transport->node, node, &listed) ? listed.seat.address : named);
 }
 
 static bool find_status(const struct peer *peer, struct node_peer_status *out)
@@ -119,8 +120,25 @@ static bool peer_stays(struct peer *peer)
     return listed || peer->resolving;
 }
 
+/* Closes idle connections, and makes those that are needed. The other node does not know that it is needed, so this
+ * one dials at once, whichever has the higher id. */
+static void follow_demand(struct transport *transport)
+{
+    transport->link_changes = node_link_changes(transport->node);
+    for (uint32_t i = 0; i < transport->peer_count; i++) {
+        struct peer *peer = transport->peers[i];
+        if (peer->link != NULL && !node_peer_welcome(transport->node, peer->node))
+            link_close(peer->link);
+        if (peer->link == NULL && peer->dialing == NULL && node_peer_is_wanted(transport->node, peer->node))
+            peer->dial_at_ns = 0;
+    }
+    transport_schedule(transport);
+}
+
 void transport_follow(struct transport *transport)
 {
+    if (transport->link_changes != node_link_changes(transport->node))
+        follow_demand(transport);
     uint64_t version = node_directory(transport->node)->version, changes = node_roster_changes(transport->node);
     if (transport->settled && version == transport->followed && changes == transport->followed_rosters)
         return;

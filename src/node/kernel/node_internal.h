@@ -13,6 +13,7 @@
  *     last_resort.c      an entry in which the node has crashed twice
  *     node_notice.c      notices of a service, to the fronts
  *     node_peer.c        peers; messages in and out, fragments
+ *     node_demand.c      connections that are made when they are needed
  *     node_assembly.c    putting large messages together
  *     node_rest.c        idle groups, which a turn leaves out
  *     node_time.c        what time it is for a group
@@ -28,6 +29,7 @@
 
 #include "base/error.h"
 #include "node/kernel/node_state.h"
+#include "node/node_links.h"
 
 /* node_turn.c */
 void member_step(struct member *member, struct event *event);
@@ -209,6 +211,20 @@ void node_reject(struct node *node, enum reject reason);
 /* The header of a message that this node sends. */
 struct header node_header(const struct node *node, enum header_kind kind, uint32_t group, uint8_t slot, uint16_t type);
 void node_inputs_drop(struct node *node);
+
+/* node_demand.c */
+enum { PEER_IDLE_S = 5 };
+bool peer_is_wanted(const struct node *node, const struct peer *peer);
+/* It has no connection because none was needed, and is believed to be running. */
+static inline bool peer_is_dormant(const struct peer *peer)
+{
+    return peer->on_demand && !peer->connected && peer->up;
+}
+/* Keeps a message for a peer that is connected on demand, and has it dialled. */
+void node_send_later(struct node *node, struct peer *peer, struct span message);
+/* The connection is up: sends what was kept. */
+void node_send_waiting(struct node *node, struct peer *peer);
+void peer_drop_waiting(struct peer *peer);
 
 /* node_checkpoint.c */
 /* All that node/ itself replicates, as it stands in a checkpoint. False: no memory, or malformed. */

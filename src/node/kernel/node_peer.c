@@ -189,6 +189,7 @@ void node_peer_connected(struct node *node, const struct greeting *greeting)
     parts_on_peer(node, peer, PEER_ON_CONNECTION);
     if (peer->kind != PEER_KIND_STRANGER)
         node_peer_greeted(node, peer);
+    node_send_waiting(node, peer);
 }
 
 void node_peer_lost(struct node *node, uint32_t id)
@@ -196,7 +197,8 @@ void node_peer_lost(struct node *node, uint32_t id)
     struct peer *peer = node_peer_of(node, id);
     if (peer == NULL || !peer->connected) return;
     struct node_contact *contact = &peer->contact;
-    contact->lost_ns[contact->losses++ % (sizeof contact->lost_ns / sizeof contact->lost_ns[0])] = node->now_ns;
+    if (peer_is_wanted(node, peer)) /* else it was closed because it was idle */
+        contact->lost_ns[contact->losses++ % (sizeof contact->lost_ns / sizeof contact->lost_ns[0])] = node->now_ns;
     node_peer_forget(node, peer);
     node_tell_members(node, id, PEER_LOST);
 }
@@ -239,7 +241,7 @@ bool node_drops_for_all(struct node *node, const uint32_t *to, uint32_t count, s
 {
     for (uint32_t i = 0; i < count; i++) {
         const struct peer *peer = node_peer_of(node, to[i]);
-        if (peer == NULL || (peer->connected && has_room(node, peer, size)))
+        if (peer == NULL || (peer->connected ? has_room(node, peer, size) : peer->on_demand))
             return false;
     }
     for (uint32_t i = 0; i < count; i++)
@@ -320,7 +322,12 @@ void member_drop_outdated(struct member *member, uint32_t former_leader)
 
 static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob)
 {
-    if (!peer->connected) return;
+    if (!peer->connected) {
+        if (peer->on_demand)
+            node_send_later(node, peer, message);
+        return;
+    }
+    peer->needed_ns = node->now_ns;
     bool taken = has_room(node, peer, message.size) &&
                  (message.size > NODE_FRAME_SIZE_MAX ? queue_large(node, peer, message, blob)
                                                      : buffer_append(&peer->out, message.data, message.size));
@@ -548,8 +555,8 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
     const struct peer *peer = &node->peers[at];
     *out = (struct node_peer_status){.node = peer->id,
                                      .client = !peer_is_node(peer),
-                                     .connected = peer->connected,
-                                     .heard = peer->heard,
+                                     .connected = peer->connected || peer_is_dormant(peer),
+                                     .heard = peer->heard || peer_is_dormant(peer),
                                      .incarnation = peer->incarnation,
                                      .client_address = span_string(peer->client_address),
                                      .tls_address = span_string(peer->tls_address),
@@ -557,7 +564,7 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
                                      .cluster_mode = peer->cluster_mode,
                                      .cluster_port = peer->cluster_port,
                                      .connected_ns = peer->connected_ns,
-                                     .last_heard_ns = peer->last_heard_ns,
+                                     .last_heard_ns = peer_is_dormant(peer) ? node->now_ns : peer->last_heard_ns,
                                      .output_bytes = peer->out.size - peer->out_sent + peer->large_bytes,
                                      .dropped = peer->dropped,
                                      .unproven = peer->unproven,
@@ -580,6 +587,7 @@ void node_peer_remove(struct node *node, struct peer *peer)
     if (peer->keyed)
         proofs_enrol(node, peer->id, NULL);
     node_peer_forget(node, peer);
+    peer_drop_waiting(peer);
     peer_parts_clear(node, peer);
     *peer = (struct peer){.kind = PEER_KIND_GATEWAY, .out = peer->out}; /* messages of this turn that name it are
                                                                            dropped */

@@ -345,7 +345,7 @@ struct peer {
     uint32_t id; /* 0: the slot is free */
     enum peer_kind kind;
     bool follows; /* it is in the list of followers */
-    bool keyed; /* the door of proofs knows its key */
+    bool keyed;   /* the door of proofs knows its key */
     bool connected;
     bool heard;                             /* since it was connected */
     struct large *large_first, *large_last; /* these and `out` lie beside the id, as each turn looks at them */
@@ -375,6 +375,11 @@ struct peer {
     uint32_t suspicion;
     bool watched, cut_off; /* by this node's; as in node_peer_status */
     int64_t stranger_ns;   /* since when it is one */
+    bool on_demand;        /* it is connected only while it is needed (node_demand.c) */
+    bool up;               /* by what other nodes tell, if it is connected on demand */
+    int64_t needed_ns;     /* when it was needed last; 0: never */
+    int64_t feeds_ns;      /* when one of the two last asked the other for the first group's commands; 0: never */
+    struct buffer waiting; /* messages that wait for its connection */
 };
 
 struct input {
@@ -459,6 +464,7 @@ struct node {
     uint32_t finding_count;
     struct peer *peers; /* the other nodes and clients: those of the options first */
     uint32_t peer_count, peer_capacity;
+    uint64_t link_changes;
     struct input *inputs;
     uint32_t input_count, input_capacity;
     struct bulk bulk;

@@ -63,14 +63,16 @@ static struct node_levels levels_of(const struct member *member)
     struct node_levels levels = {.agreed = member_level(member),
                                  .spoken = member == first ? LEVEL_NEWEST : member_level(first),
                                  .holder = member->node->options->holds_level ? spec->self : 0};
-    for (uint32_t i = 0; i < spec->member_count; i++) {
-        if (spec->members[i] == spec->self)
+    const struct followers *followers = member->instance.followers;
+    for (uint32_t i = 0; i < spec->member_count + (followers != NULL ? followers->count : 0); i++) {
+        uint32_t id = i < spec->member_count ? spec->members[i] : followers->nodes[i - spec->member_count];
+        if (id == spec->self)
             continue;
-        const struct peer *peer = node_peer_of(member->node, spec->members[i]);
-        uint32_t level = peer != NULL && peer->connected ? peer->card.level : 0;
+        const struct peer *peer = node_peer_of(member->node, id);
+        uint32_t level = peer != NULL && (peer->connected || peer_is_dormant(peer)) ? peer->card.level : 0;
         if (level < levels.spoken) {
             levels.spoken = level;
-            levels.last = spec->members[i];
+            levels.last = id;
         }
         if (levels.holder == 0 && level != 0 && peer->card.holds_level)
             levels.holder = peer->id;

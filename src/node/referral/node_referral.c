@@ -130,7 +130,6 @@ static void tell_all_known(struct node *node, struct peer *peer)
 
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
-    (void)from;
     (void)header;
     struct node_referral referral;
     if (!node_talk_decode(node, &referral_type, body, &referral))
@@ -139,8 +138,15 @@ static void receive(struct node *node, struct peer *from, const struct header *h
         node_reject(node, REJECT_BODY);
         return;
     }
-    for (size_t at = 0; at < referral.hashes.size; at += 2)
+    bool news = false;
+    for (size_t at = 0; at < referral.hashes.size; at += 2) {
+        news |= !is_known(referrals_of(node), load_u16(referral.hashes.data + at));
         note(node, load_u16(referral.hashes.data + at), referral.to_replicas != 0);
+    }
+    /* In a cluster with followers, the sender is not connected with all nodes. */
+    for (uint32_t i = 0; news && node->members[0]->instance.followers != NULL && i < node->peer_count; i++)
+        if (&node->peers[i] != from)
+            tell(node, &node->peers[i], referral.hashes, referral.to_replicas != 0);
 }
 
 static const char *check(struct node *node)

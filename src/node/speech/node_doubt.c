@@ -22,7 +22,8 @@ static struct row *doubt_of(const struct member *member, uint32_t node)
 static bool is_out_of_sight(const struct member *member, const struct row *row)
 {
     const struct peer *peer = node_peer_of(member->node, row->who);
-    return peer != NULL && (!peer->connected || peer->incarnation != row->value || member->orderer == 0);
+    return peer != NULL && !peer_is_dormant(peer) &&
+           (!peer->connected || peer->incarnation != row->value || member->orderer == 0);
 }
 
 static void say_doubts(struct member *member)

@@ -141,10 +141,21 @@ bool member_view_is_true(const struct member *member)
     return !is_missing(member);
 }
 
+/* A follower has to be in the view only while it has clients that wait or listen. It then stays connected with all
+ * members, since whichever of them leads would give it up otherwise. */
+static bool keep_in_sight(struct member *member)
+{
+    if (followers_place(member->instance.followers, member->spec->self) < 0)
+        return true;
+    for (uint32_t i = 0; i < member->spec->member_count && speech_of(member)->ties.count > 0; i++)
+        node_peer_need(member->node, member->spec->members[i]);
+    return speech_of(member)->ties.count > 0;
+}
+
 void member_view_turn(struct member *member)
 {
     uint32_t count;
-    if (is_missing(member) && member_repeats(member, &speech_of(member)->enter_again_ns))
+    if (keep_in_sight(member) && is_missing(member) && member_repeats(member, &speech_of(member)->enter_again_ns))
         (void)member_say(member, &(struct word){.op = OP_ENDED}, NODE_COOKIE_OWN);
     if (!member_is_speaker(member) || !hears_quorum(member) || rule_is_off(member->spec, ABLATION_NOBODY_GIVEN_UP))
         return;

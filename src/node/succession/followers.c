@@ -84,7 +84,8 @@ bool followers_read(struct followers *out, struct span *rest)
     uint32_t count = load_u32(span_take(rest, LIST_HEAD_SIZE) + 4);
     for (uint32_t last = 0; out->count < count; last = out->nodes[out->count++]) {
         const uint8_t *head = count <= ROSTER_NODES_MAX ? span_take(rest, FOLLOWER_HEAD_SIZE) : NULL;
-        if (head == NULL || load_u32(head) <= last || head[4] >= ROSTER_ADDRESS_SIZE || span_take(rest, head[4]) == NULL)
+        if (head == NULL || load_u32(head) <= last || head[4] >= ROSTER_ADDRESS_SIZE ||
+            span_take(rest, head[4]) == NULL)
             return false;
         out->nodes[out->count] = load_u32(head);
         memset(out->addresses[out->count], 0, ROSTER_ADDRESS_SIZE);

@@ -224,7 +224,8 @@ static void judge(struct node *node, uint32_t group, uint32_t from, struct span 
 {
     struct roster roster;
     const uint8_t *signature = span_take(&rest, PROOF_SIGNATURE_SIZE), *bytes = rest.data;
-    if (signature == NULL || rest.size > ROSTER_BYTES_MAX + CHAIN_BYTES_MAX + FOLLOWERS_BYTES_MAX || !roster_decode(&rest, &roster)) {
+    if (signature == NULL || rest.size > ROSTER_BYTES_MAX + CHAIN_BYTES_MAX + FOLLOWERS_BYTES_MAX ||
+        !roster_decode(&rest, &roster)) {
         node_reject(node, REJECT_BODY);
         return;
     }

@@ -4,6 +4,7 @@
  * It asks all when nothing has come for a heartbeat, and otherwise only those who answer first. A delivery or a
  * checkpoint is believed when more say the same than may lie, of the members or, up to the last STOP, of those
  * before it. */
+#include "base/time.h"
 #include "node/succession/succession_internal.h"
 
 enum { UNWRITTEN_BYTES_MAX = 8 << 20, ASKS_BEFORE_CHECKPOINT = 4 };
@@ -52,7 +53,8 @@ static bool are_enough(const struct member *member, const struct roster *known, 
     uint32_t members = 0, former = 0;
     for (uint32_t i = 0; i < witnesses->count; i++) {
         members += roster_has(known, witnesses->nodes[i], SEAT_MEMBER);
-        former += roster_has(known, witnesses->nodes[i], SEAT_FORMER);
+        former += roster_has(known, witnesses->nodes[i], SEAT_FORMER) ||
+                  member_has_follower(member, witnesses->nodes[i]);
     }
     uint32_t liars = liars_among(roster_list(known, SEAT_MEMBER, NULL), proven);
     bool admissible = !proven || (index <= known->index && (former > liars || is_heir(member, known)));
@@ -82,7 +84,8 @@ static bool next_believed(struct member *member, const struct roster *known, str
             continue;
         struct witnesses witnesses = {{first->node}, 1};
         for (struct fellow *at = first + 1; at < end; at++)
-            if (witnesses.count < ROSTER_SEATS_MAX && next_of(member, at, &other) && span_equal(other.whole, out->whole))
+            if (witnesses.count < ROSTER_SEATS_MAX && next_of(member, at, &other) &&
+                span_equal(other.whole, out->whole))
                 witnesses.nodes[witnesses.count++] = at->node;
         if (are_enough(member, known, &witnesses, out->last))
             return true;
@@ -112,6 +115,10 @@ static void ask(struct member *member, uint32_t node, uint64_t after, enum fill_
 
 static void ask_all(struct member *member, const struct roster *known, uint64_t after, enum fill_want want)
 {
+    if (member_follows(member)) {
+        member_ask_source(member, known, after, want);
+        return;
+    }
     for (const struct seat *seat = known->seats; seat < known->seats + known->seat_count; seat++)
         if ((seat->flags & (SEAT_MEMBER | SEAT_FORMER)) != 0 && seat->node != member->spec->self)
             ask(member, seat->node, after, want);
@@ -131,8 +138,10 @@ static void take_batches(struct member *member, const struct roster *known)
     while (takes_more(member, known) && next_believed(member, known, &delivery))
         member_learn(member, &delivery, member_store_own(member, RECORD_LEARNT, delivery.whole));
     bool went_on = member->state_index > before;
+    bool follows = member_follows(member);
     if (went_on) {
-        state->ask_ns = next_ask_ns(member);
+        if (!follows) /* a follower also asks in order to stay connected with its source */
+            state->ask_ns = next_ask_ns(member);
         state->asks_in_vain = 0;
         state->next_ns = 0;
     }
@@ -141,7 +150,7 @@ static void take_batches(struct member *member, const struct roster *known)
             continue;
         buffer_free(&fellow->batch);
         fellow->taken = 0;
-        if (went_on || spec_proven(member->spec))
+        if (follows ? fellow->node == state->source.node : went_on || spec_proven(member->spec))
             ask(member, fellow->node, member->state_index, WANT_NEXT);
     }
 }
@@ -151,6 +160,8 @@ void member_hears_batch(struct member *member, struct fellow *from, const struct
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     if (!member_learns(member) || member->instance.begin_position == 0)
         return;
+    if (member_follows(member))
+        member_source_answered(member, from->node, batch);
     from->batch.size = from->taken = from->offer.index = 0;
     (void)buffer_append(&from->batch, batch->bytes.data, batch->bytes.size); /* else it is asked for again */
     take_batches(member, known);
@@ -183,8 +194,8 @@ static bool fetch(struct member *member, const struct roster *known, const struc
     const struct fellow *fellows = succession_of(member)->fellows;
     struct witnesses holders = {0};
     for (const struct fellow *at = fellows; at < fellows + succession_of(member)->fellow_count; at++)
-        if (holders.count < ROSTER_MEMBERS_MAX && at->offer.index == offer->index && at->offer.digest == offer->digest &&
-            memcmp(&at->offer.seal, &offer->seal, sizeof offer->seal) == 0)
+        if (holders.count < ROSTER_MEMBERS_MAX && at->offer.index == offer->index &&
+            at->offer.digest == offer->digest && memcmp(&at->offer.seal, &offer->seal, sizeof offer->seal) == 0)
             holders.nodes[holders.count++] = at->node;
     if (!are_enough(member, known, &holders, offer->index))
         return false;
@@ -245,7 +256,8 @@ void member_learner_turn(struct member *member, const struct roster *known)
     if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes &&
         state->learnt_bytes >= member_checkpoint_spacing(member))
         write_checkpoint(member, 0);
-    if (state->ask_ns > member->node->now_ns)
+    int64_t quiet_ns = member_follows(member) && member_source_is_quiet(member) ? NS_PER_S : 0;
+    if (state->ask_ns + quiet_ns > member->node->now_ns)
         return;
     state->ask_ns = next_ask_ns(member);
     bool stuck = offers_fail(member, known) && state->asks_in_vain >= ASKS_BEFORE_CHECKPOINT;

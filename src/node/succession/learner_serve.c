@@ -37,7 +37,7 @@ static void answer(struct member *member, struct fellow *to)
         return;
     struct buffer bytes = node_buffer_take(node);
     int error = member_trail_read(member, to, to->after, batch_bytes(&spec->tuning, peer), &bytes);
-    const struct fill_batch batch = {member->state_index, spec->instance, member_learns(member) ? 0 : member->orderer,
+    const struct fill_batch batch = {member->state_index, spec->instance, member_leader_for_learners(member),
                                      buffer_span(&bytes)};
     if (error == OK)
         succession_send(node, spec->group, to->node, FILL_BATCH, &batch);

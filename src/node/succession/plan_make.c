@@ -44,10 +44,17 @@ static bool refuse_seats(char *why)
 static bool takes_followers(const struct member *member, char *why)
 {
     if (spec_proven(member->spec))
-        return refuse(why, "ERR a cluster that runs %s has no followers; make the node a member", member->protocol->name);
+        return refuse(why, "ERR a cluster that runs %s has no followers; make the node a member",
+                      member->protocol->name);
     return member_level(member) >= LEVEL_SHARDS ||
            refuse(why, "ERR the cluster is at level %u, and has followers from level %u on; upgrade all nodes first",
                   member_level(member), LEVEL_SHARDS);
+}
+
+static bool new_nodes_follow(const struct node *node, const struct roster *cluster)
+{
+    enum { VOTERS_MIN = 3 };
+    return rosters_of(node)->followers.count > 0 && roster_list(cluster, SEAT_MEMBER, NULL) >= VOTERS_MIN;
 }
 
 /* The node's seat in a plan for the member's group. NULL: all are taken. */
@@ -68,7 +75,8 @@ bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, cha
     if (!open_roster(node->members[0], &roster, why))
         return false;
     bool is_new = roster_place(&roster, seat->node) < 0 && !node_follows(node, seat->node);
-    bool follows = (seat->flags & SEAT_FOLLOWS) != 0 && !roster_has(&roster, seat->node, SEAT_MEMBER);
+    bool follows = ((seat->flags & SEAT_FOLLOWS) != 0 || (is_new && new_nodes_follow(node, &roster))) &&
+                   !roster_has(&roster, seat->node, SEAT_MEMBER);
     if (follows && !takes_followers(node->members[0], why))
         return false;
     if (is_new && roster.seat_count + rosters_of(node)->followers.count >= ROSTER_NODES_MAX)

@@ -7,7 +7,7 @@ enum { SILENCE_S = 3 /* each node is asked for the time once a second */, GONE_T
 bool node_reaches(const struct node *node, uint32_t id)
 {
     const struct peer *peer = node_peer_of(node, id);
-    return id == node->options->id ||
+    return id == node->options->id || (peer != NULL && peer_is_dormant(peer)) ||
            (peer != NULL && peer->connected && node->now_ns - peer->last_heard_ns < SILENCE_S * NS_PER_S);
 }
 

@@ -103,6 +103,10 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
     struct span proof;
     if (fellow != NULL && header->type != SAY_ROSTER)
         member_wake(member);
+    if (fellow != NULL && header->type == FILL_ASK && from->follows && member == node->members[0])
+        from->feeds_ns = node->now_ns;
+    if (fellow != NULL && header->type == FILL_OFFER && member_follows(member))
+        member_source_answered(member, from->id, NULL);
     if (header->type != SAY_ROSTER && fellow == NULL)
         node_reject(node, REJECT_ROLE);
     else if (header->incarnation < from->incarnation)

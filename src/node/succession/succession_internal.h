@@ -27,6 +27,7 @@
  *     learner.c           being filled, and serving clients meanwhile
  *     learner_serve.c     filling others
  *     followers.c         the nodes that follow the first group without a seat
+ *     follower_source.c   from which node a follower learns
  *     cluster_nodes.c     the list of all nodes, for fronts and hosts
  *     known.c             the rosters that a node knows, and its peers
  *     known_tell.c        telling them, and believing them
@@ -106,7 +107,8 @@ struct fellow *member_fellow(struct member *member, uint32_t node);
 /* plan_words.c */
 /* Returns its answer. */
 const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation);
-/* A voter that has become a follower keeps its seat until the successor has ordered LEAVE: it may have to fill others. */
+/* A voter that has become a follower keeps its seat until the successor has ordered LEAVE: it may have to fill others.
+ */
 bool seat_is_demoted(const struct seat *seat);
 /* At the end of STOP's bundle. */
 void member_plan_fulfil(struct member *member, int64_t time_ns);
@@ -151,8 +153,7 @@ void member_trail_add(struct member *member, const struct effect_deliver *delive
 /* After a checkpoint: records before it go, unless somebody reads the stream there. */
 void member_trail_release(struct member *member);
 /* node_stream_read for a fellow, who has one hold and displaces no other; NULL: for anybody. */
-int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes,
-                      struct buffer *out);
+int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes, struct buffer *out);
 uint64_t member_trail_store(struct member *member, enum own_record type);
 /* All of such a record that follows the state, or nothing. */
 void member_trail_replay(struct member *member, struct span record);
@@ -181,6 +182,17 @@ void member_followers(const struct member *member, struct followers *out);
 void member_set_followers(struct member *member, const struct followers *followers);
 /* Is the node a follower of the member's group, by the roster that is known? */
 bool member_has_follower(const struct member *member, uint32_t node);
+
+/* follower_source.c */
+/* Is this node a follower of the member's group, without a seat? */
+bool member_follows(const struct member *member);
+void member_ask_source(struct member *member, const struct roster *known, uint64_t after, enum fill_want want);
+/* `batch` is NULL for the offer of a checkpoint. */
+void member_source_answered(struct member *member, uint32_t from, const struct fill_batch *batch);
+/* The source answers, and no request waits for it. */
+bool member_source_is_quiet(const struct member *member);
+/* The leader that this member names to those that it fills; 0: none, or it may be out of date. */
+uint32_t member_leader_for_learners(const struct member *member);
 
 /* cluster_nodes.c */
 /* Has any command of that node been executed? */

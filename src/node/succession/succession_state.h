@@ -18,7 +18,7 @@ struct trail {
         int64_t time_ns;
     } * steps;
     uint32_t count, capacity;
-    uint64_t stored_index; /* up to here the log tells the steps */
+    uint64_t stored_index;                    /* up to here the log tells the steps */
     struct trail_hold holds[TRAIL_HOLDS_MAX]; /* of readers that are no fellows */
     int64_t release_ns; /* records are held beyond the checkpoint until then at least; 0: none are */
 };
@@ -41,6 +41,14 @@ struct fellow {
     struct trail_hold hold;
 };
 
+/* The node that a follower asks (follower_source.c). */
+struct source {
+    uint32_t node, attempts;
+    int64_t unanswered_ns; /* since when it has been asked in vain; 0: it has answered */
+    int64_t fed_ns;        /* when it last answered and knew a leader */
+    int64_t probe_ns;      /* when the parent is asked again, if that is not the source */
+};
+
 struct succession {
     struct plan plan;
     struct trail trail;
@@ -59,6 +67,7 @@ struct succession {
 
     struct fellow *fellows; /* ROSTER_SEATS_MAX more whenever all are taken */
     uint32_t fellow_count, fellow_capacity;
+    struct source source;
     bool awaited; /* by some of them */
     int64_t ask_ns;
     uint32_t asks_in_vain;

@@ -57,8 +57,8 @@ static uint64_t held_after(const struct member *member)
     uint64_t after = member->checkpoint_index;
     const struct succession *state = succession_of(member);
     for (uint32_t i = 0; i < TRAIL_HOLDS_MAX + state->fellow_count; i++) {
-        const struct trail_hold *at =
-            i < TRAIL_HOLDS_MAX ? &state->trail.holds[i] : &state->fellows[i - TRAIL_HOLDS_MAX].hold;
+        const struct trail_hold *at = i < TRAIL_HOLDS_MAX ? &state->trail.holds[i]
+                                                          : &state->fellows[i - TRAIL_HOLDS_MAX].hold;
         if (at->until_ns > node->now_ns && at->after < after)
             after = at->after;
     }
@@ -130,8 +130,7 @@ int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t b
     return member_trail_read(member, NULL, after, bytes, out);
 }
 
-int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes,
-                      struct buffer *out)
+int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes, struct buffer *out)
 {
     const struct trail *trail = &succession_of(member)->trail;
     uint32_t first = place_after(trail, after), place = first;

@@ -228,7 +228,8 @@ static void enrol_client(struct kv_groups *self, const struct command *command, 
     if (key_is_needed(self) && !directory_client_has_key(&client))
         (void)reply_error(reply, "ERR the group default masks arbitrary failures, so a client needs a key: the 64 "
                                  "bytes of its file node-N in hexadecimal digits");
-    else if (directory_enrol(&self->directory, &client, &client.node, is_node(self, client.node), why, sizeof why) != OK)
+    else if (directory_enrol(&self->directory, &client, &client.node, is_node(self, client.node), why, sizeof why) !=
+             OK)
         (void)reply_error(reply, why);
     else
         (void)reply_simple(reply, "OK");

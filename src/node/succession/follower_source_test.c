@@ -1,0 +1,118 @@
+/* Followers on a bench whose connections are made and closed as the nodes ask for them. */
+#include "base/time.h"
+#include "node/presence/presence_rules.h"
+#include "node/succession/succession_testing.h"
+
+enum { VOTERS = 3 };
+
+static void follow_link(uint32_t from, uint32_t to)
+{
+    const struct peer *peer = node_at(from) != NULL ? node_peer_of(node_at(from), to) : NULL;
+    if (peer == NULL)
+        return;
+    if (peer->connected && (node_at(to) == NULL || !node_peer_welcome(node_at(to), from)))
+        node_peer_lost(node_at(from), to);
+    if (!peer->connected && node_at(to) != NULL && node_peer_is_wanted(node_at(from), to))
+        bench_connect(bench, from, to);
+}
+
+static void pass_on_demand(int64_t ms)
+{
+    for (; ms > 0; ms -= 20) {
+        for (uint32_t from = 1; from <= NODES; from++)
+            for (uint32_t to = 1; to <= NODES; to++)
+                follow_link(from, to);
+        bench_advance(bench, 20 * NS_PER_MS);
+    }
+}
+
+static void grow(const char *protocol, const char *const *rules_off)
+{
+    protocol_name = protocol;
+    prepare(VOTERS);
+    for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++) {
+        machine->spec.rules_off = rules_off;
+        machine->options.allow_ablations = true;
+    }
+    found();
+    for (uint32_t id = VOTERS + 1; id <= NODES; id++) {
+        assert_true(node_admit(node_at(1), &(struct seat){.node = id, .flags = SEAT_FOLLOWS}, COOKIE_OF_PLANS, why));
+        pass_on_demand(100);
+        start(id, false);
+    }
+    pass_on_demand(20000);
+}
+
+static bool is_up(uint32_t at, uint32_t id)
+{
+    struct cluster_node listed;
+    assert_true(node_cluster_node(node_at(at), id, &listed));
+    return listed.up;
+}
+
+static void add_at(uint32_t id, uint32_t count)
+{
+    while (count-- > 0) {
+        machine_request(bench_machine(bench, id), false, TALLY_ADD, 1, ++total);
+        pass_on_demand(60);
+        assert_non_null(machine_answer(bench_machine(bench, id), total));
+        assert_int_equal(machine_tally(bench_machine(bench, id))->total, total);
+    }
+}
+
+static void an_idle_follower_has_one_connection_and_knows_who_is_up(void **state)
+{
+    (void)state;
+    grow("raft", NULL);
+    uint32_t connections = 0;
+    for (uint32_t id = 1; id < NODES; id++) {
+        connections += node_peer_welcome(node_at(NODES), id);
+        assert_true(is_up(NODES, id));
+    }
+    assert_int_equal(connections, 1);
+    machine_stop(bench_machine(bench, 4));
+    pass_on_demand(1000);
+    assert_false(is_up(NODES, 4));
+    add_at(NODES, 1);
+}
+
+static void without_being_told_it_does_not(void **state)
+{
+    (void)state;
+    grow("raft", RULE_LIST(SAFEGUARD_PRESENCE_TOLD));
+    assert_false(is_up(NODES, 4));
+}
+
+static void followers_outlast_votes_checkpoints_and_restarts(void **state)
+{
+    (void)state;
+    grow("paxos", NULL);
+    assert_true(node_plan_voters(node_at(1), (const uint32_t[]){1, 2, 7}, VOTERS, COOKIE_OF_PLANS, why));
+    pass_on_demand(3000);
+    machine_stop(bench_machine(bench, NODES));
+    pass_on_demand(100);
+    add_at(3, 150);
+    assert_true(member_at(1)->checkpoint_index > 0);
+    assert_votes(7, 1);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        if (node_at(id) != NULL)
+            machine_stop(bench_machine(bench, id));
+        start(id, false);
+    }
+    pass_on_demand(5000);
+    add_at(NODES, 1);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        assert_int_equal(member_at(id)->instance.followers->count, NODES - VOTERS);
+        assert_true(node_follows(node_at(id), 3) && !node_follows(node_at(id), 7));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(an_idle_follower_has_one_connection_and_knows_who_is_up, tear_down),
+        cmocka_unit_test_teardown(without_being_told_it_does_not, tear_down),
+        cmocka_unit_test_teardown(followers_outlast_votes_checkpoints_and_restarts, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
