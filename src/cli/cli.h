@@ -17,6 +17,7 @@ extern const struct subcommand cli_server, cli_gateway, cli_keys, cli_up, cli_st
     cli_version;
 extern const struct subcommand cli_level;
 extern const struct subcommand cli_measure;
+extern const struct subcommand cli_plan_placement; /* `plan` hands over to it */
 extern const struct subcommand cli_doctor, cli_top;
 extern const struct subcommand cli_member, cli_leader;
 extern const struct subcommand cli_backup, cli_restore, cli_recover;

@@ -76,6 +76,8 @@ static int help(int argc, char **argv)
         return unknown(argv[1]);
     char word[] = "--help";
     char *arguments[] = {argv[1], word, NULL};
+    if (found == &cli_plan && argc > 2 && strcmp(argv[2], "placement") == 0)
+        found = &cli_plan_placement;
     return found->run(2, arguments);
 }
 

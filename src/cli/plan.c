@@ -132,6 +132,8 @@ int plan_run(int argc, char **argv)
 {
     static struct plan_report report;
     struct plan_arguments arguments;
+    if (argc > 1 && strcmp(argv[1], "placement") == 0)
+        return cli_plan_placement.run(argc - 1, argv + 1);
     plan_arguments_read(&arguments, argc, argv);
     report.arguments = &arguments;
     int status = work_out(&report);

@@ -141,4 +141,6 @@ const struct subcommand cli_plan = {
         "give it and with how many members; and, from how often a node fails and how long it stays away, what\n"
         "availability and what time to a loss of data follow. The exit status is 1 when no protocol of this build\n"
         "can. A TIME is like 4y, 2h, 1d12h or 250ms: y (365.25 days), w, d, h, m, s, ms. A group of up to 25 members\n"
-        "can be modelled."};
+        "can be modelled.\n"
+        "\n"
+        "`lockstep plan placement FILE` chooses sites for replicas instead; see `lockstep help plan placement`."};
