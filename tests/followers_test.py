@@ -5,6 +5,8 @@ import json
 import subprocess
 import tempfile
 
+import redis
+
 from support.cluster import Cluster
 from support.followers import add_followers, listing
 from support.program import PROGRAM
@@ -29,6 +31,14 @@ def standings(node):
     printed = subprocess.run([PROGRAM, "member", "list", "-o", "json", "-p", str(node.port)], check=True,
                              capture_output=True).stdout
     return {each["node"]: each["standing"] for each in json.loads(printed)["nodes"]}
+
+
+def check_listening(node, other):
+    with redis.Redis("127.0.0.1", node.port).pubsub() as listener:
+        listener.subscribe("news")
+        until("it has subscribed", lambda: listener.get_message(timeout=0.1))
+        until("a follower hears another's message",
+              lambda: ask(other.port, "PUBLISH", "news", "x") == 1 and listener.get_message(timeout=1))
 
 
 def check_groups(first, followers):
@@ -63,6 +73,7 @@ def main():
         until("all nodes are listed", lambda: len(listing(last)["nodes"]) == 27)
         succeeds(last, "SET", "a", "1")
         reads(followers[-2], "a", "1")
+        check_listening(followers[-2], last)
         check_groups(first, followers)
         check_votes(first, followers)
         succeeds(third, "SET", "a", "2")

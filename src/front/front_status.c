@@ -105,6 +105,8 @@ static void configuration_json(const struct front *front, uint32_t group, struct
         return;
     if (group == 0)
         name_number(out, "highest_id", roster.highest);
+    if (group == 0 && node_follows(front->node, node_id(front->node)))
+        name_boolean(out, "follower", true);
     name_number(out, "k", roster.k);
     name_seats(out, "member_ids", &roster, SEAT_MEMBER);
     name_seats(out, "planned_ids", &roster, SEAT_PLANNED);

@@ -378,6 +378,13 @@ bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node
     return true;
 }
 
+bool node_follows(const struct node *node, uint32_t id)
+{
+    (void)node;
+    (void)id;
+    return false;
+}
+
 bool node_leaves_group(const struct node *node, uint32_t group)
 {
     struct roster roster;

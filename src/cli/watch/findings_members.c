@@ -247,7 +247,7 @@ static void look_at_votes(const struct exam *exam, const json_t *intent, const j
     FOR_EACH (own, figure_at(node, "groups")) {
         bool member = !json_is_false(figure_at(own, "member"));
         if (!member && figure_id(own, "group") == 0 && !figure_holds(node, "leaves") &&
-            !(sees_others(exam) && is_planned(exam, intent, id)))
+            !figure_holds(own, "follower") && !(sees_others(exam) && is_planned(exam, intent, id)))
             look_at_learner(exam, id);
         if (member && (!figure_holds(own, "voter") || figure_holds(own, "doubts")))
             json_array_append(mute, own);

@@ -51,6 +51,8 @@ static bool source_fails(const struct member *member, const struct roster *known
 {
     const struct source *source = &succession_of(member)->source;
     int64_t patience_ns = member_patience_ns(member) + node_late_ns(member->node);
+    if (!has_requests(member)) /* a parent that is only slow would send all its children to the voters */
+        patience_ns += NS_PER_S;
     if (roster_place(known, source->node) < 0 && !member_has_follower(member, source->node))
         return true;
     return source->unanswered_ns != 0 && member->node->now_ns - source->unanswered_ns > patience_ns;
@@ -103,6 +105,6 @@ uint32_t member_leader_for_learners(const struct member *member)
     const struct source *source = &succession_of(member)->source;
     if (!member_learns(member))
         return member->orderer;
-    bool fed = source->fed_ns != 0 && member->node->now_ns - source->fed_ns < 3 * NS_PER_S / 2;
+    bool fed = source->fed_ns != 0 && member->node->now_ns - source->fed_ns < 5 * NS_PER_S / 2;
     return member_follows(member) && fed ? member->orderer : 0;
 }
