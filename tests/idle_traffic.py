@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures the connections and the received messages of idle nodes, in real clusters on this machine.
 
-    LOCKSTEP_PROGRAM=build/lockstep tools/idle-traffic 9 100
+    LOCKSTEP_PROGRAM=build/lockstep tests/idle_traffic.py 9 100
 
 Each argument is the size of a cluster. Three of its nodes vote in `default`, and the others follow it.
 """
@@ -12,8 +12,6 @@ import statistics
 import sys
 import tempfile
 import time
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests"))
 
 from support.cluster import Cluster, Node
 from support.followers import add_followers
@@ -52,6 +50,6 @@ def measure(size: int) -> None:
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or not all(word.isdigit() and 4 <= int(word) <= 160 for word in sys.argv[1:]):
-        sys.exit("usage: idle-traffic SIZE..., with each size from 4 to 160")
+        sys.exit("usage: idle_traffic.py SIZE..., with each size from 4 to 160")
     for argument in sys.argv[1:]:
         measure(int(argument))
