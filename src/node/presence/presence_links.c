@@ -60,7 +60,7 @@ void presence_choose_links(struct node *node)
 
 static bool is_idle(const struct node *node, const struct peer *peer)
 {
-    return peer->connected && !peer_is_wanted(node, peer) && peer->out.size == 0 && peer->large_first == NULL &&
+    return peer->connected && !peer_is_wanted(node, peer) && peer->large_first == NULL &&
            node->now_ns - peer->connected_ns > NS_PER_S;
 }
 
