@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "contract/command.h"
+#include "node/node_shards.h"
 #include "service/kv/kv_room.h"
 
 struct open_ask {
@@ -151,7 +152,12 @@ void ask_answered(struct access *access, uint64_t cookie, const struct answer *a
     struct open_ask *open = place_release(&access->asks, cookie);
     if (open->repeats)
         await_answered(access, &open->patience);
-    if (open->repeats && answer->kind == ANSWER_VALUE && await_is_deferred(answer->bytes) &&
+    const char *error = open->repeats && shard_is_refusal(answer->bytes)
+                            ? await_refused(access, answer->bytes, &open->patience)
+                            : NULL;
+    if (error != NULL) {
+        refuse(access, open, error);
+    } else if (open->repeats && answer->kind == ANSWER_VALUE && await_is_deferred(answer->bytes) &&
         !lacks_room_for_answer(&open->ask, answer->bytes)) {
         open->deferred = true;
         enqueue(&access->asks, open);
@@ -180,7 +186,9 @@ static void go_on(struct access *access, struct open_ask *open)
 {
     bool late = access->now_ns >= open->patience.until_ns;
     const char *error = NULL;
-    if (!node_hosts(access->node, open->ask.group)) {
+    if (open->deferred && directory_is_sharded(node_directory(access->node)))
+        (void)route_group_of_command(node_directory(access->node), open->ask.command, &open->ask.group);
+    if (!node_reach_group(access->node, open->ask.group)) {
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     } else if (open->patience.again_ns > access->now_ns) {
         enqueue(&access->asks, open);

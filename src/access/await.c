@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "contract/command.h"
 #include "contract/level.h"
+#include "node/node_shards.h"
 #include "node/node_tie.h"
 #include "service/commands.h"
 #include "service/users/user.h"
@@ -88,11 +89,20 @@ void await_answered(struct access *access, struct patience *patience)
     patience->tie = 0;
 }
 
+const char *await_refused(struct access *access, struct span refusal, const struct patience *patience)
+{
+    node_follow_heir(access->node, shard_refusal_heir(refusal));
+    return patience->until_ns != 0 && access->now_ns >= patience->until_ns
+               ? "TRYAGAIN the key has moved to a new shard, which this node has not found within request-timeout; "
+                 "nothing was executed"
+               : NULL;
+}
+
 uint64_t await_room_needed(struct span value)
 {
     int64_t size;
     size_t word = strlen(SERVICE_DEFERRED);
-    return await_is_deferred(value) && value.size > word && number_parse_i64(span_from(value, word), &size) && size > 0
+    return await_is_deferred(value) && !shard_is_refusal(value) && value.size > word && number_parse_i64(span_from(value, word), &size) && size > 0
                ? (uint64_t)size
                : 0;
 }

@@ -31,6 +31,10 @@ static inline bool await_is_deferred(struct span value)
     return value.size > 0 && value.data[0] == SERVICE_DEFERRED[0];
 }
 
+/* A shard has refused the command (shard_is_refusal). Follows the pointer in the refusal, and returns NULL if the
+ * command may be routed anew, or the error for one that has waited too long. */
+const char *await_refused(struct access *access, struct span refusal, const struct patience *patience);
+
 /* The size of the answer, if that is why its command was deferred (service/kv/kv_room.h); else 0. */
 uint64_t await_room_needed(struct span value);
 

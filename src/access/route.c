@@ -3,7 +3,33 @@
 
 #include "access/caller.h"
 #include "base/array.h"
-#include "node/node_members.h"
+#include "node/node_shards.h"
+#include "service/directory/directory_keys.h"
+
+struct routing {
+    const struct directory *directory;
+    uint32_t group;
+    bool has_key;
+};
+
+static bool is_of_other_group(void *context, struct span key)
+{
+    struct routing *routing = context;
+    uint32_t group = route_group_of_key(routing->directory, key);
+    if (!routing->has_key)
+        *routing = (struct routing){routing->directory, group, true};
+    return group != routing->group;
+}
+
+bool route_group_of_command(const struct directory *directory, struct span command, uint32_t *group)
+{
+    struct routing routing = {directory, *group, false};
+    struct command opened;
+    struct span key;
+    bool spans = command_open(command, &opened) && command_find_key(&opened, is_of_other_group, &routing, &key);
+    *group = routing.group;
+    return !spans;
+}
 
 bool route_is_gateway(const struct access *access)
 {
@@ -20,7 +46,7 @@ bool route_is_member(const struct access *access, uint32_t group, uint32_t node)
 
 enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group)
 {
-    if (group == 0 || (node_hosts(access->node, group) && !route_came_late(access, caller, group)))
+    if (group == 0 || (node_reach_group(access->node, group) && !route_came_late(access, caller, group)))
         return ROUTE_HERE;
     if (directory_find_number(node_directory(access->node), group) == NULL)
         return ROUTE_DROPPED;

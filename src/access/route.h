@@ -1,15 +1,16 @@
 /* Routing: which group owns a key, and does this node serve that group to a caller?
  *
- * Keys under the prefix of a group belong to it, and all others to `default`. The table is the node's own copy of the
- * directory, which may be behind. That is safe, because `default` itself refuses keys that are no longer its own
- * (service/directory/kv_groups.h).
+ * Keys under the prefix of a group belong to it, and all others to the shard of their slot, or to `default` if there are no shards. The table is the node's own copy of the
+ * directory, which may be behind. That is safe, because `default` and the shards refuse keys that are no longer their own
+ * (service/directory/kv_groups.h, service/kv/shard/kv_shard.h).
  *
  * A node that leaves a group goes on serving it to the callers that it had, and to no new ones. Otherwise a node that
  * clients keep finding could never go. Callers' numbers ascend, so one number divides the old ones from the new. */
 #ifndef LOCKSTEP_ACCESS_ROUTE_H
 #define LOCKSTEP_ACCESS_ROUTE_H
 
-#include "service/directory/directory.h"
+#include "contract/command.h"
+#include "service/directory/directory_shards.h"
 
 struct access;
 struct caller;
@@ -17,8 +18,14 @@ struct caller;
 static inline uint32_t route_group_of_key(const struct directory *directory, struct span key)
 {
     const struct directory_group *owner = directory_owner(directory, key);
-    return owner != NULL ? owner->number : 0;
+    if (owner != NULL)
+        return owner->number;
+    return directory_is_sharded(directory) ? directory_slot_owner(directory, slot_of_key(key)) : 0;
 }
+
+/* The group of an encoded command's keys. `*group` stays as it is if there are none. False: they belong to several
+ * groups, and `*group` is that of the first. */
+bool route_group_of_command(const struct directory *directory, struct span command, uint32_t *group);
 
 enum route_reach {
     ROUTE_HERE,

@@ -1,14 +1,14 @@
 /* Hash slots (key_slot.h). */
 #include "base/key_slot.h"
 
-/* CRC-16 of XMODEM: polynomial 0x1021, from 0. */
+/* CRC-16 of XMODEM: polynomial 0x1021, from 0. It has only the terms 12, 5 and 0, so a byte takes a few shifts. */
 static uint32_t crc16(struct span bytes)
 {
     uint32_t crc = 0;
     for (size_t i = 0; i < bytes.size; i++) {
-        crc ^= (uint32_t)bytes.data[i] << 8;
-        for (int bit = 0; bit < 8; bit++)
-            crc = (crc << 1 ^ ((crc & 0x8000) != 0 ? 0x1021U : 0)) & 0xffff;
+        uint32_t quotient = crc >> 8 ^ bytes.data[i];
+        quotient ^= quotient >> 4;
+        crc = (crc << 8 ^ quotient << 12 ^ quotient << 5 ^ quotient) & 0xffff;
     }
     return crc;
 }

@@ -53,6 +53,9 @@ struct group_spec {
     /* Rules that the laboratory has switched off. Production refuses a specification with any. */
     uint32_t ablations;           /* the protocol's own, a bit each */
     const char *const *rules_off; /* all others (rules.h); ends with NULL. NULL: none */
+    /* A shard was split from another group. It has no founders, and its range of slots always begins at this one. */
+    bool is_shard;
+    uint32_t first_slot;
 };
 
 /* Fills in the tuning of production. */

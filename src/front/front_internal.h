@@ -430,7 +430,7 @@ void front_upkeep_turn(struct front *front);
 bool front_binds_leases(struct front *front);
 
 /* front_group.c, front_group_create.c */
-front_control front_group_create, front_group_drop, front_group_list, front_group_info;
+front_control front_group_create, front_group_drop, front_group_split, front_group_list, front_group_info;
 front_control front_group_enrol, front_group_expel, front_group_clients, front_group_directory;
 /* front_group_card.c: the directory as the client gets it, in front->value (which `value` may not lie in). */
 struct span front_group_answer(struct connection *connection, struct span value, enum slot_meaning meaning);

@@ -177,6 +177,8 @@ front_control *front_control_of(uint16_t op)
         return front_group_create;
     case OP_GROUP_DROP:
         return front_group_drop;
+    case OP_GROUP_SPLIT:
+        return front_group_split;
     case OP_GROUP_LIST:
         return front_group_list;
     case OP_GROUP_INFO:

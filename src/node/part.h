@@ -55,6 +55,7 @@ enum member_moment {
     MEMBER_LOADED,       /* its state is that of a checkpoint, its own or another member's */
     MEMBER_ADOPTED,      /* after MEMBER_LOADED, if the checkpoint was another member's */
     MEMBER_ADOPT_FAILED,
+    MEMBER_DIVIDED, /* its state has become that of an heir, which must forget what belongs to the parent */
     MEMBER_MOMENTS,
 };
 
@@ -164,6 +165,12 @@ struct node_part {
     int64_t (*patience_ns)(const struct member *member);
     /* The newest roster of a group that the node has heard of; NULL if the members have never changed. */
     const struct roster *(*roster)(const struct node *node, uint32_t group);
+    /* Is the state that the member has just loaded that of another group (member.is_twin)? */
+    bool (*is_twin)(const struct member *member);
+    /* True while another group depends on this member's last checkpoint, and on its being where it is. The second must
+     * be a function of the replicated state. */
+    bool (*forbids_checkpoint)(struct member *member);
+    bool (*forbids_stop)(const struct member *member);
     /* Takes the events of a learner, which has no core. */
     void (*step_learner)(struct member *member, const struct event *event);
     /* True if there is no room for a request under that number, which names no hosted group. */

@@ -18,6 +18,7 @@
     PART(gateway)    /* serves gateways, and runs one */ \
     PART(referral)   /* which client machines have asked a sentinel */ \
     PART(presence)   /* which nodes are up, and which connections a large cluster keeps */ \
+    PART(shard)      /* splits a shard in two */ \
     /* end of the list */
 /* clang-format on */
 

@@ -12,7 +12,7 @@
 #include "base/panic.h"
 #include "contract/reply.h"
 #include "front/front.h"
-#include "node/node_members.h"
+#include "node/node_shards.h"
 #include "node/backup/node_backup.h"
 #include "node/node_referrals.h"
 #include "node/node_tie.h"
@@ -447,6 +447,23 @@ bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE
 bool node_hosts(const struct node *node, uint32_t group)
 {
     return group == 0 || (group < 32 && (node->hosted >> group & 1) != 0);
+}
+
+bool node_reach_group(struct node *node, uint32_t group)
+{
+    return node_hosts(node, group);
+}
+
+void node_follow_heir(struct node *node, uint32_t heir)
+{
+    (void)node, (void)heir;
+}
+
+bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    (void)node, (void)parent, (void)first_slot, (void)cookie;
+    snprintf(why, NODE_WHY_SIZE, "ERR the fake node has no shards");
+    return false;
 }
 
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)

@@ -39,6 +39,7 @@ bool audit_covers(uint16_t op)
     case OP_CONFIG_REWRITE:
     case OP_GROUP_CREATE:
     case OP_GROUP_DROP:
+    case OP_GROUP_SPLIT:
     case OP_GROUP_ENROL:
     case OP_GROUP_EXPEL:
     case OP_MEMBER_ADMIT:

@@ -5,8 +5,12 @@
  * goes alone, to wait at the group; then the rest go together. The connection takes nothing new meanwhile.
  *
  * A request that needs more room for its answer goes again when the reserve has that much (front_reserve.h) and its
- * client has read most of the earlier answers. */
+ * client has read most of the earlier answers.
+ *
+ * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
+ * together are those of one group. */
 #include "front/tx/tx.h"
+#include "node/node_shards.h"
 #include "service/kv/kv_room.h"
 
 static bool is_blocking(struct connection *connection, uint32_t sequence)
@@ -74,6 +78,14 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     if (!deferred || connection->broken) {
         forget_command(connection, slot);
         return false;
+    }
+    const char *lost = shard_is_refusal(answer->bytes)
+                           ? await_refused(&connection->front->access, answer->bytes, &connection->patience)
+                           : NULL;
+    if (lost != NULL) {
+        forget_command(connection, slot);
+        refuse(connection, sequence, lost);
+        return true;
     }
     uint64_t needed = await_room_needed(answer->bytes);
     if (reserve_never_fits(connection, slot, needed)) {
@@ -161,7 +173,7 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
     slot->deferred = false;
     connection->deferred--;
     front_set_follows(slot->bytes, connection->pending > 0);
-    if (!node_hosts(front->node, connection->caller.group))
+    if (!node_reach_group(front->node, connection->caller.group))
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
         error = reserve_error_full(front);
@@ -179,6 +191,21 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
     return true;
 }
 
+/* Gives the connection the group that has the keys of that request now. False: requests of another group are still
+ * with the node. */
+static bool route_anew(struct connection *connection, uint32_t sequence)
+{
+    const struct directory *directory = node_directory(connection->front->node);
+    const struct slot *slot = connection_slot(connection, sequence);
+    uint32_t group = connection->caller.group;
+    if (directory_is_sharded(directory))
+        (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
+    if (group != connection->caller.group && connection->pending > 0)
+        return false;
+    connection->caller.group = group;
+    return true;
+}
+
 /* What is handed in together has no RESUME in between. */
 static void hand_in_some(struct connection *connection)
 {
@@ -188,9 +215,12 @@ static void hand_in_some(struct connection *connection)
         if (!connection_slot(connection, at)->deferred)
             continue;
         bool alone = !together || is_blocking(connection, at);
-        if ((alone && connection->pending > 0) ||
-            !node_request_room(connection->front->node, connection->caller.group, false))
+        if ((alone && connection->pending > 0) || !route_anew(connection, at))
             return;
+        if (!node_request_room(connection->front->node, connection->caller.group, false)) {
+            defer_go_on(connection);
+            return;
+        }
         bool handed_in = hand_in(connection, at, alone);
         if (!handed_in && !alone)
             defer_go_on(connection); /* it goes alone, when those before it are back */

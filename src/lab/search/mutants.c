@@ -18,6 +18,7 @@
 #include "protocol/replica/voter.h"
 #include "service/desk/desk.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/shard/kv_shard_rules.h"
 #include "service/registry.h"
 #include "storage/storage_rules.h"
 
@@ -27,7 +28,7 @@ enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
 /* ---- rules ---- */
 
 /* Of the owners outside the node. */
-static const char *const other_rules[] = {KV_RULES,    LISTEN_RULES, STORAGE_RULES,
+static const char *const other_rules[] = {KV_RULES, KV_SHARD_RULES,   LISTEN_RULES, STORAGE_RULES,
                                           READS_RULES, PBFT_RULES,   SYNCHRONY_VIEW_RULES};
 
 bool mutant_is(const struct mutant *mutant, const char *name)

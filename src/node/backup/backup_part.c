@@ -31,6 +31,12 @@ static void member_freed(struct member *member)
     buffer_free(&marking_of(member)->ready);
 }
 
+/* The heir of a split has had no round. */
+static void divided(struct member *member)
+{
+    (void)marking_read(member, &(struct span){0});
+}
+
 static bool execute(struct member *member, const struct delivery *delivery)
 {
     if (delivery->read || !member_takes_words(member) || delivery->level < LEVEL_OPERATED)
@@ -68,7 +74,7 @@ const struct node_part backup_part = {
     .node_state_size = sizeof(struct backups),
     .member_state_size = sizeof(struct marking),
     .on_node = {[NODE_MADE] = node_made, [NODE_CLOSING] = node_lending_end, [TURN_DELIVERED] = turn},
-    .on_member = {[MEMBER_MADE] = member_made, [MEMBER_FREED] = member_freed},
+    .on_member = {[MEMBER_MADE] = member_made, [MEMBER_FREED] = member_freed, [MEMBER_DIVIDED] = divided},
     .next_ns = next_ns,
     .busy = {[NEEDS_WAKING] = member_marker_is_due},
     .op_first = OP_MARKER,

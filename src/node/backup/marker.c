@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "node/backup/backup_rules.h"
 #include "node/backup/marker_internal.h"
+#include "service/commands.h"
 
 enum {
     WORD_SIZE = 12,
@@ -153,10 +154,10 @@ static void note_ready(struct member *member, uint32_t origin, uint32_t number)
     store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << spec_member_place(member->spec, origin));
 }
 
-/* A change of members must take effect where it is delivered. */
+/* A change of members, or a split, must take effect where it is delivered. */
 static bool cannot_wait(uint16_t op)
 {
-    return op >= OP_PLAN && op <= OP_LEAVE;
+    return (op >= OP_PLAN && op <= OP_LEAVE) || op == OP_SPLIT_NOW;
 }
 
 /* These words stay true however often they come, so they need no session. */

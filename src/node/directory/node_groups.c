@@ -31,6 +31,7 @@
 #include "node/part.h"
 #include "node/succession/succession.h"
 #include "protocol/registry.h"
+#include "service/directory/directory_shards.h"
 #include "service/registry.h"
 #include "storage/note.h"
 
@@ -145,7 +146,11 @@ static void fill_spec(const struct node *node, struct home *home)
         .settings = group->settings,
         .hash_key = {hash_mix(first->hash_key[0], group->number), hash_mix(first->hash_key[1], group->number)},
         .tuning = first->tuning,
-        .rules_off = first->rules_off};
+        .rules_off = first->rules_off,
+        .is_shard = directory_is_shard(group),
+        .first_slot = group->shard.first_slot};
+    if (directory_is_shard(group)) /* it begins as a copy of the first group's state */
+        memcpy(home->spec.hash_key, first->hash_key, sizeof first->hash_key);
     if (node_learns_directory(node))
         node_learn_spec(node, group, &home->spec);
 }

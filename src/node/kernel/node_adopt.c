@@ -45,7 +45,8 @@ static void send_node_message(struct member *member, uint32_t to, uint16_t type,
 
 /* ---- serving ---- */
 
-static void serve(struct member *member, struct peer *peer, const struct chunk_request *request)
+/* False: the member has no such checkpoint, or cannot read it. The bytes are valid until the next call. */
+static bool read_chunk(struct member *member, const struct chunk_request *request, struct chunk *out)
 {
     struct node *node = member->node;
     if (member->serving != NULL && member->serving_index != request->index) {
@@ -61,23 +62,33 @@ static void serve(struct member *member, struct peer *peer, const struct chunk_r
     struct span bytes = {0};
     bool good = member->serving != NULL && request->offset < member->serving_head.size &&
                 checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) == 0;
-    if (!good) {
-        struct chunk_none none = {.index = request->index};
-        send_node_message(member, peer->id, NODE_CHUNK_NONE, &none);
-        return;
-    }
-    struct chunk chunk = {.index = request->index,
+    *out = (struct chunk){.index = request->index,
                           .offset = request->offset,
                           .size = member->serving_head.size,
                           .digest = member->serving_head.digest,
                           .part_size = member->serving_head.part_size,
                           .table_size = member->serving_head.table_size,
                           .bytes = bytes};
-    send_node_message(member, peer->id, NODE_CHUNK, &chunk);
-    if (directory_is_crowded(&node->directory) && request->offset + bytes.size == member->serving_head.size) {
+    return good;
+}
+
+static void chunk_served(struct member *member, const struct chunk *chunk)
+{
+    if (directory_is_crowded(&member->node->directory) && chunk->offset + chunk->bytes.size == chunk->size) {
         checkpoint_reader_free(member->serving); /* there are no descriptors for all groups */
         member->serving = NULL;
     }
+}
+
+static void serve(struct member *member, struct peer *peer, const struct chunk_request *request)
+{
+    struct chunk chunk;
+    if (!read_chunk(member, request, &chunk)) {
+        send_node_message(member, peer->id, NODE_CHUNK_NONE, &(struct chunk_none){.index = request->index});
+        return;
+    }
+    send_node_message(member, peer->id, NODE_CHUNK, &chunk);
+    chunk_served(member, &chunk);
 }
 
 /* ---- fetching ---- */
@@ -87,7 +98,7 @@ bool member_adopt_busy(const struct member *member)
     const struct adopting *state = &member->adopting;
     if (state->phase == ADOPT_LOAD) return true;
     if (state->phase == ADOPT_LEAVE) return !checkpoint_busy(state->writer);
-    if (state->phase == ADOPT_FETCH) return state->staged.size > 0 && checkpoint_ready(state->writer);
+    if (state->phase == ADOPT_FETCH) return state->staged.size > 0 ? checkpoint_ready(state->writer) : state->is_local;
     if (state->phase != ADOPT_SEAL) return false;
     if (state->sealed == SEALED_AWAITS_DESCRIPTOR)
         return state->retry_at_ns <= member->node->now_ns;
@@ -187,7 +198,7 @@ static void ask(struct member *member)
     struct adopting *state = &member->adopting;
     uint64_t end = state->have - state->staged.size + window_bytes(member);
     uint64_t size = state->head.size == 0 ? 1 : state->head.size;
-    for (; state->asked < size && state->asked < end; state->asked += CHUNK_BYTES) {
+    for (; !state->is_local && state->asked < size && state->asked < end; state->asked += CHUNK_BYTES) {
         struct chunk_request request = {.index = state->index, .offset = state->asked};
         send_node_message(member, state->holders[state->holder], NODE_CHUNK_REQUEST, &request);
     }
@@ -208,7 +219,7 @@ static void begin_fetch(struct member *member)
     ask(member);
 }
 
-void member_adopt_begin(struct member *member, const struct effect_adopt *effect)
+static void prepare(struct member *member, const struct effect_adopt *effect)
 {
     struct adopting *state = &member->adopting;
     invariant(state->phase == ADOPT_NONE && member->checkpointing.writer == NULL, "one CHECKPOINT or ADOPT at a time");
@@ -220,7 +231,23 @@ void member_adopt_begin(struct member *member, const struct effect_adopt *effect
     state->sealed_after = wal_next_position(member->node->wal, member->spec->group) - 1;
     state->keep_from = effect->keep_from != 0 ? effect->keep_from : state->sealed_after;
     buffer_init(&state->front, member->node->heap);
+}
+
+void member_adopt_begin(struct member *member, const struct effect_adopt *effect)
+{
+    prepare(member, effect);
     member->node->counters.adoptions++;
+    begin_fetch(member);
+}
+
+void member_adopt_from(struct member *member, const struct member *holder)
+{
+    prepare(member, &(struct effect_adopt){.holders = &member->spec->self,
+                                           .holder_count = 1,
+                                           .index = holder->checkpoint_index,
+                                           .digest = holder->checkpoint_digest});
+    member->adopting.is_local = true;
+    member->adopting.group = holder->spec->group;
     begin_fetch(member);
 }
 
@@ -289,6 +316,21 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
     state->have += chunk->bytes.size;
     state->retries = 0;
     add_staged(member);
+}
+
+static void copy_chunks(struct member *member)
+{
+    struct adopting *state = &member->adopting;
+    struct member *holder = node_member_of(member->node, state->group);
+    struct chunk chunk;
+    for (uint32_t i = 0; i < CHUNKS_INFLIGHT && awaits_chunk(state); i++) {
+        if (holder == NULL || !read_chunk(holder, &(struct chunk_request){state->index, state->have}, &chunk)) {
+            next_holder(member);
+            return;
+        }
+        take_chunk(member, &chunk);
+        chunk_served(holder, &chunk);
+    }
 }
 
 /* Others would spoil what the holder sends, and one that lies could keep a member from every state that there is. */
@@ -410,6 +452,7 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     member->instance.part.size = 0;
     if (!buffer_append(&member->instance.part, state->front.data, head->part_size))
         return ERROR_NO_MEMORY;
+    FOR_PARTS_WITH(is_twin, member->is_twin = part->is_twin(member));
     parts_on_member(member, MEMBER_LOADED);
     return 1;
 }
@@ -436,6 +479,8 @@ static void load(struct member *member)
                                 .seal = state->head.seal};
     member_queue_state(member, &event, (struct span){state->front.data, (size_t)state->head.part_size});
     buffer_free(&state->front);
+    if (member->is_twin)
+        return; /* the sessions and the ledger are those of another group */
     member_notices_missed(member);
     member_answers_from_sessions(member);
     parts_on_member(member, MEMBER_ADOPTED);
@@ -449,6 +494,8 @@ void member_adopt_drive(struct member *member)
     case ADOPT_NONE: return;
     case ADOPT_FETCH:
         add_staged(member);
+        if (state->is_local)
+            copy_chunks(member);
         if (state->phase != ADOPT_FETCH || !awaits_chunk(state) || state->retry_at_ns > member->node->now_ns) return;
         if (++state->retries > RETRIES_MAX) {
             next_holder(member);

@@ -36,7 +36,7 @@ static inline struct delivery delivery_of_update(const struct member *member, co
                                                  uint64_t index)
 {
     const struct node *node = member->node;
-    bool own = bundle->node == node->options->id && bundle->incarnation == node->incarnation;
+    bool own = bundle->node == node->options->id && bundle->incarnation == node->incarnation && !member->is_twin;
     bool awaited = own || deliver->result || member_client(member, bundle->node, bundle->incarnation) != NULL;
     return (struct delivery){.read = deliver->kind == DELIVER_READ,
                              .index = index,

@@ -329,6 +329,11 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
     struct node *node = member->node;
     struct checkpointing *state = &member->checkpointing;
     invariant(state->writer == NULL && member->adopting.phase == ADOPT_NONE, "one CHECKPOINT or ADOPT at a time");
+    if (parts_forbid_checkpoint(member)) {
+        member_queue_state(member, &(struct event_state){.kind = STATE_FAILED, .index = member->state_index},
+                           (struct span){0});
+        return;
+    }
     *state = (struct checkpointing){.head = {.group = member->spec->group,
                                              .node = node->options->id,
                                              .cluster = node->options->cluster,

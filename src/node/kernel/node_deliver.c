@@ -83,8 +83,8 @@ void member_execute(struct member *member, const struct delivery *delivery)
     struct service_out out = {.reply = &member->reply,
                               .built_max = member->node->answer_bytes_max,
                               .tick_at_ns = member->tick_at_ns,
-                              .log = &member->node->options->service_log,
-                              .tally = &member->node->doors[0].tally,
+                              .log = member->is_twin ? NULL : &member->node->options->service_log,
+                              .tally = member->is_twin ? NULL : &member->node->doors[0].tally,
                               .calls = calls,
                               .call_capacity = DELIVER_CALLS_MAX,
                               .notices_wanted = member->node->notices_wanted,
@@ -142,7 +142,8 @@ static void queue_result(struct member *member, uint64_t tag)
 
 static bool own(const struct member *member, const struct bundle *bundle)
 {
-    return bundle->node == member->node->options->id && bundle->incarnation == member->node->incarnation;
+    return bundle->node == member->node->options->id && bundle->incarnation == member->node->incarnation &&
+           !member->is_twin;
 }
 
 static void answer_own(struct member *member, uint64_t number, uint64_t index, struct span bytes)
@@ -174,7 +175,7 @@ static void execute_update(struct member *member, const struct effect_deliver *d
     member->asked_number = 0;
     struct node *node = member->node;
     node->counters.updates++;
-    if (node->observer.applied != NULL)
+    if (node->observer.applied != NULL && !member->is_twin)
         node->observer.applied(node->observer.context, member->spec->group, &delivery);
     if (deliver->result) queue_result(member, deliver->tag);
 }

@@ -246,6 +246,8 @@ void node_leave_room(struct node *node);
 
 /* node_adopt.c */
 void member_adopt_begin(struct member *member, const struct effect_adopt *effect);
+/* The same with the last checkpoint of another group's member at this node. */
+void member_adopt_from(struct member *member, const struct member *holder);
 void member_adopt_drive(struct member *member);
 void member_adopt_message(struct member *member, struct peer *peer, uint16_t type, struct span body);
 bool member_adopt_busy(const struct member *member);

@@ -20,7 +20,7 @@ static uint64_t asked_cookie(const struct member *member, const struct lane *lan
 
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)
 {
-    if (member->state_index < member->noticed_index && (delivery == NULL || !delivery->read))
+    if ((member->is_twin || member->state_index < member->noticed_index) && (delivery == NULL || !delivery->read))
         return;
     if (delivery == NULL)
         tell(member->node, notices, 0, 0);

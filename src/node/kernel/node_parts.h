@@ -133,6 +133,18 @@ static inline bool parts_give_voice(const struct member *member)
     return false;
 }
 
+static inline bool parts_forbid_checkpoint(struct member *member)
+{
+    FOR_PARTS_WITH(forbids_checkpoint, if (part->forbids_checkpoint(member)) return true);
+    return false;
+}
+
+static inline bool parts_forbid_stop(const struct member *member)
+{
+    FOR_PARTS_WITH(forbids_stop, if (part->forbids_stop(member)) return true);
+    return false;
+}
+
 /* ---- node_parts.c ---- */
 
 /* Makes the parts' state for a member, which is one block of member_parts_size() bytes. */

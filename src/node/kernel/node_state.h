@@ -136,6 +136,8 @@ struct adopting {
     enum adopt_phase phase;
     uint32_t holders[16];
     uint32_t holder_count, holder;
+    bool is_local;  /* the holder is a member at this very node, */
+    uint32_t group; /* of this group */
     uint64_t index, digest, keep_from;
     uint64_t sealed_after;       /* the file is sealed when all records up to this one are durable */
     struct sha256_seal seal;     /* wanted; size 0: the holder is trusted */
@@ -311,6 +313,7 @@ struct member {
     struct checkpoint_head serving_head;
 
     struct instance instance;
+    bool is_twin;          /* it executes the log of another group, and tells nobody (shard/shard_internal.h) */
     bool has_stream;       /* what it delivers can be read again (node_stream.h) */
     bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
     uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */

@@ -77,7 +77,7 @@ void member_view_leave(struct member *member, uint32_t node)
 
 bool member_view_is_here(const struct member *member, uint32_t node)
 {
-    const struct row *row = node == member->spec->self ? row_of(member, node) : NULL;
+    const struct row *row = node == member->spec->self && !member->is_twin ? row_of(member, node) : NULL;
     return row != NULL && row->value == member->node->incarnation;
 }
 

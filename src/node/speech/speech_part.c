@@ -13,6 +13,13 @@ static void adopted(struct member *member)
     member_ties_settle(member, true);
 }
 
+/* The heir of a split has no clients yet, and has neither made nor taken any call. */
+static void divided(struct member *member)
+{
+    member_speech_forget_nodes(member);
+    ledger_clear(&speech_of(member)->ledger);
+}
+
 static bool is_active(const struct member *member)
 {
     return !member_speech_is_idle(member);
@@ -88,7 +95,8 @@ const struct node_part speech_part = {
                   [MEMBER_BATCH_CLOSED] = member_warn_again,
                   [MEMBER_PREFACE] = member_warn,
                   [MEMBER_NEEDS_VOICE] = member_give_voice,
-                  [MEMBER_ADOPTED] = adopted},
+                  [MEMBER_ADOPTED] = adopted,
+                  [MEMBER_DIVIDED] = divided},
     .member_poll_ns = member_speech_next_ns,
     .busy = {[NEEDS_NO_REST] = is_active},
     .messages = MESSAGE_BIT(NODE_WORD),

@@ -23,12 +23,16 @@ void member_seat(struct member *member, const struct roster *roster)
 
 void member_seat_by_state(struct member *member)
 {
-    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    /* Of a twin's ancestors only the first group can be without a roster. */
+    const struct group_spec *group = member->is_twin ? member->node->members[0]->spec : member->spec;
+    const struct roster *known = node_known_roster(member->node, group->group);
     struct roster founders;
     if (succession_of(member)->plan.roster.version > 0)
         member_seat(member, &succession_of(member)->plan.roster);
     else if (known != NULL && roster_found(&founders, known->founders, known->founder_count, known->founder_k))
         member_seat(member, &founders); /* the options may name later members */
+    else if (member->is_twin && roster_found(&founders, group->members, group->member_count, group->k))
+        member_seat(member, &founders);
 }
 
 /* ---- cores ---- */

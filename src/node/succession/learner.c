@@ -30,6 +30,17 @@ void member_learn(struct member *member, const struct stream_delivery *delivery,
     note_entry(member);
 }
 
+void member_store_and_learn(struct member *member, const struct stream_delivery *delivery)
+{
+    member_learn(member, delivery, member_store_own(member, RECORD_LEARNT, delivery->whole));
+}
+
+bool member_may_learn(const struct member *member)
+{
+    const struct node *node = member->node;
+    return !node->failed && wal_room(node->wal) > 0 && wal_write_size(node->wal) < UNWRITTEN_BYTES_MAX;
+}
+
 /* ---- believing ---- */
 
 /* Those who say the same. */
@@ -103,9 +114,7 @@ static bool is_to_begin(const struct member *member, const struct roster *known)
 
 static bool takes_more(const struct member *member, const struct roster *known)
 {
-    const struct node *node = member->node;
-    return !node->failed && member->adopting.phase == ADOPT_NONE && !is_to_begin(member, known) &&
-           wal_room(node->wal) > 0 && wal_write_size(node->wal) < UNWRITTEN_BYTES_MAX;
+    return member->adopting.phase == ADOPT_NONE && !is_to_begin(member, known) && member_may_learn(member);
 }
 
 static void ask(struct member *member, uint32_t node, uint64_t after, enum fill_want want)
@@ -136,7 +145,7 @@ static void take_batches(struct member *member, const struct roster *known)
     struct stream_delivery delivery;
     uint64_t before = member->state_index;
     while (takes_more(member, known) && next_believed(member, known, &delivery))
-        member_learn(member, &delivery, member_store_own(member, RECORD_LEARNT, delivery.whole));
+        member_store_and_learn(member, &delivery);
     bool went_on = member->state_index > before;
     bool follows = member_follows(member);
     if (went_on) {
@@ -183,7 +192,7 @@ void member_hears_offer(struct fellow *from, const struct fill_offer *offer)
 }
 
 /* A checkpoint takes records away that may be the only ones to say that an instance has ended. */
-static bool may_checkpoint(const struct member *member)
+bool member_may_replace_state(const struct member *member)
 {
     return member->checkpointing.writer == NULL && member->adopting.phase == ADOPT_NONE && !member->state_queued &&
            node_known_is_noted(member->node);
@@ -213,7 +222,7 @@ static bool offers_fail(struct member *member, const struct roster *known)
 {
     struct succession *state = succession_of(member);
     bool fail = false;
-    for (uint32_t i = 0; i < state->fellow_count && state->asks_in_vain > 0 && may_checkpoint(member); i++) {
+    for (uint32_t i = 0; i < state->fellow_count && state->asks_in_vain > 0 && member_may_replace_state(member); i++) {
         /* Not always the same one first: its file may be damaged. */
         const struct checkpoint_head *offer = &state->fellows[(i + state->asks_in_vain) % state->fellow_count].offer;
         if (offer->index > member->state_index)
@@ -233,7 +242,7 @@ static void write_checkpoint(struct member *member, uint64_t cut)
                      cut > member->checkpoint_head.keep_from &&
                      cut > wal_first_position(member->node->wal, member->spec->group);
     const struct roster *known = node_known_roster(member->node, member->spec->group);
-    if (known == NULL || !may_checkpoint(member) || (member->state_index <= member->checkpoint_index && !frees_log) ||
+    if (known == NULL || !member_may_replace_state(member) || (member->state_index <= member->checkpoint_index && !frees_log) ||
         member->spec->instance > known->instance || is_to_begin(member, known))
         return;
     succession_of(member)->learnt_bytes = 0;

@@ -4,6 +4,7 @@
  *     OP_READY   the speaker is filled for the plan that was made at an index (number)
  *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first
  *     OP_LEAVE   a learner (who) gives up the seat that it has in an instance (number) */
+#include "node/kernel/node_parts.h"
 #include "node/succession/succession_internal.h"
 
 #define PLAN_MARK UINT32_C(0x4e414c50)
@@ -28,11 +29,16 @@ uint64_t plan_ready(const struct plan *plan, uint32_t node)
     return place < 0 ? 0 : plan->ready[place];
 }
 
+void member_know_roster(struct member *member)
+{
+    if (!member->is_twin)
+        node_know(member->node, member->spec->group, &succession_of(member)->plan.roster);
+}
+
 static void changed(struct member *member)
 {
-    struct roster *roster = &succession_of(member)->plan.roster;
-    roster->version = member_word_delivery(member)->index;
-    node_know(member->node, member->spec->group, roster);
+    succession_of(member)->plan.roster.version = member_word_delivery(member)->index;
+    member_know_roster(member);
 }
 
 /* Who is a member only STOP changes. */
@@ -110,7 +116,7 @@ static void execute_stop(struct member *member, const struct word *word)
     for (uint32_t i = 0; i < count; i++)
         ready += plan->ready[i] != 0 || node_lacks(member->node, SUCCESSION_NOT_FILLED);
     if (word->number == plan->index && planned_place(plan, word->who) >= 0 &&
-        ready >= quorum_among(member->protocol, count) && member_believes(member, word))
+        ready >= quorum_among(member->protocol, count) && !parts_forbid_stop(member) && member_believes(member, word))
         succession_of(member)->stopping = word->who;
 }
 
@@ -194,6 +200,24 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
     member->instance.closed = member->instance.stopped && !node_lacks(member->node, SUCCESSION_BEHIND_STOP);
     if (member_learns(member))
         member_seat_by_state(member);
+}
+
+void member_found_heir(struct member *member, uint32_t first, int64_t time_ns)
+{
+    const struct group_spec *spec = member->spec;
+    struct roster next;
+    (void)roster_found(&next, spec->members, spec->member_count, spec->k);
+    for (uint32_t i = 0; i < next.seat_count; i++) {
+        next.seats[i].flags |= SEAT_PLANNED;
+        succeed_seat(&member->sessions, &next.seats[i]);
+    }
+    next.former_count = next.seat_count;
+    next.instance = succession_of(member)->plan.roster.instance + 1;
+    next.version = next.index = member->state_index;
+    next.time_ns = time_ns;
+    next.first = spec_member_place(spec, first) >= 0 ? first : 0;
+    succession_of(member)->plan = (struct plan){.roster = next};
+    member_seat_by_state(member);
 }
 
 bool plan_write(const struct plan *plan, struct buffer *out)

@@ -10,6 +10,18 @@
 void member_seat_by_state(struct member *member);
 /* Executes the delivery that follows its state, which lies at that position of the log; 0: nowhere. */
 void member_learn(struct member *member, const struct stream_delivery *delivery, uint64_t position);
+/* The same for a delivery that is stored first; and whether the log has room for more of them now. */
+void member_store_and_learn(struct member *member, const struct stream_delivery *delivery);
+bool member_may_learn(const struct member *member);
+/* May a learner write or adopt a checkpoint now? */
+bool member_may_replace_state(const struct member *member);
+/* Gives the state of a learner the roster of a new group with the same members, which begins at this index. That
+ * node is to lead first. */
+void member_found_heir(struct member *member, uint32_t first, int64_t time_ns);
+/* Makes the roster in the state known to the node. */
+void member_know_roster(struct member *member);
+/* Is it connected, and heard of lately? */
+bool node_reaches(const struct node *node, uint32_t id);
 /* Makes the present state the beginning of a first instance with those members. */
 void member_found_instance(struct member *member, const struct roster *roster);
 /* For a new member of a group in which this node may have been before: it uses no position or number again. */

@@ -122,8 +122,6 @@ uint64_t plan_ready(const struct plan *plan, uint32_t node);
 void member_plan_turn(struct member *member);
 /* It has begun a new one since its last command. */
 bool member_life_is_untold(const struct member *member);
-/* Is it connected, and heard of lately? */
-bool node_reaches(const struct node *node, uint32_t id);
 
 /* instance.c */
 /* The specification becomes that of the roster. */

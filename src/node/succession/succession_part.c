@@ -53,7 +53,7 @@ static void loaded(struct member *member)
 {
     succession_of(member)->trail.count = 0;
     succession_of(member)->next_ns = 0;
-    node_know(member->node, member->spec->group, &succession_of(member)->plan.roster);
+    member_know_roster(member);
     if (member_learns(member))
         member_seat_by_state(member);
 }

@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "contract/text.h"
 #include "service/directory/directory_bytes.h"
+#include "service/directory/directory_shards.h"
 
 enum { TEXT_SIZE = DIRECTORY_TEXT_SIZE_MAX + 1 };
 
@@ -17,6 +18,7 @@ void directory_free(struct directory *directory)
 {
     heap_free(directory->heap, directory->groups);
     heap_free(directory->heap, directory->prefixes);
+    heap_free(directory->heap, directory->slot_owners);
     directory_init(directory, directory->heap);
 }
 
@@ -30,7 +32,7 @@ bool directory_copy(struct directory *out, const struct directory *directory)
 {
     if (out == directory)
         return true;
-    if (!directory_reserve(out, directory->count))
+    if (!directory_reserve(out, directory->count) || (directory->shard_count > 0 && !directory_reserve_slots(out)))
         return false;
     out->version = directory->version;
     out->next_number = directory->next_number;
@@ -43,6 +45,7 @@ bool directory_copy(struct directory *out, const struct directory *directory)
         memcpy(out->groups, directory->groups, out->count * sizeof *out->groups);
         memcpy(out->prefixes, directory->prefixes, out->prefix_count * sizeof *out->prefixes);
     }
+    (void)directory_index_slots(out);
     return true;
 }
 
@@ -108,8 +111,10 @@ int directory_check(const struct directory *directory, const struct directory_gr
 
 bool directory_add(struct directory *directory, struct directory_group *group)
 {
-    if (!directory_reserve(directory, directory->count + 1))
+    if (!directory_reserve(directory, directory->count + 1) ||
+        (directory_is_shard(group) && !directory_reserve_slots(directory)))
         return false;
+    directory->shard_count += directory_is_shard(group);
     group->number = directory->next_number++;
     directory->groups[directory->count] = *group;
     directory->settings_count += group->settings[0] != '\0';
@@ -126,6 +131,8 @@ bool directory_remove(struct directory *directory, struct span name)
         return false;
     size_t place = (size_t)(found - directory->groups);
     directory->settings_count -= found->settings[0] != '\0';
+    directory->shard_count -= directory_is_shard(found);
+    directory->sharded &= found->shard.standing != SHARD_LISTED;
     directory->count--;
     memmove(&directory->groups[place], &directory->groups[place + 1],
             (directory->count - place) * sizeof directory->groups[0]);

@@ -36,6 +36,13 @@ enum {
                           DIRECTORY_CLIENTS_MAX * (4 + DIRECTORY_KEY_SIZE),
 };
 
+/* What only a shard has (directory_shards.h). */
+struct directory_shard {
+    enum { SHARD_NONE, SHARD_RESERVED, SHARD_LISTED } standing; /* reserved: it is being split from its parent */
+    uint32_t parent;                                            /* the group that it was split from */
+    uint32_t first_slot, end_slot;                              /* its slots; the second is behind the last */
+};
+
 struct directory_group {
     uint32_t number; /* 1 and up; `default` is 0 and not listed */
     uint32_t k;
@@ -43,10 +50,11 @@ struct directory_group {
     char name[DIRECTORY_TEXT_SIZE_MAX + 1], protocol[DIRECTORY_TEXT_SIZE_MAX + 1],
         service[DIRECTORY_TEXT_SIZE_MAX + 1];
     uint8_t prefix[DIRECTORY_PREFIX_SIZE_MAX];
-    uint32_t prefix_size; /* 0: the group owns no keys */
+    uint32_t prefix_size; /* 0: the group has none */
     uint32_t members[DIRECTORY_MEMBERS_MAX]; /* node ids, ascending */
     uint32_t member_count;
     char settings[SETTINGS_SIZE]; /* empty below LEVEL_SETTINGS */
+    struct directory_shard shard;
 };
 
 struct directory_client {
@@ -69,6 +77,9 @@ struct directory {
     uint32_t settings_count;        /* groups that have settings */
     struct directory_group *groups; /* ascending by number */
     struct directory_prefix *prefixes;
+    uint32_t shard_count;  /* reserved ones included */
+    bool sharded;          /* the slots have left `default`, */
+    uint32_t *slot_owners; /* and these are their groups' numbers */
     struct directory_client clients[DIRECTORY_CLIENTS_MAX]; /* ascending by node */
 };
 
@@ -97,7 +108,8 @@ bool directory_remove(struct directory *directory, struct span name);
 /* The group of that name or number, or NULL. */
 const struct directory_group *directory_find(const struct directory *directory, struct span name);
 const struct directory_group *directory_find_number(const struct directory *directory, uint32_t number);
-/* The group with the longest prefix that the key begins with, or NULL: the key belongs to `default`. */
+/* The group with the longest prefix that the key begins with, or NULL: the key belongs to `default`, or to the shard
+ * of its slot. */
 const struct directory_group *directory_owner(const struct directory *directory, struct span key);
 /* The group that owns the prefix of `group` but for `group` itself, or NULL: `default` does, or `group` has no prefix.
  * Keys with that prefix which it holds are out of reach as long as `group` is there. */

@@ -8,9 +8,11 @@
  *
  * Format 1 has no clients: a table without clients is written as it was before there were any, so that programs of that
  * time read it. One with clients is of format 2, which they refuse. In the same way only a table with settings is of
- * format 3. */
+ * format 3, and only one with shards of format 4. A shard has no prefix. In its place stand u32 standing, parent, first
+ * slot and end slot. */
 #include "service/directory/directory.h"
 #include "service/directory/directory_bytes.h"
+#include "service/directory/directory_shards.h"
 
 enum {
     HEAD_SIZE = 24,
@@ -20,6 +22,7 @@ enum {
     FORMAT_GROUPS = 1,
     FORMAT_CLIENTS = 2,
     FORMAT_SETTINGS = 3,
+    FORMAT_SHARDS = 4,
     TEXT_SIZE = DIRECTORY_TEXT_SIZE_MAX + 1,
 };
 
@@ -45,6 +48,24 @@ bool directory_is_name(const char text[DIRECTORY_TEXT_SIZE_MAX + 1])
     return size > 0 && size < TEXT_SIZE;
 }
 
+static void encode_shard(const struct directory_shard *shard, uint8_t *out)
+{
+    store_u32(out, shard->standing);
+    store_u32(out + 4, shard->parent);
+    store_u32(out + 8, shard->first_slot);
+    store_u32(out + 12, shard->end_slot);
+}
+
+static bool decode_shard(const uint8_t *in, struct directory_shard *out)
+{
+    uint32_t standing = load_u32(in);
+    if (standing != SHARD_RESERVED && standing != SHARD_LISTED)
+        return standing == SHARD_NONE;
+    *out = (struct directory_shard){standing == SHARD_LISTED ? SHARD_LISTED : SHARD_RESERVED, load_u32(in + 4),
+                                    load_u32(in + 8), load_u32(in + 12)};
+    return out->first_slot < out->end_slot && out->end_slot <= SLOT_COUNT;
+}
+
 static void encode_group(const struct directory_group *group, uint8_t out[GROUP_SIZE])
 {
     memset(out, 0, GROUP_SIZE);
@@ -60,6 +81,8 @@ static void encode_group(const struct directory_group *group, uint8_t out[GROUP_
     memcpy(texts + TEXT_SIZE, group->protocol, strlen(group->protocol));
     memcpy(texts + 2 * TEXT_SIZE, group->service, strlen(group->service));
     memcpy(texts + 3 * TEXT_SIZE, group->prefix, group->prefix_size);
+    if (directory_is_shard(group))
+        encode_shard(&group->shard, texts + 3 * TEXT_SIZE);
 }
 
 size_t directory_size(const struct directory *directory)
@@ -70,6 +93,8 @@ size_t directory_size(const struct directory *directory)
 
 static uint32_t format_of(const struct directory *directory)
 {
+    if (directory->shard_count > 0)
+        return FORMAT_SHARDS;
     if (directory->settings_count > 0)
         return FORMAT_SETTINGS;
     return directory->client_count == 0 ? FORMAT_GROUPS : FORMAT_CLIENTS;
@@ -101,7 +126,7 @@ size_t directory_encode(const struct directory *directory, uint8_t *out)
     return (size_t)(at - out);
 }
 
-static bool decode_group(const uint8_t *in, struct directory_group *out)
+static bool decode_group(const uint8_t *in, bool has_shards, struct directory_group *out)
 {
     memset(out, 0, sizeof *out);
     out->number = load_u32(in);
@@ -122,6 +147,8 @@ static bool decode_group(const uint8_t *in, struct directory_group *out)
     memcpy(out->protocol, texts + TEXT_SIZE, TEXT_SIZE);
     memcpy(out->service, texts + 2 * TEXT_SIZE, TEXT_SIZE);
     memcpy(out->prefix, texts + 3 * TEXT_SIZE, out->prefix_size);
+    if (has_shards && out->prefix_size == 0 && !decode_shard(texts + 3 * TEXT_SIZE, &out->shard))
+        return false;
     return directory_is_name(out->name) && directory_is_name(out->protocol) && directory_is_name(out->service);
 }
 
@@ -129,14 +156,14 @@ static bool decode_groups(const uint8_t *in, struct directory *out)
 {
     for (uint32_t i = 0, last = 0; i < out->count; i++) {
         struct directory_group *group = &out->groups[i];
-        if (!decode_group(in + (size_t)i * GROUP_SIZE, group) || group->number <= last ||
+        if (!decode_group(in + (size_t)i * GROUP_SIZE, out->shard_count > 0, group) || group->number <= last ||
             group->number >= out->next_number)
             return false;
         last = group->number;
         directory_order(out, i);
     }
     directory_nest(out);
-    return true;
+    return directory_index_slots(out);
 }
 
 static bool decode_clients(const uint8_t *in, struct directory *out)
@@ -177,6 +204,7 @@ static bool decode_head(struct span bytes, struct directory *out)
     out->next_number = load_u32(bytes.data + 8);
     out->count = load_u32(bytes.data + 12);
     out->client_count = load_u32(bytes.data + 20);
+    out->shard_count = load_u32(bytes.data + 16) == FORMAT_SHARDS; /* until the groups are read */
     size_t without_settings = directory_size(out);
     if (bytes.size > without_settings && bytes.size <= DIRECTORY_BYTES_MAX)
         out->settings_count = (uint32_t)((bytes.size - without_settings) / SETTINGS_ENTRY_SIZE);
@@ -188,7 +216,7 @@ bool directory_decode(struct span bytes, struct directory *out)
 {
     directory_free(out);
     bool good = decode_head(bytes, out) && directory_reserve(out, out->count) &&
-                decode_groups(bytes.data + HEAD_SIZE, out) &&
+                decode_groups(bytes.data + HEAD_SIZE, out) && load_u32(bytes.data + 16) == format_of(out) &&
                 decode_clients(bytes.data + HEAD_SIZE + (size_t)out->count * GROUP_SIZE, out) &&
                 decode_settings(bytes.data + bytes.size - (size_t)out->settings_count * SETTINGS_ENTRY_SIZE, out);
     if (!good)

@@ -14,5 +14,10 @@ bool directory_reserve(struct directory *directory, uint32_t count);
 /* Enters the prefix of the group at that place into their order, which is whole again after directory_nest. */
 void directory_order(struct directory *directory, uint32_t place);
 void directory_nest(struct directory *directory);
+/* Makes room for the table of the slots' owners. False when the heap is full. */
+bool directory_reserve_slots(struct directory *directory);
+/* Fills that table, and counts the shards. False when the heap is full, or the listed shards have some slots but not
+ * all. */
+bool directory_index_slots(struct directory *directory);
 
 #endif

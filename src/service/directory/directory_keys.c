@@ -6,57 +6,70 @@
 enum { WATCH_HEAD_SIZE = 12 };
 
 /* Keys among the arguments of a command and of those that it wraps, by the table of commands. */
-static const struct directory_group *owner_of_keys(const struct directory *directory, struct command command)
+static bool find_among_keys(struct command command, key_test *test, void *context, struct span *out)
 {
     do {
         const struct command_spec *spec = command_by_op(command.op);
         if (spec == NULL)
-            return NULL;
+            return false;
         struct command_keys keys = command_keys_of(spec, &command);
-        for (struct span key; command_keys_next(&keys, &key);) {
-            const struct directory_group *owner = directory_owner(directory, key);
-            if (owner != NULL)
-                return owner;
-        }
+        while (command_keys_next(&keys, out))
+            if (test(context, *out))
+                return true;
     } while (command_unwrap(&command, &command));
-    return NULL;
+    return false;
 }
 
 /* EXEC: what is watched (u64 version, u32 size, key; repeated), then whole commands. */
-static const struct directory_group *owner_in_transaction(const struct directory *directory,
-                                                          const struct command *command)
+static bool find_in_transaction(const struct command *command, key_test *test, void *context, struct span *out)
 {
     struct span rest = command->arguments, argument;
     if (!argument_next(&rest, &argument))
-        return NULL;
+        return false;
     while (argument.size >= WATCH_HEAD_SIZE) {
         size_t size = load_u32(argument.data + 8);
         if (size > argument.size - WATCH_HEAD_SIZE)
-            return NULL;
-        const struct directory_group *owner =
-            directory_owner(directory, span_of(argument.data + WATCH_HEAD_SIZE, size));
-        if (owner != NULL)
-            return owner;
+            return false;
+        *out = span_of(argument.data + WATCH_HEAD_SIZE, size);
+        if (test(context, *out))
+            return true;
         argument = span_of(argument.data + WATCH_HEAD_SIZE + size, argument.size - WATCH_HEAD_SIZE - size);
     }
     while (argument_next(&rest, &argument)) {
         struct command inner;
         if (!command_open(argument, &inner))
-            return NULL; /* kv answers what is wrong with it */
-        const struct directory_group *owner = owner_of_keys(directory, inner);
-        if (owner != NULL)
-            return owner;
+            return false; /* kv answers what is wrong with it */
+        if (find_among_keys(inner, test, context, out))
+            return true;
     }
-    return NULL;
+    return false;
+}
+
+bool command_find_key(const struct command *command, key_test *test, void *context, struct span *out)
+{
+    struct command meant = *command;
+    if (meant.op == OP_ONCE) /* it has no keys of its own, and may wrap a transaction */
+        (void)command_unwrap(&meant, &meant);
+    return meant.op == OP_EXEC ? find_in_transaction(&meant, test, context, out)
+                               : find_among_keys(meant, test, context, out);
+}
+
+struct search {
+    const struct directory *directory;
+    const struct directory_group *owner;
+};
+
+static bool has_prefix(void *context, struct span key)
+{
+    struct search *search = context;
+    search->owner = directory_owner(search->directory, key);
+    return search->owner != NULL;
 }
 
 const struct directory_group *directory_owner_of_command(const struct directory *directory,
                                                          const struct command *command)
 {
-    if (directory->count == 0)
-        return NULL;
-    struct command meant = *command;
-    if (meant.op == OP_ONCE) /* it has no keys of its own, and may wrap a transaction */
-        (void)command_unwrap(&meant, &meant);
-    return meant.op == OP_EXEC ? owner_in_transaction(directory, &meant) : owner_of_keys(directory, meant);
+    struct search search = {directory, NULL};
+    struct span key;
+    return directory->prefix_count > 0 && command_find_key(command, has_prefix, &search, &key) ? search.owner : NULL;
 }

@@ -5,7 +5,11 @@
 #include "contract/command.h"
 #include "service/directory/directory.h"
 
-/* The group that owns the first of the command's keys which `default` does not, or NULL: all are default's, or it has no
+/* Finds the first of the command's keys for which `test` returns true. Watched keys count. False: there is none. */
+typedef bool key_test(void *context, struct span key);
+bool command_find_key(const struct command *command, key_test *test, void *context, struct span *out);
+
+/* The group that owns the first of the command's keys that has a group's prefix, or NULL: none has, or it has no
  * keys. What is malformed has none, and the service answers what is wrong with it. */
 const struct directory_group *directory_owner_of_command(const struct directory *directory,
                                                          const struct command *command);

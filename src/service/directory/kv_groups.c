@@ -14,8 +14,10 @@
 #include "contract/text.h"
 #include "service/commands.h"
 #include "service/directory/directory_keys.h"
+#include "service/directory/directory_shards.h"
 #include "service/kv/kv.h"
 #include "service/kv/kv_bound.h"
+#include "service/kv/shard/kv_shard_state.h"
 #include "service/topic/kv_topics.h"
 
 enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 256 + SETTINGS_SIZE };
@@ -177,6 +179,10 @@ static void create_group(struct kv_groups *self, const struct delivery *delivery
         (void)reply_error(reply, "ERR there is a topic of that name already");
         return;
     }
+    if (group.prefix_size > 0 && self->directory.shard_count > 0) {
+        (void)reply_error(reply, "ERR a cluster with shards takes no new group with a prefix");
+        return;
+    }
     group.created = delivery->index;
     /* The checks of the table come before the walk through all keys. */
     uint32_t most = delivery->level == 0 || delivery->level >= LEVEL_TRANSACTIONS ? DIRECTORY_GROUPS_MAX
@@ -202,7 +208,10 @@ static void create_group(struct kv_groups *self, const struct delivery *delivery
 static void drop_group(struct kv_groups *self, const struct command *command, struct buffer *reply)
 {
     struct span rest = command->arguments, name;
-    if (!argument_next(&rest, &name) || !directory_remove(&self->directory, name))
+    const struct directory_group *group = argument_next(&rest, &name) ? directory_find(&self->directory, name) : NULL;
+    if (group != NULL && directory_is_shard(group))
+        (void)reply_error(reply, "ERR a shard cannot be dropped, since its slots would have no owner");
+    else if (group == NULL || !directory_remove(&self->directory, name))
         (void)reply_error(reply, "ERR there is no group of that name; GROUP.LIST names those that there are");
     else
         (void)reply_simple(reply, "OK");
@@ -246,8 +255,63 @@ static void expel_client(struct kv_groups *self, const struct command *command, 
         (void)reply_simple(reply, "OK");
 }
 
-static bool is_own(uint16_t op)
+/* ---- splits ---- */
+
+static void copy_text(char *out, size_t size, const char *from)
 {
+    struct text text = text_begin(out, size);
+    text_add(&text, from != NULL ? from : "");
+}
+
+static void reserve_heir(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
+{
+    enum { HEAD = 3 };
+    uint32_t numbers[HEAD + DIRECTORY_MEMBERS_MAX];
+    uint32_t count = split_command_decode(&delivery->command, numbers, HEAD + DIRECTORY_MEMBERS_MAX);
+    char why[WHY_SIZE];
+    if (count <= HEAD || self->spec->protocol == NULL) {
+        (void)reply_error(reply, "ERR a malformed command of a split");
+        return;
+    }
+    struct directory_group heir = {.k = numbers[2],
+                                   .created = delivery->index,
+                                   .member_count = count - HEAD,
+                                   .shard = {.parent = numbers[0], .first_slot = numbers[1]}};
+    memcpy(heir.members, numbers + HEAD, heir.member_count * sizeof *numbers);
+    copy_text(heir.protocol, sizeof heir.protocol, self->spec->protocol->name);
+    copy_text(heir.service, sizeof heir.service, kv_groups_service.name);
+    if (directory_prepare_heir(&self->directory, &heir, why, sizeof why) != OK)
+        (void)reply_error(reply, why);
+    else if (directory_add(&self->directory, &heir))
+        (void)reply_simple(reply, heir.name);
+    else
+        (void)reply_error(reply, no_memory);
+}
+
+static void end_split(struct kv_groups *self, const struct command *command, struct buffer *reply)
+{
+    uint32_t numbers[2];
+    if (split_command_decode(command, numbers, 2) == 2)
+        directory_end_split(&self->directory, numbers[0], numbers[1] != 0);
+    (void)reply_simple(reply, "OK");
+}
+
+static void divide(struct kv_groups *self, const struct delivery *delivery, struct service_out *out)
+{
+    kv_service.deliver(self->kv, delivery, out);
+    if (kv_shard_of(self->kv)->group == 0)
+        return;
+    directory_keep_prefixes(&self->directory);
+    encode(self);
+}
+
+/* ---- delivering ---- */
+
+static bool is_own(const struct delivery *delivery)
+{
+    uint16_t op = delivery->command.op;
+    if (op == OP_SPLIT_RESERVE || op == OP_SPLIT_END)
+        return delivery->level == 0 || delivery->level >= LEVEL_SHARDS;
     return op == OP_GROUP_CREATE || op == OP_GROUP_DROP || op == OP_GROUP_LIST || op == OP_GROUP_ENROL ||
            op == OP_GROUP_EXPEL || op == OP_GROUP_DIRECTORY;
 }
@@ -267,6 +331,10 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
         create_group(self, delivery, reply);
     else if (op == OP_GROUP_DROP)
         drop_group(self, &delivery->command, reply);
+    else if (op == OP_SPLIT_RESERVE)
+        reserve_heir(self, delivery, reply);
+    else if (op == OP_SPLIT_END)
+        end_split(self, &delivery->command, reply);
     else if (op == OP_GROUP_ENROL)
         enrol_client(self, &delivery->command, reply);
     else
@@ -290,7 +358,11 @@ static void groups_deliver(void *service, const struct delivery *delivery, struc
         kv_service.deliver(self->kv, &drop, out);
         return;
     }
-    if (is_own(delivery->command.op)) {
+    if (delivery->command.op == OP_SPLIT_DIVIDE) {
+        divide(self, delivery, out);
+        return;
+    }
+    if (is_own(delivery)) {
         deliver_own(self, delivery, out->reply);
         return;
     }

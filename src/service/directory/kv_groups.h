@@ -14,10 +14,14 @@
  *   GROUP.EXPEL      client (u32): OK or an error
  *   GROUP.DIRECTORY  (read) a bulk string: the directory's bytes (directory.h)
  *   GROUP.LIST       (read) the same
+ *   SPLIT_RESERVE    parent, first slot, k and the members, as u32 in one argument: the name of the new shard, or an error
+ *   SPLIT_END        the same of a reserved shard, and 1 if it was born or 0 if not: OK
  *
  * GROUP.LIST, GROUP.INFO and GROUP.CLIENTS are made of those bytes where the client is connected.
  *
- * All other commands go to kv, unchanged. */
+ * All other commands go to kv, unchanged.
+ *
+ * Shards run this service too, because they begin as copies of `default`. They keep only the groups with a prefix. */
 #ifndef LOCKSTEP_SERVICE_DIRECTORY_KV_GROUPS_H
 #define LOCKSTEP_SERVICE_DIRECTORY_KV_GROUPS_H
 

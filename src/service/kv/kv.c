@@ -15,6 +15,8 @@
 #include "service/kv/kv_rules.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/lock/kv_lock.h"
+#include "service/kv/shard/kv_shard.h"
+#include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_wait.h"
 #include "service/kv/kv_evict.h"
@@ -48,6 +50,8 @@ static const kv_function functions[] = {
 
 static bool is_agreed(const struct kv_call *call, uint16_t op)
 {
+    if (op >= OP_SHARDS_FIRST)
+        return call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS;
     if (op >= OP_REDIS_8_FIRST)
         return kv_has_redis_8(call->kv);
     if (op >= OP_TRANSACTIONS_FIRST)
@@ -158,6 +162,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
         if ((kv->databases[db] = kv_database_create(kv, 0)) == NULL)
             return NULL; /* the rest goes with the heap */
+    kv_shard_load(kv);
     kv_settings_load(kv);
     kv_wait_load(kv);
     kv_leases_load(kv);
@@ -246,6 +251,12 @@ static void kv_hear(void *self, const struct news *news, struct service_out *out
     out->tick_at_ns = tick_wanted_ns(kv);
 }
 
+static void defer_followers(struct kv_call *call)
+{
+    if (!rule_is_off(call->kv->spec, SHARD_REFUSAL_OVERTAKEN))
+        tx_defer_followers(call);
+}
+
 static void kv_deliver(void *self, const struct delivery *delivery, struct service_out *out)
 {
     struct kv *kv = self;
@@ -275,6 +286,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv_answer_begin(&call, !delivery->unawaited);
     if (delivery->command.op == OP_TICK)
         kv_call_null(&call);
+    else if (kv->shard.has_range && kv_shard_refuses(&call, &delivery->command))
+        defer_followers(&call);
     else if (tx_concerns(kv, delivery->command.op))
         tx_execute(&call, &delivery->command);
     else
@@ -298,7 +311,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
 static bool kv_keeps_quiet(const void *self, const struct command *command)
 {
     const struct kv *kv = self;
-    return kv->waiting.count == 0 && !kv->tx.busy && !tx_concerns(kv, command->op);
+    return kv->waiting.count == 0 && !kv->tx.busy && !tx_concerns(kv, command->op) && command->op != OP_SPLIT_NOW;
 }
 
 enum { FORESEEN_KEYS_MAX = 4 * SERVICE_FORESEEN };

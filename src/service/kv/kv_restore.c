@@ -8,6 +8,7 @@
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/lock/kv_lock.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -190,6 +191,7 @@ bool kv_restore_end(void *self)
     struct kv *kv = self;
     bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL;
     restore_close(kv);
+    kv_shard_load(kv);
     kv_settings_load(kv);
     kv_bound_load(kv);
     script_audit_load(kv);

@@ -16,6 +16,7 @@
 #include "service/kv/kv_setting.h"
 #include "service/kv/kv_table.h"
 #include "service/kv/script/script_audit.h"
+#include "service/kv/shard/kv_shard_state.h"
 #include "service/kv/tx/tx_state.h"
 
 /* Behind the clients' databases is one that they cannot reach. What the service must remember beside their keys are
@@ -156,7 +157,7 @@ struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
     struct segment *vacancy;       /* kv_table.h */
-    const struct directory *directory; /* borrowed; NULL but in `default` */
+    const struct directory *directory; /* borrowed; NULL but in `default` and in shards */
     struct item_pool pool;
     struct database *databases[KV_ALL_DATABASES];
     uint64_t swapped[KV_ALL_DATABASES]; /* index of the last SWAPDB, which changed all its keys */
@@ -181,6 +182,7 @@ struct kv {
     struct service_memory memory; /* kv_bound.h */
     struct kv_waiting waiting;
     struct kv_tx tx;
+    struct kv_shard shard;
     int64_t lease_due_ns; /* when the first lease is due (lock/kv_lease.h), or SERVICE_NO_TICK */
 
     /* No part of the state: digest and checkpoints leave them out. */

@@ -134,20 +134,21 @@ static uint32_t owner_of(const struct script *script, struct span key)
     if (directory == NULL)
         return directory_borders_owner(script->borders, key);
     const struct directory_group *owner = directory_owner(directory, key);
-    return owner != NULL ? owner->number : 0;
+    return owner != NULL ? owner->number : script->call->kv->shard.group;
 }
 
 static const char *check_keys(const struct script *script, const struct command_spec *spec,
                               const struct command *command)
 {
     const struct directory *directory = script->call->kv->directory;
-    if (directory != NULL ? directory->prefix_count == 0 : script->borders.size == 0)
+    const struct kv_shard *shard = &script->call->kv->shard;
+    if (!shard->has_range && (directory != NULL ? directory->prefix_count == 0 : script->borders.size == 0))
         return NULL;
     if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
         return "CROSSGROUP this concerns all groups, and a script runs in one";
     struct command_keys keys = command_keys_of(spec, command);
     for (struct span key; command_keys_next(&keys, &key);)
-        if (owner_of(script, key) != script->call->kv->spec->group && !tx_is_guest(script->call->kv, key))
+        if ((owner_of(script, key) != shard->group || !kv_shard_owns(shard, key)) && !tx_is_guest(script->call->kv, key))
             return "CROSSGROUP the script named a key of another group, which is not among its KEYS";
     return NULL;
 }

@@ -45,6 +45,8 @@ void tx_execute(struct kv_call *call, const struct command *command);
 void tx_defer_for_room(struct kv_call *call, const struct command *command);
 /* Answers a command that is hindered and has changed nothing, so that its front hands it in again. */
 void tx_defer(struct kv_call *call);
+/* The command has been answered with another kind of deferral: defers the updates that follow it. */
+void tx_defer_followers(struct kv_call *call);
 /* At the end of an update, while `busy`. */
 void tx_after_update(struct kv *kv);
 void tx_hear(struct kv *kv, const struct news *news);

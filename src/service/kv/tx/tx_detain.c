@@ -8,6 +8,7 @@
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/kv/wait/kv_wait.h"
 
@@ -142,6 +143,8 @@ static bool gives_up(struct kv_call *call, const struct detained *detained, bool
 static bool attempt(struct kv_call *call, const struct command *command)
 {
     const struct directory *directory = call->kv->directory;
+    if (call->kv->shard.has_range && kv_shard_refuses(call, command))
+        return false;
     if (directory == NULL || directory_owner_of_command(directory, command) == NULL)
         return gate_attempt(call, command);
     kv_call_error(call, TX_ERROR_STRAYS);

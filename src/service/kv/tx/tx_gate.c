@@ -131,14 +131,19 @@ void tx_defer_for_room(struct kv_call *call, const struct command *command)
     tx_count(call->kv);
 }
 
-void tx_defer(struct kv_call *call)
+void tx_defer_followers(struct kv_call *call)
 {
     struct kv *kv = call->kv;
-    (void)reply_append(call->reply, span_string(SERVICE_DEFERRED));
     if (!call->read)
         kv_row_put(kv, TX_DEFERRING, tx_number_key(kv->audit.origin, 4), (struct span){0});
     tx_count(kv);
-    kv->tx.hindrance.kind = HINDERED_NOT;
+}
+
+void tx_defer(struct kv_call *call)
+{
+    (void)reply_append(call->reply, span_string(SERVICE_DEFERRED));
+    tx_defer_followers(call);
+    call->kv->tx.hindrance.kind = HINDERED_NOT;
 }
 
 void tx_execute(struct kv_call *call, const struct command *command)

@@ -6,7 +6,7 @@
 static bool note(struct kv *kv, struct tx_id id, struct span key, struct tx_clue clue)
 {
     tx_id_store(clue.id, id);
-    clue.group = kv->spec->group;
+    clue.group = kv->shard.group;
     for (; clue.key_size < key.size && clue.key_size < TX_CLUE_KEY_MAX; clue.key_size++)
         clue.key[clue.key_size] = key.data[clue.key_size];
     return buffer_append(&kv->tx.history->clues, &clue, sizeof clue);

@@ -61,7 +61,7 @@ static void send_to(struct kv *kv, uint32_t to)
     if (kv->voice == NULL || kv_row_get(kv, TX_CALLS, tx_number_key(to, 4), &under_way))
         return;
     bool more = gather(kv, to, &letters);
-    if (letters.size > 0 && tx_mail_encode(&command, kv->spec->group, buffer_span(&letters)) &&
+    if (letters.size > 0 && tx_mail_encode(&command, kv->shard.group, buffer_span(&letters)) &&
         kv->voice->call(kv->voice->context, to, buffer_span(&command)) != 0)
         note_call(kv, to, more);
     buffer_free(&letters);
@@ -109,7 +109,7 @@ static enum tx_word answer_group(struct kv *kv, uint32_t from, struct tx_id id)
     struct tx_part part;
     if (word_to(kv, from, id) == TX_COMMIT)
         return TX_COMMIT;
-    if (part_find(kv, id, &part) && part.home == kv->spec->group)
+    if (part_find(kv, id, &part) && part.home == kv->shard.group)
         part_end(kv, &part, false);
     else if (!mail_is_fenced(kv, id) && !rule_is_off(kv->spec, TX_NO_FENCE))
         kv_row_put(kv, TX_FENCES, fence_key(id), span_of(tx_key(id).head, TX_ID_SIZE));

@@ -149,11 +149,11 @@ static void release(struct kv *kv, struct tx_id id)
 
 void part_end(struct kv *kv, const struct tx_part *part, bool commits)
 {
-    if (commits && part->home != kv->spec->group)
+    if (commits && part->home != kv->shard.group)
         history_note_commit(kv, part);
     drafts_end(kv, part->id, commits);
     release(kv, part->id);
-    if (part->home != kv->spec->group)
+    if (part->home != kv->shard.group)
         mail_withdraw(kv, part->home, part->id);
     for (uint32_t i = 0; i < part->outsider_count; i++)
         mail_write(kv, part->outsiders[i], (struct tx_letter){part->id, commits ? TX_COMMIT : TX_ABORT});

@@ -19,7 +19,7 @@ bool tx_awaits_younger_home(struct kv *kv)
     bool awaits = false;
     for (struct item item; kv_row_next(&walk, &item);) {
         struct tx_part part = part_in(item);
-        awaits |= part.state == TX_PREPARED && part.home > kv->spec->group;
+        awaits |= part.state == TX_PREPARED && part.home > kv->shard.group;
     }
     return awaits;
 }
@@ -50,4 +50,14 @@ struct tx_settled tx_settle(struct kv *kv, struct span commits)
         kv_row_clear(kv, rows[i]);
     tx_load(kv);
     return settled;
+}
+
+void tx_abort_parts(struct kv *kv)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});
+    for (struct item item; kv_row_next(&walk, &item);) {
+        struct tx_part part = part_in(item);
+        part_end(kv, &part, false);
+    }
+    kv->tx.released = true; /* commands that wait may have to be refused */
 }

@@ -23,4 +23,7 @@ bool tx_awaits_younger_home(struct kv *kv);
 /* Ends every part, and forgets the letters, fences and commands that wait. `commits` are the ids from all homes. */
 struct tx_settled tx_settle(struct kv *kv, struct span commits);
 
+/* For a split: aborts all transactions that have a part here. */
+void tx_abort_parts(struct kv *kv);
+
 #endif

@@ -1,6 +1,7 @@
 /* A step of a transaction (TX_STEP in tx_words.h): it does all that it is to, or nothing. */
 #include "service/directory/directory.h"
 #include "service/kv/kv_exec.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
@@ -27,8 +28,8 @@ bool step_open(const struct command *command, struct tx_step *out)
 static bool may_take(struct kv_call *call, const struct tx_step *step, struct span key)
 {
     const struct directory *directory = call->kv->directory;
-    return !kv_call_failed(call,
-                           directory != NULL && directory_owner(directory, key) != NULL ? TX_ERROR_STRAYS : NULL) &&
+    bool strays = (directory != NULL && directory_owner(directory, key) != NULL) || !kv_shard_owns(&call->kv->shard, key);
+    return !kv_call_failed(call, strays ? TX_ERROR_STRAYS : NULL) &&
            !gate_is_taken(call->kv, key, step->head.id);
 }
 
@@ -72,13 +73,15 @@ static bool may_take_all(struct kv_call *call, const struct tx_step *step)
 static bool find_or_begin(struct kv_call *call, const struct tx_head *head, struct tx_part *out)
 {
     struct kv *kv = call->kv;
-    bool at_home = head->home == kv->spec->group;
+    bool at_home = head->home == kv->shard.group;
     if (part_find(kv, head->id, out))
         return !kv_call_failed(call, out->state == TX_PREPARED || out->home != head->home ? TX_ERROR_MALFORMED : NULL);
     if ((head->flags & TX_FIRST) == 0 || (at_home && mail_is_fenced(kv, head->id)))
         return !kv_call_failed(call, ended);
     if (mail_is_closed(kv))
         return !kv_call_failed(call, closed);
+    if (kv_shard_is_closed(kv))
+        return !kv_call_failed(call, TX_ERROR_STRAYS);
     if (kv->tx.wholes > 0 && kv->tx.parts > 0) {
         kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_BEHIND};
         return false;
@@ -142,7 +145,7 @@ static void decide(struct kv *kv, const struct tx_part *part, const struct tx_st
 
 static bool is_sound(const struct kv_call *call, const struct tx_step *step)
 {
-    bool at_home = step->head.home == call->kv->spec->group;
+    bool at_home = step->head.home == call->kv->shard.group;
     return !call->nested && (step->head.flags & (at_home ? TX_PREPARE : TX_DECIDE)) == 0 &&
            step->others.size <= 4 * (size_t)(at_home ? TX_GROUPS_MAX + TX_OUTSIDERS_MAX : 0) &&
            kv_exec_is_whole(step->watched, step->commands);

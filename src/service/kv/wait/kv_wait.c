@@ -5,6 +5,7 @@
  * round of that takes a waiter away, and it ends. */
 #include "service/kv/kv_answer.h"
 #include "service/kv/lock/kv_lock.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_waiter.h"
 
@@ -223,6 +224,20 @@ void kv_wait_serve(struct kv *kv)
     while (items_count(&kv->waiting.stirred) > 0)
         serve_first_key(kv);
     kv->memory.work += kv->pool.usage.work - kv->waiting.work_before;
+}
+
+void kv_wait_hand_back(struct kv *kv)
+{
+    char refusal[SHARD_REFUSAL_SIZE];
+    for (uint64_t rank = kv->waiting.count; rank-- > 0;) {
+        struct waiter waiter = kv_waiter_at(kv, rank);
+        struct span rest = waiter.keys, key;
+        bool owned = true;
+        while (owned && argument_next(&rest, &key))
+            owned = kv_shard_owns(&kv->shard, key);
+        if (!owned)
+            release(kv, &waiter, kv_shard_refusal(kv, key, refusal));
+    }
 }
 
 void kv_wait_hear(struct kv *kv, const struct news *news)

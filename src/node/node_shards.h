@@ -1,0 +1,29 @@
+/* Shards, for fronts and hosts. How a split is done: shard/shard_internal.h. */
+#ifndef LOCKSTEP_NODE_NODE_SHARDS_H
+#define LOCKSTEP_NODE_NODE_SHARDS_H
+
+#include "node/node_members.h"
+#include "service/directory/directory_shards.h"
+#include "service/kv/shard/kv_shard_state.h"
+
+/* Begins a split that gives the slots of `parent` from `first_slot` on to a new shard with the same members. The first
+ * split is that of `default`, from slot 0. Any node may ask.
+ *
+ * Returns false and an error's text, or hands in a command whose answer comes under `cookie`: the new shard's name, or
+ * an error. From then on the cluster goes on by itself, through any crash, until the directory has the new shard as
+ * SHARD_LISTED, or no longer has it because the split was cancelled. */
+bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie,
+                      char why[NODE_WHY_SIZE]);
+
+/* What this node's copy of a group says about its slots and its latest split. NULL: it has no copy now, or the group is
+ * neither `default` nor a shard. */
+const struct kv_shard *node_shard(const struct node *node, uint32_t group);
+
+/* May requests for that group be begun at this node now? */
+bool node_reach_group(struct node *node, uint32_t group);
+
+/* A shard has refused a key and named that heir (shard_refusal_heir). The node routes the heir's slots to it from now
+ * on, if it can reach it. A door may call this. */
+void node_follow_heir(struct node *node, uint32_t heir);
+
+#endif

@@ -1,0 +1,76 @@
+/* The split of a shard. Private to shard/.
+ *
+ * A log holds commands and not their effects, so it cannot be filtered by slot. Instead the new shard, the *heir*,
+ * begins as a complete copy of its *parent*, on the same nodes. It can be moved afterwards, as any group can.
+ *
+ *   1. The heir's number is reserved in the directory. Each of its nodes then hosts it as a *twin*: a learner that loads
+ *      the checkpoint of the parent's member at the same node, and executes that member's stream. It stores both under
+ *      its own number. A twin tells nobody what it executes. Its node says READY in the parent when it has caught up.
+ *   2. The parent's leader says NOW. At the end of that batch parent and twin are divided (service/kv/shard/), unless a
+ *      transaction is prepared. The parent's protocol goes on undisturbed. The twin forgets the parent's sessions and
+ *      ledger and gets a roster, and then begins as the successor of a reconfiguration does (succession/).
+ *   3. Until the heir has committed an entry, its state may exist only as the parent's checkpoint and log. So the parent
+ *      writes no checkpoint and keeps its members. Whoever sees that entry says CONFIRM in the parent.
+ *   4. The parent's leader has the directory list the heir. Each leader has its group drop the other's keys.
+ *
+ * If the twins do not get ready, or the parent's members change first, the leader says CANCEL instead of NOW, and has
+ * the heir removed from the directory. The parent's log alone decides which of the two happens. Nodes look at the state
+ * and say what is missing until it shows, so a split ends whichever of them die.
+ *
+ *     twin.c        filling a twin; its birth
+ *     split_turn.c  what nodes say
+ *     shard_part.c  where the kernel and the fronts call all this */
+#ifndef LOCKSTEP_NODE_SHARD_SHARD_INTERNAL_H
+#define LOCKSTEP_NODE_SHARD_SHARD_INTERNAL_H
+
+#include "node/node_shards.h"
+#include "node/part.h"
+
+/* All of this is the node's own. What is replicated is in the service. */
+struct splitting {
+    const struct kv_shard *shard; /* NULL: the group is neither `default` nor a shard, or this node has no copy of it */
+
+    /* Of a parent. */
+    uint32_t heir;           /* that the directory has reserved; 0: none */
+    int64_t heir_since_ns;   /* when this node heard of it */
+    int64_t quorum_since_ns; /* when it saw that a quorum of the twins is ready; 0: not yet */
+    bool checkpoint_refused; /* one is to be made up for */
+
+    /* The last command that this node has said for the group. */
+    uint16_t said_op;
+    uint64_t said_number; /* in the group's lane; 0 if it went to `default` */
+    int64_t again_ns;     /* the same one is not repeated before this */
+    int64_t next_ns;      /* when there may be something to say */
+
+    /* Of a twin. */
+    bool caught_up;  /* it has had all that the parent's member had, at some time in this start */
+    int64_t copy_ns; /* no checkpoint of the parent is copied before this */
+};
+
+struct shards {
+    uint64_t changes_seen; /* node_group_changes */
+};
+
+static inline struct splitting *splitting_of(const struct member *member)
+{
+    return member->parts[PART_shard];
+}
+
+/* twin.c */
+/* Gives the twin the next piece of its parent's state. */
+void twin_turn(struct member *twin);
+/* Is there such a piece? */
+bool twin_is_behind(const struct member *twin);
+/* At the end of a batch in which the service has executed SPLIT_NOW. */
+void member_divide(struct member *member, int64_t time_ns);
+
+/* split_turn.c */
+void member_split_turn(struct member *member);
+/* Has the group a split to end, or keys to drop? */
+bool member_splits(const struct member *member);
+/* Does this node know that the latest heir of that parent has committed an entry? */
+bool heir_has_committed(const struct member *parent);
+/* Hands in a command of a split. False: there is no room for it now. */
+bool split_say(struct member *in, uint16_t op, const uint32_t *numbers, uint32_t count, uint64_t cookie);
+
+#endif

@@ -1,0 +1,204 @@
+/* Where the kernel and the fronts call the part that splits shards (shard_internal.h). */
+#include <stdio.h>
+
+#include "node/shard/shard_internal.h"
+#include "node/shard/shard_rules.h"
+#include "service/commands.h"
+
+/* ---- for fronts ---- */
+
+static const char *split_hindrance(const struct member *first)
+{
+    if (splitting_of(first)->shard == NULL || first->node->options->groups_max == 0)
+        return "ERR this node has no directory of groups; ask a node that was started by lockstep server";
+    if (spec_proven(first->spec))
+        return "ERR shards need a cluster that runs raft or paxos, and this one runs a Byzantine protocol";
+    if (member_level(first) < LEVEL_SHARDS)
+        return "ERR shards need level 10, and the cluster is at a lower one; upgrade all nodes, and let the level rise";
+    return NULL;
+}
+
+bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
+{
+    struct roster roster;
+    const char *error = split_hindrance(node->members[0]);
+    if (error == NULL && !node_roster(node, parent, &roster))
+        error = "ERR there is no such shard; SHARD.LIST names those that there are";
+    if (error == NULL) {
+        uint32_t numbers[3 + ROSTER_MEMBERS_MAX] = {parent, first_slot, roster.k};
+        if (split_say(node->members[0], OP_SPLIT_RESERVE, numbers, 3 + roster_list(&roster, SEAT_MEMBER, numbers + 3),
+                      cookie))
+            return true;
+        error = "TRYAGAIN too many commands are under way at this node";
+    }
+    snprintf(why, NODE_WHY_SIZE, "%s", error);
+    return false;
+}
+
+const struct kv_shard *node_shard(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    return member != NULL && member->adopting.phase != ADOPT_LOAD ? splitting_of(member)->shard : NULL;
+}
+
+bool node_reach_group(struct node *node, uint32_t group)
+{
+    return node_hosts(node, group);
+}
+
+void node_follow_heir(struct node *node, uint32_t heir)
+{
+    if (heir != 0 && node_reach_group(node, heir))
+        directory_follow_heir(&node->directory, heir);
+}
+
+/* ---- the node ---- */
+
+static void note_heir(struct member *parent, uint32_t heir)
+{
+    struct splitting *state = splitting_of(parent);
+    if (state->heir == heir)
+        return;
+    state->heir = heir;
+    state->heir_since_ns = parent->node->now_ns;
+    state->quorum_since_ns = state->next_ns = state->again_ns = 0;
+    member_wake(parent);
+}
+
+static void follow_directory(struct node *node)
+{
+    struct shards *shards = node->parts[PART_shard];
+    if (shards->changes_seen == node_group_changes(node))
+        return;
+    shards->changes_seen = node_group_changes(node);
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        const struct kv_shard *shard = splitting_of(member)->shard;
+        if (shard == NULL)
+            continue;
+        const struct directory_group *heir = directory_reserved_heir(&node->directory, member->spec->group);
+        note_heir(member, heir != NULL ? heir->number : 0);
+        if (member->spec->is_shard && !member->is_twin)
+            node_follow_heir(node, member->spec->group);
+    }
+}
+
+/* ---- a member ---- */
+
+static bool is_twin(const struct member *member)
+{
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    return shard != NULL && shard->group != member->spec->group;
+}
+
+static void made(struct member *member)
+{
+    const struct kv *kv = kv_groups_keyspace(member->service, member->service_self);
+    if (kv != NULL && member->has_stream)
+        splitting_of(member)->shard = kv_shard_of(kv);
+    member->is_twin = is_twin(member);
+}
+
+static bool keeps_state_for_heir(const struct member *member)
+{
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    return shard != NULL && shard->split.phase == SPLIT_DIVIDED && !rule_is_off(member->spec, SHARD_STATE_NOT_KEPT);
+}
+
+/* A member does not wait for CONFIRM, since a log that cannot be cut may have no room for that. */
+static bool forbids_checkpoint(struct member *member)
+{
+    bool forbids = keeps_state_for_heir(member) && !heir_has_committed(member);
+    splitting_of(member)->checkpoint_refused |= forbids;
+    return forbids;
+}
+
+static void proposes(struct member *member)
+{
+    struct splitting *state = splitting_of(member);
+    if (member_splits(member))
+        member_split_turn(member);
+    if (state->checkpoint_refused && !forbids_checkpoint(member)) {
+        state->checkpoint_refused = false;
+        member->cutting.asked = member->touched = true;
+    }
+}
+
+static void stepped(struct member *member)
+{
+    if (member->is_twin)
+        twin_turn(member);
+}
+
+static void look_again(struct member *member)
+{
+    splitting_of(member)->next_ns = 0;
+}
+
+/* The parent may wait for its heir's first entry. */
+static void wake_parent(const struct member *heir)
+{
+    const struct directory_group *group = directory_find_number(&heir->node->directory, heir->spec->group);
+    struct member *parent = group != NULL ? node_member_of(heir->node, group->shard.parent) : NULL;
+    if (parent != NULL && keeps_state_for_heir(parent)) {
+        look_again(parent);
+        member_wake(parent);
+    }
+}
+
+static void after_bundle(struct member *member, const struct effect_deliver *deliver)
+{
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    if (shard == NULL || (shard->split.heir == 0 && !shard->has_range && splitting_of(member)->heir == 0))
+        return;
+    if (shard->due.count > 0)
+        member_divide(member, deliver->time_ns);
+    else if (shard->born != 0 && deliver->index == shard->born + 1)
+        wake_parent(member);
+    look_again(member);
+}
+
+static int64_t member_deadline_ns(const struct member *member)
+{
+    int64_t now_ns = member->node->now_ns, next_ns = splitting_of(member)->next_ns;
+    if (member->is_twin)
+        return now_ns + member->spec->tuning.heartbeat_ns;
+    return !member_splits(member) ? INT64_MAX : next_ns > now_ns ? next_ns : now_ns;
+}
+
+static bool needs_every_turn(const struct member *member)
+{
+    return member->is_twin;
+}
+
+static const char *member_check(struct member *member)
+{
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    if (member->is_twin && !member_learns(member))
+        return "SHARD-1 a twin has a core, and could vote with its parent's state";
+    if (member->is_twin != is_twin(member))
+        return "SHARD-2 the kernel does not know whose state a member has";
+    if (shard != NULL && member->spec->is_shard && !member->is_twin && shard->first_slot != member->spec->first_slot)
+        return "SHARD-3 a shard has other slots than the directory gave it";
+    return NULL;
+}
+
+const struct node_part shard_part = {
+    .name = "shard",
+    .rules = RULE_LIST(SHARD_RULES),
+    .member_check = member_check,
+    .node_state_size = sizeof(struct shards),
+    .member_state_size = sizeof(struct splitting),
+    .on_node = {[TURN_HOSTING] = follow_directory},
+    .on_member = {[MEMBER_MADE] = made,
+                  [MEMBER_PROPOSES] = proposes,
+                  [MEMBER_STEPPED] = stepped,
+                  [MEMBER_VIEW_CHANGED] = look_again,
+                  [MEMBER_LOADED] = look_again},
+    .member_next_ns = member_deadline_ns,
+    .busy = {[NEEDS_TURN_NOW] = twin_is_behind, [NEEDS_EVERY_TURN] = needs_every_turn},
+    .after_bundle = after_bundle,
+    .is_twin = is_twin,
+    .forbids_checkpoint = forbids_checkpoint,
+    .forbids_stop = keeps_state_for_heir,
+};

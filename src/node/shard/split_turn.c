@@ -1,0 +1,157 @@
+/* What a node says for a split (shard_internal.h). It says what the state lacks, again and again until that shows. */
+#include "base/time.h"
+#include "node/kernel/node_parts.h"
+#include "node/shard/shard_internal.h"
+#include "node/succession/succession.h"
+#include "service/commands.h"
+
+/* The twins get so long to catch up, and more by the size of the data. Then the split is cancelled. */
+enum { FILL_S = 60, FILL_BYTES_A_SECOND = 1 << 20 };
+
+bool split_say(struct member *in, uint16_t op, const uint32_t *numbers, uint32_t count, uint64_t cookie)
+{
+    struct node *node = in->node;
+    uint32_t group = in->spec->group;
+    if (!node_request_room(node, group, false))
+        return false;
+    if (!split_command_encode(node_request_begin(node, group, false), op, numbers, count)) {
+        node_request_abandon(node, group, false);
+        return false;
+    }
+    node_request_commit(node, group, false, cookie);
+    return true;
+}
+
+/* ---- what is due ---- */
+
+static bool leads(const struct member *member)
+{
+    return member->orderer == member->spec->self && !member_learns(member);
+}
+
+bool heir_has_committed(const struct member *parent)
+{
+    const struct kv_split *split = &splitting_of(parent)->shard->split;
+    const struct directory_group *listed = directory_find_number(&parent->node->directory, split->heir);
+    const struct member *heir = node_member_of(parent->node, split->heir);
+    return (listed != NULL && listed->shard.standing == SHARD_LISTED) ||
+           (heir != NULL && !heir->is_twin && heir->state_index > split->index);
+}
+
+static bool has_ready(const struct kv_split *split, const struct directory_group *heir, uint32_t node)
+{
+    return split->heir == heir->number && split_nodes_have(&split->ready, node);
+}
+
+/* A quorum is enough. The other twins get as long again as that took, if their nodes are up: a twin that is late has to
+ * be filled over the network. */
+static bool twins_are_ready(struct member *parent, const struct directory_group *heir)
+{
+    struct splitting *state = splitting_of(parent);
+    const struct node *node = parent->node;
+    uint32_t ready = 0, awaited = 0;
+    for (uint32_t i = 0; i < heir->member_count; i++) {
+        bool up = node_reaches(node, heir->members[i]);
+        bool is_ready = has_ready(&state->shard->split, heir, heir->members[i]);
+        ready += up && is_ready;
+        awaited += up && !is_ready;
+    }
+    if (ready < member_quorum(parent))
+        return false;
+    if (state->quorum_since_ns == 0)
+        state->quorum_since_ns = node->now_ns;
+    int64_t patience_ns = state->quorum_since_ns - state->heir_since_ns + 5 * member_patience_ns(parent);
+    return awaited == 0 || node->now_ns - state->quorum_since_ns > patience_ns;
+}
+
+static bool is_hopeless(const struct member *parent, const struct directory_group *heir)
+{
+    const struct group_spec *spec = parent->spec;
+    int64_t allowed_s = FILL_S + (int64_t)(parent->service->bytes_used(parent->service_self) / FILL_BYTES_A_SECOND);
+    return heir->member_count != spec->member_count ||
+           memcmp(heir->members, spec->members, spec->member_count * sizeof *spec->members) != 0 ||
+           parent->node->now_ns - splitting_of(parent)->heir_since_ns > allowed_s * NS_PER_S;
+}
+
+static uint16_t op_while_filling(struct member *parent, const struct directory_group *heir)
+{
+    const struct member *twin = node_member_of(parent->node, heir->number);
+    if (leads(parent) && is_hopeless(parent, heir))
+        return OP_SPLIT_CANCEL;
+    if (twin != NULL && splitting_of(twin)->caught_up &&
+        !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self))
+        return OP_SPLIT_READY;
+    return leads(parent) && twins_are_ready(parent, heir) ? OP_SPLIT_NOW : 0;
+}
+
+/* `heir` is NULL if the directory here has none reserved. 0: nothing is due. */
+static uint16_t op_due(struct member *member, const struct directory_group *heir)
+{
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    const struct kv_split *split = &shard->split;
+    uint16_t op = 0;
+    if (split->phase == SPLIT_DIVIDED)
+        return heir_has_committed(member) ? OP_SPLIT_CONFIRM : 0;
+    if (heir != NULL && (split->heir < heir->number || (split->heir == heir->number && split->phase == SPLIT_FILLING)))
+        op = op_while_filling(member, heir);
+    else if (heir != NULL && split->heir == heir->number && leads(member))
+        op = OP_SPLIT_END;
+    return op == 0 && shard->sheds && leads(member) ? OP_SPLIT_SHED : op;
+}
+
+/* ---- saying it ---- */
+
+static bool say(struct member *member, uint16_t op, const struct directory_group *heir)
+{
+    const struct kv_split *split = &splitting_of(member)->shard->split;
+    uint32_t numbers[2 + DIRECTORY_MEMBERS_MAX] = {split->heir, split->phase == SPLIT_CONFIRMED};
+    if (op == OP_SPLIT_END)
+        return split_say(member->node->members[0], op, numbers, 2, NODE_COOKIE_OWN);
+    if (op == OP_SPLIT_CONFIRM || op == OP_SPLIT_SHED)
+        return split_say(member, op, numbers, 1, NODE_COOKIE_OWN);
+    numbers[0] = heir->number;
+    numbers[1] = heir->shard.first_slot;
+    memcpy(numbers + 2, heir->members, heir->member_count * sizeof *numbers);
+    return split_say(member, op, numbers, op == OP_SPLIT_NOW ? 2 + heir->member_count : 2, NODE_COOKIE_OWN);
+}
+
+/* Pieces are dropped one after the other. NOW comes again soon, since the shard is closed while it waits. */
+static int64_t repeat_after_ns(const struct member *member, uint16_t op)
+{
+    if (op == OP_SPLIT_SHED)
+        return NS_PER_MS;
+    if (op == OP_SPLIT_NOW)
+        return splitting_of(member)->shard->split.closed_until_ms * NS_PER_MS > member->state_time_ns ||
+                       splitting_of(member)->said_op != op
+                   ? 2 * NS_PER_MS
+                   : member->spec->tuning.heartbeat_ns;
+    return member_patience_ns(member);
+}
+
+bool member_splits(const struct member *member)
+{
+    const struct splitting *state = splitting_of(member);
+    return state->shard != NULL && !member->is_twin &&
+           (state->heir != 0 || state->shard->sheds || state->shard->split.phase == SPLIT_DIVIDED);
+}
+
+void member_split_turn(struct member *member)
+{
+    struct splitting *state = splitting_of(member);
+    const struct node *node = member->node;
+    if (state->next_ns > node->now_ns)
+        return;
+    state->next_ns = node->now_ns + member->spec->tuning.heartbeat_ns;
+    if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE ||
+        lane_waiting(&member->lanes[0], state->said_number))
+        return;
+    const struct directory_group *heir = directory_find_number(&node->directory, state->heir);
+    uint16_t op = op_due(member, heir);
+    if (op != 0 && op == state->said_op && state->again_ns > node->now_ns) {
+        state->next_ns = earlier_ns(state->next_ns, state->again_ns);
+    } else if (op != 0 && say(member, op, heir)) {
+        state->again_ns = node->now_ns + repeat_after_ns(member, op);
+        state->said_op = op;
+        state->said_number = op == OP_SPLIT_END ? 0 : member->lanes[0].next_number - 1;
+    }
+}

@@ -1,0 +1,127 @@
+/* The state of a shard, and its refusals (kv_shard.h).
+ *
+ * The state is one item of the row "shard" in the service's own database: the fields of FIELDS below, a u64 each, and
+ * then the nodes that are ready, a u32 each. A group that has never been split has no such row. */
+#include "service/kv/shard/kv_shard.h"
+
+#include "base/number.h"
+#include "contract/text.h"
+#include "service/directory/directory_keys.h"
+#include "service/kv/kv_row.h"
+#include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/tx/tx.h"
+
+#define ROW "shard"
+
+#define FIELDS(X)                                                                                                      \
+    X(uint32_t, group)                                                                                                 \
+    X(bool, has_range)                                                                                                 \
+    X(uint32_t, first_slot)                                                                                            \
+    X(uint32_t, end_slot)                                                                                              \
+    X(uint64_t, epoch)                                                                                                 \
+    X(uint64_t, born)                                                                                                  \
+    X(bool, sheds)                                                                                                     \
+    X(uint32_t, shed_db)                                                                                               \
+    X(uint64_t, shed_position)                                                                                         \
+    X(enum split_phase, split.phase)                                                                                   \
+    X(uint32_t, split.heir)                                                                                            \
+    X(uint32_t, split.first_slot)                                                                                      \
+    X(uint32_t, split.end_slot)                                                                                        \
+    X(uint64_t, split.index)                                                                                           \
+    X(int64_t, split.closed_until_ms)
+
+enum { FIELDS_SIZE = 15 * 8 };
+
+void kv_shard_store(struct kv *kv)
+{
+    const struct kv_shard *shard = &kv->shard;
+    uint8_t bytes[FIELDS_SIZE + 4 * SPLIT_MEMBERS_MAX], *at = bytes;
+#define STORE(type, field) store_u64(at, (uint64_t)shard->field), at += 8;
+    FIELDS(STORE)
+#undef STORE
+    for (uint32_t i = 0; i < shard->split.ready.count; i++, at += 4)
+        store_u32(at, shard->split.ready.nodes[i]);
+    kv_row_put(kv, ROW, (struct item_key){0}, span_of(bytes, (size_t)(at - bytes)));
+}
+
+void kv_shard_load(struct kv *kv)
+{
+    struct kv_shard *shard = &kv->shard;
+    struct span rest;
+    *shard = (struct kv_shard){.group = kv->spec->is_shard ? 0 : kv->spec->group};
+    if (!kv_row_get(kv, ROW, (struct item_key){0}, &rest) || rest.size < FIELDS_SIZE)
+        return;
+#define LOAD(type, field) shard->field = (type)load_u64(span_take(&rest, 8));
+    FIELDS(LOAD)
+#undef LOAD
+    struct split_nodes *ready = &shard->split.ready;
+    while (rest.size >= 4 && ready->count < SPLIT_MEMBERS_MAX)
+        ready->nodes[ready->count++] = load_u32(span_take(&rest, 4));
+}
+
+const struct kv_shard *kv_shard_of(const struct kv *kv)
+{
+    return &kv->shard;
+}
+
+/* ---- refusals ---- */
+
+struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE])
+{
+    const struct kv_split *split = &kv->shard.split;
+    uint32_t slot = slot_of_key(key);
+    bool born = split->phase == SPLIT_DIVIDED || split->phase == SPLIT_CONFIRMED;
+    struct text text = text_begin(out, SHARD_REFUSAL_SIZE);
+    text_add(&text, SHARD_REFUSAL);
+    text_add_u64(&text, born && slot >= split->first_slot && slot < split->end_slot ? split->heir : 0);
+    return span_string(out);
+}
+
+uint32_t shard_refusal_heir(struct span answer)
+{
+    int64_t heir;
+    bool named = shard_is_refusal(answer) && span_take(&answer, sizeof SHARD_REFUSAL - 1) != NULL &&
+                 number_parse_i64(answer, &heir);
+    return named ? (uint32_t)heir : 0;
+}
+
+static bool is_foreign(void *shard, struct span key)
+{
+    return !kv_shard_owns(shard, key);
+}
+
+bool kv_shard_refuses(struct kv_call *call, const struct command *command)
+{
+    struct kv *kv = call->kv;
+    struct span key;
+    char refusal[SHARD_REFUSAL_SIZE];
+    if (!command_find_key(command, is_foreign, &kv->shard, &key) || rule_is_off(kv->spec, SHARD_OWNER_UNCHECKED))
+        return false;
+    (void)reply_append(call->reply, kv_shard_refusal(kv, key, refusal));
+    return true;
+}
+
+/* ---- commands ---- */
+
+bool split_command_encode(struct buffer *out, uint16_t op, const uint32_t *numbers, uint32_t count)
+{
+    size_t command = command_begin(out, op, 0, 1);
+    uint8_t *at = command != SIZE_MAX ? buffer_grow(out, ARGUMENT_HEADER_SIZE + 4 * (size_t)count) : NULL;
+    if (at == NULL)
+        return false;
+    store_u32(at, 4 * count);
+    for (size_t i = 0; i < count; i++)
+        store_u32(at + ARGUMENT_HEADER_SIZE + 4 * i, numbers[i]);
+    command_end(out, command);
+    return true;
+}
+
+uint32_t split_command_decode(const struct command *command, uint32_t *numbers, uint32_t capacity)
+{
+    struct span rest = command->arguments, bytes;
+    if (!argument_next(&rest, &bytes) || bytes.size % 4 != 0 || bytes.size / 4 > capacity)
+        return 0;
+    for (size_t i = 0; i < bytes.size / 4; i++)
+        numbers[i] = load_u32(bytes.data + 4 * i);
+    return (uint32_t)(bytes.size / 4);
+}

@@ -1,0 +1,42 @@
+/* A keyspace as a shard: it owns a range of slots, refuses other keys, and can be divided in two.
+ *
+ * During a split, two groups execute the same log: the parent, and the heir as the parent's *twin* (node/shard/). They
+ * have the same state until SPLIT_DIVIDE. There each takes the side that has the first slot of its own specification.
+ * Both keep all keys for the moment, and drop the other's later, so the division takes the same time for any size.
+ *
+ * The nodes give these commands. Each is harmless if it comes twice or late. Their arguments are u32.
+ *
+ *   SPLIT_READY    heir, first slot: the twin at the sender's node has caught up
+ *   SPLIT_NOW      heir, first slot, the heir's members: divides at the end of this batch if no transaction is prepared.
+ *                  Otherwise it closes the shard to new parts of transactions for a while
+ *   SPLIT_DIVIDE   is in no log. The node gives it at the end of a batch with a SPLIT_NOW; 0 as its argument gives up
+ *   SPLIT_CANCEL   heir, first slot: that heir is never born, unless it has been
+ *   SPLIT_CONFIRM  heir: it has committed an entry
+ *   SPLIT_SHED     0: drops some of the keys of other slots
+ *
+ *     kv_shard.c   the state, and refusals
+ *     kv_split.c   the commands of a split
+ *     kv_shed.c    dropping the keys of other slots */
+#ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
+#define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
+
+#include "service/kv/kv_call.h"
+#include "service/kv/shard/kv_shard_state.h"
+
+/* Fills kv.shard from the state, and the other way. */
+void kv_shard_load(struct kv *kv);
+void kv_shard_store(struct kv *kv);
+
+enum { SHARD_REFUSAL_SIZE = sizeof SHARD_REFUSAL + 10 };
+/* The answer to a command with that key, which the shard does not own. */
+struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE]);
+/* If the command has a key that the shard does not own, this answers with a refusal and returns true. */
+bool kv_shard_refuses(struct kv_call *call, const struct command *command);
+
+/* May no new part of a transaction begin, because a split waits for the prepared ones? */
+static inline bool kv_shard_is_closed(const struct kv *kv)
+{
+    return kv->shard.split.phase == SPLIT_FILLING && kv->shard.split.closed_until_ms > kv->now_ms;
+}
+
+#endif

@@ -1,0 +1,94 @@
+/* Which slots a group owns, and how far its latest split has come. This is replicated state of the key-value service,
+ * which the node reads in order to drive a split (node/shard/). The commands that change it are in kv_shard.h. */
+#ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_STATE_H
+#define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_STATE_H
+
+#include "base/key_slot.h"
+#include "contract/command.h"
+
+enum { SPLIT_MEMBERS_MAX = 16 };
+
+enum split_phase {
+    SPLIT_NONE,
+    SPLIT_FILLING,   /* the twins are catching up */
+    SPLIT_DIVIDED,   /* the heir has its slots, but may not have a quorum with its state yet */
+    SPLIT_CONFIRMED, /* the heir has committed an entry, and needs its parent no more */
+    SPLIT_CANCELLED,
+};
+
+/* A set of nodes, in the order in which they were added. */
+struct split_nodes {
+    uint32_t count, nodes[SPLIT_MEMBERS_MAX];
+};
+
+struct kv_split {
+    enum split_phase phase;
+    uint32_t heir;                 /* its group's number; each later heir has a higher one */
+    uint32_t first_slot, end_slot; /* that the heir takes */
+    uint64_t index;                /* of the state that was divided */
+    int64_t closed_until_ms;       /* until then no new part of a transaction may begin */
+    struct split_nodes ready;      /* whose twins have caught up */
+};
+
+struct kv_shard {
+    uint32_t group;                /* whose state this is; in a twin that is not the twin's own group */
+    bool has_range;                /* false: it owns all slots, as every group of a cluster without shards does */
+    uint32_t first_slot, end_slot; /* that it owns; both are 0 in `default` after its split */
+    uint64_t epoch;                /* the number of splits in its history, those of its ancestors included */
+    uint64_t born;                 /* the index at which it was divided from its parent; 0 in `default` */
+    /* Keys of other slots are still stored, and hidden. They are dropped from this database and hash on. */
+    bool sheds;
+    uint32_t shed_db;
+    uint64_t shed_position;
+    struct kv_split split;
+
+    /* Only between SPLIT_NOW and the end of its batch: the heir's members. The count is 0 otherwise. */
+    struct split_nodes due;
+    uint32_t due_from; /* the node that said it, which is to lead the heir first */
+};
+
+struct kv;
+/* It stays at this address for as long as the service lives. */
+const struct kv_shard *kv_shard_of(const struct kv *kv);
+
+static inline bool kv_shard_owns_slot(const struct kv_shard *shard, uint32_t slot)
+{
+    return !shard->has_range || (slot >= shard->first_slot && slot < shard->end_slot);
+}
+
+static inline bool kv_shard_owns(const struct kv_shard *shard, struct span key)
+{
+    return !shard->has_range || kv_shard_owns_slot(shard, slot_of_key(key));
+}
+
+static inline bool split_nodes_have(const struct split_nodes *set, uint32_t node)
+{
+    for (uint32_t i = 0; i < set->count; i++)
+        if (set->nodes[i] == node)
+            return true;
+    return false;
+}
+
+/* ---- refusals ---- */
+
+/* A command with a key of another slot changes nothing, and gets an answer that begins with this. It is a kind of
+ * deferral (SERVICE_DEFERRED), so the commands behind it in its pipeline are deferred too. The number of the group's
+ * latest heir follows in decimal if that has the key, and otherwise 0: the directory lists all earlier heirs. */
+#define SHARD_REFUSAL "?moved "
+
+static inline bool shard_is_refusal(struct span answer)
+{
+    return answer.size >= sizeof SHARD_REFUSAL && memcmp(answer.data, SHARD_REFUSAL, sizeof SHARD_REFUSAL - 1) == 0;
+}
+
+/* The heir that a refusal names, or 0. */
+uint32_t shard_refusal_heir(struct span answer);
+
+/* ---- commands ---- */
+
+/* Appends a command whose one argument is a list of u32, as all commands of a split are. False: no memory. */
+bool split_command_encode(struct buffer *out, uint16_t op, const uint32_t *numbers, uint32_t count);
+/* Returns how many numbers the command has, or 0 if it is malformed or has more than `capacity`. */
+uint32_t split_command_decode(const struct command *command, uint32_t *numbers, uint32_t capacity);
+
+#endif

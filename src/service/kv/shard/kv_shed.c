@@ -1,0 +1,56 @@
+/* Dropping the keys of other slots after a split (kv_shard.h).
+ *
+ * Each SPLIT_SHED looks at a bounded number of keys, in the order of their hashes, which is the same at all members.
+ * No client is told: the keys go on existing in the other shard. */
+#include "service/kv/shard/kv_shard.h"
+
+enum { PIECE_KEYS = 1024 };
+
+/* False: there is no memory for the version that a running checkpoint needs. */
+static bool drop(struct kv *kv, uint32_t db, const struct entry *entry)
+{
+    struct spot spot = kv_store_find(kv, db, entry_key(entry));
+    spot.entry = spot.block; /* so that it does not count as expired */
+    return kv_store_drop(kv, &spot) == NULL;
+}
+
+/* Looks at up to `*left` keys from the position on. True: none of this database is left to look at. */
+static bool shed_database(struct kv *kv, uint32_t *left)
+{
+    struct kv_shard *shard = &kv->shard;
+    const struct table *table = kv->databases[shard->shed_db]->table;
+    const struct entry *foreign[PIECE_KEYS], *entry;
+    struct table_cursor cursor;
+    uint32_t count = 0;
+    if (table->count == 0 || (shard->first_slot == shard->end_slot && kv_database_flush(kv, shard->shed_db)))
+        return true;
+    kv_table_seek(table, shard->shed_position, &cursor);
+    for (; (entry = kv_table_next(table, &cursor)) != NULL && *left > 0; --*left)
+        if (!kv_shard_owns(shard, entry_key(entry)))
+            foreign[count++] = entry;
+    uint64_t next = entry != NULL ? kv_table_hash(table, entry_key(entry)) : 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (!drop(kv, shard->shed_db, foreign[i]))
+            return false;
+    shard->shed_position = next;
+    return entry == NULL;
+}
+
+void kv_split_shed(struct kv_call *call)
+{
+    struct kv *kv = call->kv;
+    struct kv_shard *shard = &kv->shard;
+    if (shard->sheds && shard->split.phase != SPLIT_DIVIDED && !call->nested) {
+        uint8_t wanted = kv->telling.wanted;
+        uint32_t left = PIECE_KEYS;
+        kv->telling.wanted = 0;
+        while (shard->shed_db < KV_DATABASES && shed_database(kv, &left)) {
+            shard->shed_db++;
+            shard->shed_position = 0;
+        }
+        kv->telling.wanted = wanted;
+        shard->sheds = shard->shed_db < KV_DATABASES;
+        kv_shard_store(kv);
+    }
+    kv_call_ok(call);
+}
