@@ -54,7 +54,8 @@ static bool takes_followers(const struct member *member, char *why)
 static bool new_nodes_follow(const struct node *node, const struct roster *cluster)
 {
     enum { VOTERS_MIN = 3 };
-    return rosters_of(node)->followers.count > 0 && roster_list(cluster, SEAT_MEMBER, NULL) >= VOTERS_MIN;
+    return (rosters_of(node)->followers.count > 0 || node->directory.sharded) &&
+           roster_list(cluster, SEAT_MEMBER, NULL) >= VOTERS_MIN;
 }
 
 /* The node's seat in a plan for the member's group. NULL: all are taken. */
