@@ -63,6 +63,7 @@ PART_USES = {
     "backup": ["directory", "succession", "speech"],
     "identity": ["directory", "succession", "gateway"],
     "level": ["identity"],
+    "remote": ["succession", "speech"],
     "shard": ["succession"],
 }
 PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")

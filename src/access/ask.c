@@ -102,7 +102,7 @@ bool ask_begin(struct access *access, const struct ask *ask)
     *open = (struct open_ask){.ask = *ask, .patience = await_begin(access, timeout_ns), .repeats = true};
     memcpy(open->command, ask->command.data, ask->command.size);
     open->ask.command.data = open->command;
-    if (!node_hosts(access->node, ask->group) || !has_level(access, ask) || !has_room(access, open)) {
+    if (!node_reach_group(access->node, ask->group) || !has_level(access, ask) || !has_room(access, open)) {
         enqueue(&access->asks, open);
     } else if (hand_in(access, open, NULL) != NULL) {
         heap_free(access->heap, open);
@@ -223,7 +223,7 @@ int64_t ask_next_ns(const struct access *access)
     for (const struct open_ask *open = access->asks.first; open != NULL; open = open->next) {
         const struct patience *patience = &open->patience;
         int64_t due_ns = patience->again_ns > access->now_ns ? patience->again_ns : patience->until_ns;
-        if (!node_hosts(access->node, open->ask.group))
+        if (!node_reach_group(access->node, open->ask.group))
             return access->now_ns;
         next_ns = due_ns < next_ns ? due_ns : next_ns;
     }

@@ -52,6 +52,12 @@ bool node_hosts(const struct node *node, uint32_t group)
     return group == 0 || !node->dropped;
 }
 
+bool node_reaches_remotely(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return false;
+}
+
 bool node_group_status(const struct node *node, uint32_t group, struct node_group_status *out)
 {
     *out = (struct node_group_status){.spec = &node->spec, .level = node->level};

@@ -2,6 +2,7 @@
 #include "access/known_group.h"
 
 #include "access/access.h"
+#include "node/node_shards.h"
 
 /* There are as many places as a node can host groups, so this frees one; if not, the last will be learnt again. */
 static void forget_unhosted(struct access *access)
@@ -54,6 +55,8 @@ bool known_group_has_level(struct access *access, uint32_t group, uint32_t level
 {
     struct known_group *entry = known_group_of(access, group);
     struct node_group_status status;
+    if (entry->level < level && node_reaches_remotely(access->node, group) && !node_hosts(access->node, group))
+        raise_level(entry, LEVEL_SHARDS); /* a replica of a lower level serves no remote member */
     if (entry->level < level && node_group_status(access->node, group, &status) && status.spec->served_by == NULL)
         raise_level(entry, status.level);
     return entry->level >= level;

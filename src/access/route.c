@@ -79,7 +79,7 @@ void route_follow_rosters(struct access *access)
     struct leaving now = {.changes = node_roster_changes(access->node), .known = true};
     uint32_t group;
     for (uint32_t place = 0; node_group_number(access->node, place, &group); place++) {
-        if (!node_leaves_group(access->node, group))
+        if (!node_leaves_group(access->node, group) || node_reaches_remotely(access->node, group))
             continue;
         const struct departure *before = route_departure(access, group);
         now.known &= array_append(access->heap, &now.groups, &now.count, &now.capacity,

@@ -15,7 +15,7 @@ enum { /* offsets */
     AT_FIRST_NUMBER = 16,
     AT_FIRST_INCOMPLETE = 24,
     AT_LEVEL = 32,
-    AT_ZERO = 36,
+    AT_FLAGS = 36,
 };
 
 void bundle_header_read(const uint8_t *bytes, struct bundle *out)
@@ -26,6 +26,7 @@ void bundle_header_read(const uint8_t *bytes, struct bundle *out)
     out->first_number = load_u64(bytes + AT_FIRST_NUMBER);
     out->first_incomplete = load_u64(bytes + AT_FIRST_INCOMPLETE);
     out->level = load_u32(bytes + AT_LEVEL);
+    out->flags = load_u32(bytes + AT_FLAGS);
 }
 
 bool command_next(struct span *rest, struct command *out)
@@ -67,10 +68,12 @@ bool bundle_open(struct span bytes, struct bundle *out)
     *out = (struct bundle){0};
     if (bytes.size == 0)
         return true;
-    if (bytes.size < BUNDLE_HEADER_SIZE || load_u32(bytes.data + AT_ZERO) != 0)
+    if (bytes.size < BUNDLE_HEADER_SIZE || load_u32(bytes.data + AT_FLAGS) > BUNDLE_OF_NODE)
         return false;
     bundle_header_read(bytes.data, out);
     out->commands = span_of(bytes.data + BUNDLE_HEADER_SIZE, bytes.size - BUNDLE_HEADER_SIZE);
+    if (out->flags != 0 && out->level < LEVEL_SHARDS)
+        return false;
     if (out->first_number > UINT64_MAX - out->count)
         return false; /* numbers would wrap */
 
@@ -99,7 +102,7 @@ void bundle_header_write(uint8_t *bytes, const struct bundle *header)
     store_u64(bytes + AT_FIRST_NUMBER, header->first_number);
     store_u64(bytes + AT_FIRST_INCOMPLETE, header->first_incomplete);
     store_u32(bytes + AT_LEVEL, header->level);
-    store_u32(bytes + AT_ZERO, 0);
+    store_u32(bytes + AT_FLAGS, header->flags);
 }
 
 size_t command_begin(struct buffer *out, uint16_t op, uint16_t flags, uint32_t argc)

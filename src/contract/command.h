@@ -4,7 +4,7 @@
  * bytes travel in messages, lie in the log and are walked by the service; nobody encodes them again.
  *
  *   bundle  = u32 node, u32 count, u64 incarnation, u64 first number, u64 first incomplete number,
- *             u32 level, u32 zero, then `count` commands                                    (40 bytes before them)
+ *             u32 level, u32 flags, then `count` commands                                   (40 bytes before them)
  *   command = u32 size of what follows the first 12 bytes, u16 op, u16 flags, u32 argc, then argc arguments
  *   argument = u32 size, bytes
  *
@@ -35,8 +35,12 @@ struct bundle {
     uint64_t first_number;
     uint64_t first_incomplete; /* lower numbers are answered, and never execute any more */
     uint32_t level;
+    uint32_t flags;
     struct span commands;
 };
+
+/* From LEVEL_SHARDS on: the session is that of a node, not of a gateway, and that node needs no seat in the group. */
+enum { BUNDLE_OF_NODE = 1 };
 
 struct command {
     uint16_t op;

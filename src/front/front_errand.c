@@ -1,5 +1,6 @@
 /* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
 #include "front/front_errand.h"
+#include "node/node_shards.h"
 
 bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_t count)
 {
@@ -95,7 +96,7 @@ enum front_outcome errand_go_on(struct front_call *call)
     if (errand->sent)
         return errand->then(call);
     for (struct errand_part *part = errand->parts; part < end; part++) {
-        const char *error = node_hosts(call->front->node, part->group)
+        const char *error = node_reach_group(call->front->node, part->group)
                                 ? NULL
                                 : front_reach(connection, part->group, (struct span){0});
         if (error != NULL)

@@ -1,5 +1,6 @@
 /* Writes that are tried as reads (front_trial.h). */
 #include "front/front_trial.h"
+#include "node/node_shards.h"
 
 enum {
     TRIAL_BYTES_MAX = 512, /* of a command: it may be copied and executed three times */
@@ -82,7 +83,7 @@ static void hand_in(struct connection *connection, uint32_t sequence)
     struct slot *slot = connection_slot(connection, sequence);
     const char *error = NULL;
     front_set_follows(slot->bytes, connection->caller.updates > 0);
-    if (!node_hosts(front->node, connection->caller.group))
+    if (!node_reach_group(front->node, connection->caller.group))
         error = "-TRYAGAIN the group is no longer on this node; nothing was executed\r\n";
     else if (!access_hand_in(&front->access, connection->caller.group, false, span_of(slot->bytes, slot->size),
                              connection_cookie(connection, sequence)))

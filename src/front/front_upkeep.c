@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/front_config.h"
 #include "node/node_members.h"
+#include "node/node_shards.h"
 
 static const int64_t AGAIN_NS = NS_PER_S;
 
@@ -82,7 +83,7 @@ static bool is_untold(const struct known_group *known)
 static void told(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    if (!node_hosts(front->node, ask->group))
+    if (!node_reach_group(front->node, ask->group))
         return;
     struct known_group *known = known_group_of(&front->access, ask->group);
     known->marks &= (uint16_t)~MARK_TELLING;

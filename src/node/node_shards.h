@@ -19,8 +19,13 @@ bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, u
  * neither `default` nor a shard. */
 const struct kv_shard *node_shard(const struct node *node, uint32_t group);
 
-/* May requests for that group be begun at this node now? */
+/* May requests for that group be begun at this node now? In a sharded cluster this makes a remote member for a Raft or
+ * Paxos group that is not hosted. node_hosts and node_group_status speak only of replicas. */
 bool node_reach_group(struct node *node, uint32_t group);
+/* Can this node do without a replica of that group, so that its clients need not go when it leaves the group? */
+bool node_reaches_remotely(const struct node *node, uint32_t group);
+/* Do all remote members get the notices that the doors want, from now on? */
+bool node_notices_flow(const struct node *node);
 
 /* A shard has refused a key and named that heir (shard_refusal_heir). The node routes the heir's slots to it from now
  * on, if it can reach it. A door may call this. */

@@ -34,6 +34,7 @@ enum node_moment {
 /* When a part is called for one member. */
 enum member_moment {
     MEMBER_MADE,    /* its state is zeroed, and its service exists */
+    MEMBER_DEPARTS, /* its group is about to leave the node, and its requests are still open */
     MEMBER_DROPPED, /* its group has left the node, and its requests have been answered */
     MEMBER_FREED,
     /* The phases of a turn, in their order. A resting member has none. */
@@ -183,6 +184,15 @@ struct node_part {
     /* A message of HEADER_CLIENT from a gateway; and the answer to a gateway's update that was executed here. */
     void (*gateway_asks)(struct member *member, struct peer *gateway, const struct header *header, struct span body);
     void (*gateway_answer)(struct member *member, const struct peer *gateway, const struct client_answer *answer);
+    /* The remote member of a group that is not hosted, or NULL; and the place-th of all, NULL behind the last. */
+    struct member *(*remote_of)(const struct node *node, uint32_t group);
+    struct member *(*remote_at)(const struct node *node, uint32_t place);
+    /* While member.has_guests: the value of member.for_guest for a bundle, and what guests may have to hear of. */
+    bool (*guest_asks)(struct member *member, const struct bundle *bundle);
+    void (*guest_answer)(struct member *member, const struct command *command, const struct client_answer *answer);
+    void (*guest_notices)(struct member *member, const struct delivery *delivery, const struct notices *notices,
+                          uint64_t cookie);
+    void (*guest_news)(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
 };
 
 #define PART_DECLARE(name) extern const struct node_part name##_part;

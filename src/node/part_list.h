@@ -19,6 +19,7 @@
     PART(referral)   /* which client machines have asked a sentinel */ \
     PART(presence)   /* which nodes are up, and which connections a large cluster keeps */ \
     PART(shard)      /* splits a shard in two */ \
+    PART(remote)     /* asks the groups that the node does not host, and serves nodes that do so */ \
     /* end of the list */
 /* clang-format on */
 

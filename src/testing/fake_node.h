@@ -466,6 +466,12 @@ bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, u
     return false;
 }
 
+bool node_reaches_remotely(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return false;
+}
+
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
 {
     (void)node;

@@ -4,6 +4,7 @@
 
 #include "base/time.h"
 #include "front/front_text.h"
+#include "node/node_shards.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/once/kv_once.h"
 
@@ -429,7 +430,7 @@ static void make_move(struct coordinator *coordinator)
     const struct move *move = &coordinator->moves[coordinator->move];
     uint32_t group = coordinator->parties[move->party].group;
     struct buffer step = {.heap = front->heap};
-    const char *error = !node_hosts(front->node, group)
+    const char *error = !node_reach_group(front->node, group)
                             ? "TRYAGAIN a group of the transaction is no longer on this node; nothing was executed"
                         : !encode(coordinator, move, &step) ? "OOM no memory left to hold the request"
                                                             : hand_in_move(coordinator, group, &step);
@@ -450,7 +451,7 @@ static void tell(struct coordinator *coordinator, struct party *party)
     bool insists = word == TX_ABORT && coordinator->lease.until_ns != 0;
     party->untold = false;
     tx_letter_store(letter, (struct tx_letter){coordinator->id, word});
-    if (node_hosts(front->node, party->group) &&
+    if (node_reach_group(front->node, party->group) &&
         tx_mail_encode(&mail, coordinator->parties[coordinator->home].group, span_of(letter, sizeof letter))) {
         const struct ask ask = {.group = party->group,
                                 .command = buffer_span(&mail),

@@ -17,6 +17,7 @@
 #include "front/front_text.h"
 #include "front/tx/tx.h"
 #include "node/node_members.h"
+#include "node/node_shards.h"
 
 enum { SENTENCES_MAX = 8 }; /* of one participant in QUIET_NS */
 static const int64_t SWEEP_NS = NS_PER_S, QUIET_NS = 60 * NS_PER_S, HANGS_NS = 10 * NS_PER_S;
@@ -231,7 +232,7 @@ static void hear_letter(struct front *front, struct outsider *outsider, bool yes
     if (next_letter(mail, &letter))
         return;
     buffer_clear(&front->value);
-    if (reply_bulk(&front->value, buffer_span(&mail->answers)) && node_hosts(front->node, mail->call.group))
+    if (reply_bulk(&front->value, buffer_span(&mail->answers)) && node_reach_group(front->node, mail->call.group))
         node_connector_answer(front->node, &mail->call, buffer_span(&front->value));
     drop_mail(outsider, 0);
 }

@@ -4,6 +4,7 @@
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
+#include "node/node_shards.h"
 #include "service/kv/tx/tx_words.h"
 
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
@@ -257,6 +258,8 @@ static enum front_outcome drop_closed(struct front_call *call)
 static bool may_be_asked(const struct front *front, uint32_t group)
 {
     struct node_group_status status;
+    if (!node_hosts(front->node, group) && node_reaches_remotely(front->node, group))
+        return strcmp(directory_find_number(node_directory(front->node), group)->service, kv_service.name) == 0;
     return node_group_status(front->node, group, &status) && status.spec->service == &kv_service &&
            node_calls_hindered(front->node, group, group) == NULL && status.member.orderer != 0 &&
            (status.spec->served_by != NULL || status.level >= LEVEL_TRANSACTIONS);

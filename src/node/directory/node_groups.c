@@ -38,8 +38,6 @@
 enum { RETRY_S = 1, NOTE_HEAD_SIZE = 8 };
 
 static const char note_name[] = "groups";
-static const char dropped_refused[] = "ERR the group was dropped before the command was executed";
-static const char dropped_unknown[] = "INDETERMINATE the group was dropped; the command may have been executed before";
 
 _Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + NODE_MEMBERS_MAX * (ROSTER_BYTES_MAX + 32) <= NOTE_BYTES_MAX,
                "all but the chains of rosters fits");
@@ -256,28 +254,6 @@ static bool add_group(struct node *node, const struct directory_group *group)
 
 /* ---- dropping ---- */
 
-static void answer_all(struct member *member, struct lane *lane)
-{
-    lane_close_bundle(member, lane);
-    for (uint64_t number = lane->first_incomplete; number < lane->next_number; number++) {
-        const struct outgoing *outgoing = lane_find(lane, number);
-        bool unknown = !lane->read && outgoing != NULL && outgoing->handed > 0;
-        struct answer answer = {.kind = unknown ? ANSWER_INDETERMINATE : ANSWER_REFUSED,
-                                .bytes = span_string(unknown ? dropped_unknown : dropped_refused)};
-        lane_answer(member, lane, number, &answer);
-    }
-}
-
-static void answer_counts(struct member *member)
-{
-    struct node *node = member->node;
-    for (uint32_t i = 0; i < member->count_requests; i++) {
-        struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(dropped_refused)};
-        node_answer(node, member->counts[i].cookie, &answer);
-    }
-    member->count_requests = 0;
-}
-
 static bool disk_holds(const struct member *member)
 {
     return (member->checkpointing.writer != NULL && checkpoint_busy(member->checkpointing.writer)) ||
@@ -310,9 +286,7 @@ static void drop_member(struct node *node, uint32_t place)
     node->member_count--;
     hosting_of(node)->hosting_changes++;
     node_awake_remove(member);
-    answer_all(member, &member->lanes[0]);
-    answer_all(member, &member->lanes[1]);
-    answer_counts(member);
+    member_requests_drop(member);
     member_tell_dropped(member);
     if (!disk_holds(member))
         member_end(member);

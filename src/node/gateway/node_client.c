@@ -280,6 +280,8 @@ void member_client_message(struct member *member, struct peer *client, const str
     if (reason == REJECT_NONE && !member_take_proof(member, type, header, &body, &proof)) reason = REJECT_PROOF;
     if (reason == REJECT_NONE && !message_decode(type, body, &message)) reason = REJECT_BODY;
     if (reason == REJECT_NONE) reason = judge_bundle(member, header, message.bundle, &bundle);
+    if (reason == REJECT_NONE && bundle.flags != 0 && !peer_is_node(client))
+        reason = REJECT_BODY;
     if (reason == REJECT_PROOF) client->unproven++;
     if (reason != REJECT_NONE) {
         node_reject(member->node, reason);

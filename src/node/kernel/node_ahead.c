@@ -184,7 +184,7 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
                               .log = &(struct service_log){ahead, note_line},
                               .tally = &(struct service_tally){ahead, note_command, note_error, note_denial,
                                                                door_clock_ns, door_slow_ns, note_slow},
-                              .notices_wanted = member->node->notices_wanted,
+                              .notices_wanted = member->notices_wanted,
                               .voice = !delivery->read && parts_give_voice(member) ? &mute : NULL};
     size_t refused = heap_refused(member->service_heap);
     buffer_clear(&ahead->reply);

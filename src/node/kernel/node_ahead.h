@@ -37,6 +37,7 @@ static inline struct delivery delivery_of_update(const struct member *member, co
 {
     const struct node *node = member->node;
     bool own = bundle->node == node->options->id && bundle->incarnation == node->incarnation && !member->is_twin;
+    own |= member->for_guest;
     bool awaited = own || deliver->result || member_client(member, bundle->node, bundle->incarnation) != NULL;
     return (struct delivery){.read = deliver->kind == DELIVER_READ,
                              .index = index,

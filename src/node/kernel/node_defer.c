@@ -12,7 +12,7 @@ static bool resumes(const struct member *member)
 
 bool node_request_may_follow(const struct node *node, uint32_t group)
 {
-    const struct member *member = node_member_of(node, group);
+    const struct member *member = node_asker_of(node, group);
     return member == NULL || !resumes(member);
 }
 

@@ -87,7 +87,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
                               .tally = member->is_twin ? NULL : &member->node->doors[0].tally,
                               .calls = calls,
                               .call_capacity = DELIVER_CALLS_MAX,
-                              .notices_wanted = member->node->notices_wanted,
+                              .notices_wanted = member->notices_wanted,
                               .voice = member->voice};
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
@@ -180,16 +180,21 @@ static void execute_update(struct member *member, const struct effect_deliver *d
     if (deliver->result) queue_result(member, deliver->tag);
 }
 
-static void tell_gateway(struct member *member, const struct peer *gateway, const struct client_answer *answer)
+static void tell_client(struct member *member, const struct peer *client, const struct command *command,
+                        const struct client_answer *answer)
 {
-    PARTS_CALL(gateway_answer, member, gateway, answer);
+    if (member->for_guest)
+        PARTS_CALL(guest_answer, member, command, answer);
+    else
+        PARTS_CALL(gateway_answer, member, client, answer);
 }
 
-static void tell_again(struct member *member, const struct peer *client, const struct session *session, uint64_t number)
+static void tell_again(struct member *member, const struct peer *client, const struct session *session,
+                       const struct command *command, uint64_t number)
 {
     struct client_answer answer = {.number = number};
     answer.lost = !session_reply(session, number, &answer.bytes);
-    tell_gateway(member, client, &answer);
+    tell_client(member, client, command, &answer);
 }
 
 /* Executes a command of an ordered group so that a crash in it can be traced to it. False: the node has stopped. */
@@ -212,10 +217,9 @@ static bool execute_entry(struct member *member, const struct effect_deliver *de
 /* The command's number decides whether it executes now. */
 static void deliver_in_session(struct member *member, const struct effect_deliver *deliver,
                                const struct bundle *bundle, struct session *session, const struct command *command,
-                               uint32_t place)
+                               uint32_t place, const struct peer *client)
 {
     struct node *node = member->node;
-    const struct peer *client = member_client(member, bundle->node, bundle->incarnation);
     uint64_t number = bundle->first_number + place, index = deliver->index + place;
     struct span reply = {0};
     switch (session == NULL ? SESSION_STALE : session_judge(session, number)) {
@@ -228,11 +232,12 @@ static void deliver_in_session(struct member *member, const struct effect_delive
         if (own(member, bundle)) answer_own(member, number, index, reply);
         node->answering.executed = NULL;
         if (client != NULL)
-            tell_gateway(member, client, &(struct client_answer){.number = number, .index = index, .bytes = reply});
+            tell_client(member, client, command,
+                        &(struct client_answer){.number = number, .index = index, .bytes = reply});
         break;
     case SESSION_DUPLICATE:
         node->counters.duplicates++;
-        if (client != NULL) tell_again(member, client, session, number);
+        if (client != NULL) tell_again(member, client, session, command, number);
         if (!own(member, bundle) || !lane_waiting(&member->lanes[0], number)) break;
         if (session_reply(session, number, &reply)) {
             answer_own(member, number, index, reply);
@@ -279,6 +284,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
     bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->instance.roster->departed ||
                     member_seats(member, bundle.node) || takes_any_session(member);
+    member->of_node = bundle.flags != 0 && !spec_proven(member->spec);
     struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
     if (ordered && session == NULL && bundle.count > 0 && own(member, &bundle)) {
         parts_on_member(member, MEMBER_OVERTAKEN);
@@ -287,6 +293,10 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && own(member, &bundle) &&
         session_judge(session, bundle.first_number) == SESSION_EXECUTE)
         lane_forget_bytes(member, &bundle);
+    if (member->has_guests)
+        FOR_PARTS_WITH(guest_asks, member->for_guest = part->guest_asks(member, &bundle));
+    const struct peer *client = member->for_guest ? node_peer_of(member->node, bundle.node)
+                                                  : member_client(member, bundle.node, bundle.incarnation);
     struct span rest = bundle.commands;
     struct command command;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
@@ -294,9 +304,10 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
             return;
         if (member->ahead == NULL)
             member_foresee(member, place, rest);
-        if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place);
+        if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place, client);
         else deliver_plain(member, deliver, &bundle, &command, place);
     }
+    member->for_guest = false;
     if (deliver->kind == DELIVER_READ || member->node->failed)
         return;
     uint64_t last = deliver->index + (bundle.count > 0 ? bundle.count - 1 : 0);
@@ -318,7 +329,7 @@ static bool serve_read(struct member *member, struct span command_bytes, int64_t
                               .log = &member->node->options->service_log,
                               .tally = &member->node->doors[0].tally,
                               .tick_at_ns = member->tick_at_ns,
-                              .notices_wanted = member->node->notices_wanted};
+                              .notices_wanted = member->notices_wanted};
     size_t from = reply->size, refused = heap_refused(member->service_heap);
     if (ahead)
         member_ahead_take(member, true, member->asked_number, &out);

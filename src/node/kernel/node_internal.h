@@ -43,6 +43,8 @@ void member_start(struct member *member);
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes);
 void member_queue_state(struct member *member, const struct event_state *event, struct span part);
 struct member *node_member_of(const struct node *node, uint32_t group);
+/* The member that takes this node's requests for a group: the replica here, or a remote member. May be NULL. */
+struct member *node_asker_of(const struct node *node, uint32_t group);
 /* Parts the body from its proof, which is empty where none is borne. False: it lacks one, or it is not the sender's. */
 bool member_take_proof(const struct member *member, const struct message_type *type, const struct header *header,
                        struct span *body, struct span *proof);
@@ -147,6 +149,8 @@ bool member_hand_in_due(const struct member *member);
 void member_requests_turn(struct member *member);
 void member_requests_expire(struct member *member);
 void member_answers_from_sessions(struct member *member);
+/* Answers all its requests with an error, because their group has been dropped. */
+void member_requests_drop(struct member *member);
 int64_t member_requests_next_ns(const struct member *member);
 void member_count_answer(struct member *member, const struct effect_reply *reply);
 void member_submit_tick(struct member *member);
@@ -375,6 +379,12 @@ void node_fail(struct node *node, const char *format, const char *what, int erro
 /* node_notice.c */
 /* Without a delivery: of news. */
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices);
+/* To this node's fronts alone. */
+void node_notices_tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie);
+/* What a service does to a connection of a node that may be a guest here. STANDING: that node has entered the view, is
+ * in doubt, or was given up. */
+enum guest_news { GUEST_REPLY, GUEST_PUSH, GUEST_ENDED, GUEST_STANDING };
+void member_tell_guest(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
 /* It has gone past deliveries. */
 void member_notices_missed(struct member *member);
 /* Its keys are gone with it. */

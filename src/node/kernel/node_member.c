@@ -172,6 +172,7 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
                               .service = spec->service,
                               .tick_at_ns = SERVICE_NO_TICK,
                               .runner.timers = {TIMERS_KEEP_PLACE, .list = member->timers, .capacity = TIMERS_MAX}};
+    member->notices_wanted = node->notices_wanted;
     member->admits = !spec_proven(spec);
     random_seed(&member->random, seed ^ 0x72656164);
     member_time_begin(member);

@@ -2,7 +2,7 @@
 #include "node/kernel/node_parts.h"
 #include "node/node_rules.h"
 
-static void tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
+void node_notices_tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
 {
     for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
         if (door->notices_wanted != 0)
@@ -20,12 +20,18 @@ static uint64_t asked_cookie(const struct member *member, const struct lane *lan
 
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)
 {
-    if ((member->is_twin || member->state_index < member->noticed_index) && (delivery == NULL || !delivery->read))
-        return;
-    if (delivery == NULL)
-        tell(member->node, notices, 0, 0);
-    else
-        tell(member->node, notices, delivery->origin, asked_cookie(member, &member->lanes[delivery->read]));
+    bool read = delivery != NULL && delivery->read;
+    uint64_t cookie = delivery != NULL && !member->for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
+    if (member->has_guests)
+        PARTS_CALL(guest_notices, member, delivery, notices, cookie);
+    if (read || !(member->is_twin || member->stand_in != NULL || member->state_index < member->noticed_index))
+        node_notices_tell(member->node, notices, delivery != NULL ? delivery->origin : 0, cookie);
+}
+
+void member_tell_guest(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes)
+{
+    if (member->has_guests)
+        PARTS_CALL(guest_news, member, news, asker, bytes);
 }
 
 bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
@@ -39,13 +45,14 @@ bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
 
 void member_notices_missed(struct member *member)
 {
-    if (!rule_is_off(member->spec, ABLATION_MISSED_PUSH_IGNORED))
-        tell(member->node, &(struct notices){.missed = true}, 0, 0);
+    if (member->stand_in == NULL && !rule_is_off(member->spec, ABLATION_MISSED_PUSH_IGNORED))
+        node_notices_tell(member->node, &(struct notices){.missed = true}, 0, 0);
 }
 
 void member_notices_dropped(struct member *member)
 {
     uint8_t flushed[COMMAND_HEADER_SIZE] = {0};
     store_u16(flushed + 4, NOTICE_FLUSHED);
-    tell(member->node, &(struct notices){.list = {flushed, sizeof flushed}}, 0, 0);
+    if (member->stand_in == NULL)
+        node_notices_tell(member->node, &(struct notices){.list = {flushed, sizeof flushed}}, 0, 0);
 }

@@ -21,6 +21,8 @@ enum { TICK_DOUBLINGS_MAX = 4 };            /* member.tick_doublings is one more
 
 static const char too_many_reads[] =
     "BUSY the read needs a place in the order, and too many commands wait for one; it has not been executed";
+static const char dropped_refused[] = "ERR the group was dropped before the command was executed";
+static const char dropped_unknown[] = "INDETERMINATE the group was dropped; the command may have been executed before";
 static const char reply_lost[] =
     "INDETERMINATE the command was executed once, but its answer is lost (this node was filled from a peer)";
 
@@ -82,7 +84,7 @@ static void *ring_doubled(struct heap *heap, void *ring, uint64_t *mask, uint64_
 
 bool node_request_room(const struct node *node, uint32_t group, bool read)
 {
-    const struct member *member = node_member_of(node, group);
+    const struct member *member = node_asker_of(node, group);
     if (member == NULL) {
         FOR_PARTS_WITH(is_full, if (part->is_full(node, group)) return false);
         return true; /* dropped meanwhile: who asks again learns it */
@@ -98,7 +100,7 @@ int64_t node_request_timeout_ns(const struct node *node)
 
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
 {
-    struct member *member = node_member_of(node, group);
+    struct member *member = node_asker_of(node, group);
     struct lane *lane = &member->lanes[read];
     if (lane->preface > 0 && node_request_room(node, group, read))
         parts_on_member(member, MEMBER_PREFACE);
@@ -131,7 +133,7 @@ static void split_bundle(struct member *member, struct lane *lane)
 
 void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t cookie)
 {
-    struct member *member = node_member_of(node, group);
+    struct member *member = node_asker_of(node, group);
     struct lane *lane = &member->lanes[read];
     const struct tuning *tuning = &member->spec->tuning;
     if (lane->building.size > tuning->command_bytes_max + tuning->append_bytes_max && lane->building_count > 0)
@@ -150,7 +152,7 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
 
 void node_request_abandon(struct node *node, uint32_t group, bool read)
 {
-    struct lane *lane = &node_member_of(node, group)->lanes[read];
+    struct lane *lane = &node_asker_of(node, group)->lanes[read];
     lane->building.size = lane->command_at;
 }
 
@@ -208,7 +210,8 @@ static void write_bundle_header(struct member *member, struct lane *lane, struct
                             .incarnation = member->node->incarnation,
                             .first_number = outgoing->first,
                             .first_incomplete = lane->first_incomplete,
-                            .level = member_level(member)};
+                            .level = member_level(member),
+                            .flags = member->bundle_flags};
     bundle_header_write(outgoing->bytes.data, &header);
 }
 
@@ -644,7 +647,7 @@ int64_t member_requests_next_ns(const struct member *member)
 
 void node_request_count(struct node *node, uint32_t group, uint64_t index, uint64_t cookie)
 {
-    struct member *member = node_member_of(node, group);
+    struct member *member = node_asker_of(node, group);
     if (member == NULL || member->count_requests == COUNTS_MAX) {
         const char *text = member == NULL ? "ERR the group of the last write is no longer on this node"
                                           : "BUSY 1024 WAITs are under way on this node";
@@ -742,6 +745,36 @@ void member_answers_from_sessions(struct member *member)
         }
         lane_answer(member, lane, number, &answer);
     }
+}
+
+static void answer_all(struct member *member, struct lane *lane)
+{
+    lane_close_bundle(member, lane);
+    for (uint64_t number = lane->first_incomplete; number < lane->next_number; number++) {
+        const struct outgoing *outgoing = lane_find(lane, number);
+        bool unknown = !lane->read && outgoing != NULL && outgoing->handed > 0;
+        struct answer answer = {.kind = unknown ? ANSWER_INDETERMINATE : ANSWER_REFUSED,
+                                .bytes = span_string(unknown ? dropped_unknown : dropped_refused)};
+        lane_answer(member, lane, number, &answer);
+    }
+}
+
+static void answer_counts(struct member *member)
+{
+    struct node *node = member->node;
+    for (uint32_t i = 0; i < member->count_requests; i++) {
+        struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(dropped_refused)};
+        node_answer(node, member->counts[i].cookie, &answer);
+    }
+    member->count_requests = 0;
+}
+
+void member_requests_drop(struct member *member)
+{
+    parts_on_member(member, MEMBER_DEPARTS);
+    answer_all(member, &member->lanes[0]);
+    answer_all(member, &member->lanes[1]);
+    answer_counts(member);
 }
 
 static bool submit_tick(struct node *node, uint32_t group)

@@ -207,6 +207,8 @@ struct member_role {
     int64_t (*gathers_until_ns)(const struct member *member, const struct lane *lane);
     /* Sees each answer before a front does, and those to the node's own requests. May be NULL. */
     void (*answered)(struct member *member, uint64_t cookie, const struct answer *answer);
+    /* Takes the events of a member that has no core and is no learner. May be NULL. */
+    void (*step)(struct member *member, const struct event *event);
 };
 
 /* A group changes its members by ending one *instance* of its protocol and beginning the next (succession/). This is
@@ -314,6 +316,14 @@ struct member {
 
     struct instance instance;
     bool is_twin;          /* it executes the log of another group, and tells nobody (shard/shard_internal.h) */
+    /* A remote member that takes this node's requests while this replica is being filled, or is leaving. */
+    struct member *stand_in;
+    uint32_t bundle_flags;  /* of this node's own bundles */
+    bool has_guests;        /* remote members of other nodes are served here (remote/remote_internal.h) */
+    bool for_guest;         /* the bundle that is being executed is theirs, and they get its answers from here */
+    bool of_node;           /* that bundle has BUNDLE_OF_NODE */
+    uint8_t notices_wanted; /* by the node's doors or by guests */
+    uint8_t guests_want;
     bool has_stream;       /* what it delivers can be read again (node_stream.h) */
     bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
     uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */
@@ -450,6 +460,8 @@ struct node {
     struct member *awake, **awake_end; /* those that do not rest, the first one first */
     uint32_t resting_count, patrolled;
     uint64_t resting_bytes;
+    bool is_full;          /* its own data is over its limit, */
+    bool remote_is_full;   /* or that of a node which serves one of its remote members */
     bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;
     struct member *given;       /* the block of the options' members */

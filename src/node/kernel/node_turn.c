@@ -30,6 +30,17 @@ struct member *node_member_of(const struct node *node, uint32_t group)
     return NULL;
 }
 
+struct member *node_asker_of(const struct node *node, uint32_t group)
+{
+    if (node->members[0]->spec->group == group)
+        return node->members[0];
+    struct member *member = node_member_of(node, group);
+    if (member != NULL)
+        return member->stand_in != NULL ? member->stand_in : member;
+    FOR_PARTS_WITH(remote_of, return part->remote_of(node, group));
+    return NULL;
+}
+
 static void step_peers(struct member *member);
 
 static inline void step_begin(struct member *member, struct event *event)
@@ -92,7 +103,10 @@ void member_step(struct member *member, struct event *event)
         step_peers(member);
     }
     if (member_learns(member)) {
-        PARTS_CALL(step_learner, member, event);
+        if (member->role->step != NULL)
+            member->role->step(member, event);
+        else
+            PARTS_CALL(step_learner, member, event);
         return;
     }
     if (tamper->event != NULL && !comes_once(event->kind))

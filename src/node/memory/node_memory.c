@@ -35,7 +35,7 @@ struct node_maxmemory node_maxmemory(const struct node *node)
     return (struct node_maxmemory){wanted, wanted > most + 8 ? most : wanted};
 }
 
-enum node_memory node_memory(struct node *node, uint64_t bytes_max)
+static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
     grants_of(node)->maxmemory = bytes_max;
@@ -56,6 +56,13 @@ enum node_memory node_memory(struct node *node, uint64_t bytes_max)
     upkeep_of(largest)->evicting = true;
     upkeep_of(largest)->bytes_max = bytes_max > others ? bytes_max - others : 0;
     return cramped ? MEMORY_FULL : MEMORY_EVICTS;
+}
+
+enum node_memory node_memory(struct node *node, uint64_t bytes_max)
+{
+    enum node_memory memory = own_memory(node, bytes_max);
+    node->is_full = memory == MEMORY_FULL;
+    return node->remote_is_full ? MEMORY_FULL : memory;
 }
 
 int64_t member_upkeep_next_ns(const struct member *member)

@@ -41,11 +41,6 @@ const struct kv_shard *node_shard(const struct node *node, uint32_t group)
     return member != NULL && member->adopting.phase != ADOPT_LOAD ? splitting_of(member)->shard : NULL;
 }
 
-bool node_reach_group(struct node *node, uint32_t group)
-{
-    return node_hosts(node, group);
-}
-
 void node_follow_heir(struct node *node, uint32_t heir)
 {
     if (heir != 0 && node_reach_group(node, heir))

@@ -5,8 +5,10 @@
  * Procedure Calls", TOCS 1984, section 3.2), whoever leads on either side.
  *
  * A group hears words from its own members only. Between groups that mask crashes, a node that is no member sends the
- * word to one that is. Where either masks lies nothing is passed on: each node that belongs to both says in one what
+ * word to one that is, or in a sharded cluster says it through a remote member.
+ * Where either masks lies nothing is passed on: each node that belongs to both says in one what
  * its own copy of the other holds, so there must be 2k+1 such nodes. */
+#include "node/node_shards.h"
 #include "node/speech/speech_internal.h"
 #include "node/speech/speech_rules.h"
 #include "protocol/registry.h"
@@ -60,7 +62,7 @@ static bool doubts(const struct member *member, const struct group_spec *other)
 static void carry(struct member *member, const struct group_spec *to, const struct word *word)
 {
     struct node *node = member->node;
-    struct member *here = node_member_of(node, to->group);
+    struct member *here = node_reach_group(node, to->group) ? node_asker_of(node, to->group) : NULL;
     if (here != NULL && !member_has_said(here, word))
         (void)member_say(here, word, NODE_COOKIE_OWN);
     if (here != NULL || doubts(member, to))

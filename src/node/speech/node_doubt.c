@@ -22,7 +22,8 @@ static struct row *doubt_of(const struct member *member, uint32_t node)
 static bool is_out_of_sight(const struct member *member, const struct row *row)
 {
     const struct peer *peer = node_peer_of(member->node, row->who);
-    return peer != NULL && !peer_is_dormant(peer) &&
+    /* A remote member without ties has no reply to lose, and would not hear of the doubt. */
+    return peer != NULL && !peer_is_dormant(peer) && !member_view_is_loose(member, row->who) &&
            (!peer->connected || peer->incarnation != row->value || member->orderer == 0);
 }
 
@@ -71,6 +72,7 @@ static void begin_doubt(struct member *member, uint32_t node)
     if (!member->service->speaks_on_demand || row == NULL || row->index == 0 || doubt_of(member, node) != NULL)
         return;
     ledger_open(&speech_of(member)->ledger, ROW_DOUBT, node, 0)->index = speech_of(member)->delivery->index;
+    member_tell_guest(member, GUEST_STANDING, &(struct asker_id){node, 0}, (struct span){0});
     speech_of(member)->next_ns = member->node->now_ns;
 }
 
@@ -83,8 +85,10 @@ void member_doubt_all(struct member *member)
 void member_doubt_end(struct member *member, uint32_t node)
 {
     struct row *doubt = doubt_of(member, node);
-    if (doubt != NULL)
-        ledger_remove(&speech_of(member)->ledger, doubt, 1);
+    if (doubt == NULL)
+        return;
+    ledger_remove(&speech_of(member)->ledger, doubt, 1);
+    member_tell_guest(member, GUEST_STANDING, &(struct asker_id){node, 0}, (struct span){0});
 }
 
 void member_doubt_said(struct member *member, const struct word *word)

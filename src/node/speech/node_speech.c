@@ -37,7 +37,7 @@ void member_give_voice(struct member *member)
 
 bool node_speaks(const struct node *node, uint32_t group)
 {
-    const struct member *member = node_member_of(node, group);
+    const struct member *member = node_asker_of(node, group);
     return member != NULL && may_speak(member);
 }
 
@@ -46,7 +46,8 @@ static bool watches(void *context, uint32_t node)
     const struct member *member = context;
     if (member_level(member) < LEVEL_BOUNDS || rule_is_off(member->spec, SAFEGUARD_LEARNERS_WATCHED))
         return spec_member_place(member->spec, node) >= 0;
-    return member_seats(member, node);
+    const struct row *row = ledger_find(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
+    return member_seats(member, node) || (member->spec->is_shard && row != NULL && row->index != 0);
 }
 
 void member_speech_init(struct member *member)
@@ -236,7 +237,7 @@ void member_hear(struct member *member, struct news news)
 {
     struct service_out out = {.tick_at_ns = member->tick_at_ns,
                               .voice = &speech_of(member)->voice,
-                              .notices_wanted = member->node->notices_wanted};
+                              .notices_wanted = member->notices_wanted};
     out.built_max = member->node->answer_bytes_max;
     news.level = speech_of(member)->delivery->level;
     news.index = speech_of(member)->delivery->index;
@@ -304,7 +305,7 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
         return;
     }
     struct word word = {0};
-    bool of_member = member_seats(member, delivery->origin);
+    bool of_member = member->of_node || member_seats(member, delivery->origin);
     speech_of(member)->delivery = delivery;
     member->voice = &speech_of(member)->voice;
     bool is_word = of_member && read_word(&delivery->command, delivery->level, &word);

@@ -65,6 +65,7 @@ bool member_reply_later(void *context, const struct ticket *ticket, struct span 
         ledger_keep(ledger, row, value);
     if (member_view_is_here(member, ticket->asker.node))
         member_tie_reply(member, ticket->asker.connection, value);
+    member_tell_guest(member, GUEST_REPLY, &ticket->asker, value);
     return true;
 }
 
@@ -79,9 +80,13 @@ bool member_listen(void *context, struct asker_id *out)
 void member_push(void *context, const struct asker_id *to, struct span value)
 {
     struct member *member = context;
-    const struct row *row = member_view_is_here(member, to->node) ? row_of(member, to) : NULL;
-    if (row != NULL && (row->flags & (ASKER_LISTENS | ASKER_DEAF)) == ASKER_LISTENS)
+    bool is_here = member_view_is_here(member, to->node);
+    const struct row *row = is_here || member->has_guests ? row_of(member, to) : NULL;
+    if (row == NULL || (row->flags & (ASKER_LISTENS | ASKER_DEAF)) != ASKER_LISTENS)
+        return;
+    if (is_here)
         member_tie_push(member, to->connection, value);
+    member_tell_guest(member, GUEST_PUSH, to, value);
 }
 
 /* All that leave together are silenced before the service hears of the first: else it might hand to the next of them
@@ -133,5 +138,6 @@ void member_askers_ended(struct member *member, const struct word *word)
         }
         if (member_view_is_here(member, node))
             member_tie_ended(member, asker.connection);
+        member_tell_guest(member, GUEST_ENDED, &asker, (struct span){0});
     }
 }

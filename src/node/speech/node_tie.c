@@ -6,6 +6,7 @@
  * index the time of its limit, or 0. */
 #include "node/node_tie.h"
 
+#include "node/kernel/node_parts.h"
 #include "node/node_rules.h"
 #include "node/speech/speech_internal.h"
 #include "node/speech/speech_rules.h"
@@ -122,7 +123,7 @@ static bool ask(struct member *member, uint64_t connection, struct span command)
 
 bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie)
 {
-    struct member *member = node_member_of(node, group);
+    struct member *member = node_asker_of(node, group);
     if (speech_of(member)->ties.kept_bytes + command.size > SPEECH_KEPT_MAX || !ask(member, connection, command))
         return false;
     struct row *tie = ledger_open(&speech_of(member)->ties, 0, 0, connection);
@@ -135,7 +136,7 @@ bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, s
 bool node_request_listening(struct node *node, uint32_t group, uint64_t connection, struct span command,
                             uint64_t cookie)
 {
-    struct member *member = node_member_of(node, group);
+    struct member *member = node_asker_of(node, group);
     if (!member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, cookie))
         return false;
     (void)ledger_open(&speech_of(member)->ties, 0, 0, connection);
@@ -144,16 +145,23 @@ bool node_request_listening(struct node *node, uint32_t group, uint64_t connecti
 
 void node_tie_limit(struct node *node, uint32_t group, uint64_t connection, int64_t patience_ns)
 {
-    tie_of(node_member_of(node, group), connection)->index = (uint64_t)(node->now_ns + patience_ns);
+    tie_of(node_asker_of(node, group), connection)->index = (uint64_t)(node->now_ns + patience_ns);
+}
+
+static void untie(struct member *member, uint64_t connection)
+{
+    struct row *tie = tie_of(member, connection);
+    if (tie != NULL && !rule_is_off(member->spec, ABLATION_END_UNTOLD))
+        end(member, tie);
 }
 
 void node_untie(struct node *node, uint64_t connection)
 {
-    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
-        struct row *tie = tie_of(member, connection);
-        if (tie != NULL && !rule_is_off(member->spec, ABLATION_END_UNTOLD))
-            end(member, tie);
-    }
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next)
+        untie(member, connection);
+    struct member *remote;
+    FOR_PARTS_WITH(remote_at, for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++)
+                                  untie(remote, connection));
 }
 
 /* ---- from the group ---- */

@@ -49,6 +49,7 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
     row = row_of(member, node);
     row->value = incarnation;
     row->index = speech_of(member)->delivery->index;
+    member_tell_guest(member, GUEST_STANDING, &(struct asker_id){node, 0}, (struct span){0});
     member_view_tell(member);
 }
 
@@ -58,6 +59,7 @@ void member_view_gone(struct member *member, const struct word *word)
     if (row == NULL || row->index == 0 || row->index != word->number || !member_believes(member, word))
         return;
     row_of(member, word->who)->index = 0;
+    member_tell_guest(member, GUEST_STANDING, &(struct asker_id){word->who, 0}, (struct span){0});
     member_doubt_end(member, word->who);
     member_askers_leave(member, word->who, false);
     member_view_tell(member);
@@ -81,6 +83,19 @@ bool member_view_is_here(const struct member *member, uint32_t node)
     return row != NULL && row->value == member->node->incarnation;
 }
 
+bool member_view_is_loose(const struct member *member, uint32_t node)
+{
+    uint32_t count;
+    return !member_seats(member, node) && ledger_whose(&speech_of(member)->ledger, ROW_ASKER, node, &count) == NULL;
+}
+
+/* Its remote member may hold bound locks, though it has needed no connection for a while. */
+static bool is_idle_guest(const struct member *member, uint32_t node)
+{
+    const struct peer *peer = node_peer_of(member->node, node);
+    return peer != NULL && peer_is_dormant(peer) && member_view_is_loose(member, node);
+}
+
 /* How long this node has listened for it in vain. */
 static int64_t silence_ns(const struct member *member, const struct peer *peer)
 {
@@ -95,7 +110,7 @@ static bool is_trusted(const struct peer *peer)
 
 static bool seems_gone(const struct member *member, const struct peer *peer)
 {
-    if (peer == NULL)
+    if (peer == NULL || is_idle_guest(member, peer->id))
         return false;
     if (peer->watched && peer->suspicion > 0) /* the node's detector has done the waiting */
         return silence_ns(member, peer) > member->spec->tuning.heartbeat_ns;
@@ -136,7 +151,7 @@ bool member_view_is_true(const struct member *member)
     uint32_t count;
     const struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count && member_is_speaker(member); i++)
-        if (rows[i].index != 0 && !member_hears_node(member, rows[i].who))
+        if (rows[i].index != 0 && !member_hears_node(member, rows[i].who) && !is_idle_guest(member, rows[i].who))
             return false;
     return !is_missing(member);
 }

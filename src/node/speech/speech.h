@@ -42,6 +42,28 @@ const struct delivery *member_word_delivery(const struct member *member);
 /* Takes that node out of the service's view for good. */
 void member_view_leave(struct member *member, uint32_t node);
 
+/* node_mirror.c: for remote members, which keep ties against a copy of their own node's rows of the ledger. */
+/* Gives a remote member the part's state, and takes it away. False: no memory. */
+bool member_mirror_make(struct member *remote);
+void member_mirror_free(struct member *remote);
+bool member_has_ties(const struct member *member);
+/* At a replica: appends the rows of a node and of one of its connections, or of all with 0. False: no memory. */
+bool member_mirror_write(const struct member *member, const struct asker_id *asker, struct buffer *out);
+/* Takes such rows over. With all of them, the ties are settled; `skipped`: pushes may have been lost. */
+void member_mirror_read(struct member *remote, uint64_t connection, struct span rows, bool skipped);
+/* Later replies wait for member_mirror_flush, so that they follow the notices of their delivery. */
+void member_mirror_hear(struct member *remote, enum guest_news news, uint64_t connection, struct span bytes);
+void member_mirror_flush(struct member *remote);
+/* Returns when the next turn is due. */
+int64_t member_mirror_turn(struct member *remote);
+/* Moves the ties between a replica and a remote member of the same group. */
+void member_ties_move(struct member *to, struct member *from);
+/* Connections learn what became of them; `skipped`: the state has gone past commands that were not executed here. */
+void member_ties_settle(struct member *member, bool skipped);
+void member_ties_drop(struct member *member);
+/* At a replica, before it submits a guest's updates: names the nodes that it has lost sight of. */
+void member_warn_for_guest(struct member *member);
+
 /* node_forget.c: for a state that is to be the beginning of a new cluster. */
 /* The service hears that all connections and nodes are gone. */
 void member_speech_forget_nodes(struct member *member);

@@ -5,6 +5,7 @@
  *     node_tie.c      the same connections at their own node
  *     node_doubt.c    keeping later replies from those who are gone
  *     node_call.c     calls to other groups and to connectors
+ *     node_mirror.c   ties at a remote member, which has only its own node's rows of the ledger
  *     node_forget.c   what a restored cluster must not inherit
  *     speech_part.c   where the kernel calls all this
  *
@@ -64,9 +65,6 @@ void member_warn(struct member *member);
 enum { WARNING_WORDS_MAX = 2 };
 /* The lane's answer to a tied request. */
 void member_tie_answered(struct member *member, uint64_t connection, const struct answer *answer);
-/* Connections learn what became of them; `skipped`: the state has gone past commands that were not executed here. */
-void member_ties_settle(struct member *member, bool skipped);
-void member_ties_drop(struct member *member);
 void node_word_carried(struct node *node, uint32_t from, const struct node_word *body);
 void node_word_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
 
@@ -106,6 +104,8 @@ bool member_view_has(const struct member *member, uint32_t node, uint64_t incarn
 void member_view_gone(struct member *member, const struct word *word);
 /* Is that this node, and does the state speak of its present start? */
 bool member_view_is_here(const struct member *member, uint32_t node);
+/* Has that node neither a seat nor a connection that the service knows? */
+bool member_view_is_loose(const struct member *member, uint32_t node);
 /* Is this node in it, and nobody whom this node would have to give up? */
 bool member_view_is_true(const struct member *member);
 void member_view_turn(struct member *member);

@@ -41,7 +41,8 @@ static bool blocks_ahead(const struct member *member, const struct bundle *bundl
         return false;
     if (bundle == NULL)
         return !member_takes_words(member);
-    return member_seats(member, bundle->node) && !member_view_has(member, bundle->node, bundle->incarnation);
+    return (bundle->flags != 0 || member_seats(member, bundle->node)) &&
+           !member_view_has(member, bundle->node, bundle->incarnation);
 }
 
 static bool save(const struct member *member, struct buffer *out)

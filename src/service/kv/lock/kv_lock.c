@@ -150,10 +150,12 @@ static bool has_permit(const struct lock *lock, uint32_t permits)
     return count == 0 || (count < permits && kv_lease_at(lock, 0).permits == permits);
 }
 
-/* Only members are in views: nobody knows when a gateway is gone. */
+/* Only members, and the nodes that use a shard, are in views: nobody knows when a gateway is gone. */
 static void bind_to(const struct kv *kv, uint32_t node, struct lease *lease)
 {
-    lease->node = !lease->detached && kv->voice != NULL && spec_member_place(kv->spec, node) >= 0 ? node : 0;
+    bool is_watched = kv->voice != NULL && (spec_member_place(kv->spec, node) >= 0 ||
+                                            (kv->spec->is_shard && kv->voice->watches(kv->voice->context, node)));
+    lease->node = !lease->detached && is_watched ? node : 0;
 }
 
 static void grant(struct kv_call *call, const struct lock *lock, struct lease lease, uint32_t node)

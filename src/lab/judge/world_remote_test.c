@@ -1,0 +1,147 @@
+/* Remote members under faults: five nodes serve one shard of three members, which moves again and again. What the
+ * clients see must be linearizable, and all must get a write through once the faults have ended. In every other run the
+ * nodes also want notices, so that their remote members watch the shard.
+ *
+ * `world_remote_test FIRST LAST` runs those seeds. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#include "base/hash.h"
+#include "base/time.h"
+#include "host/world/world_moments.h"
+#include "host/world/world_state.h"
+#include "lab/judge/judge_history.h"
+#include "node/node_shards.h"
+#include "node/remote/remote_rules.h"
+#include "protocol/registry.h"
+#include "service/directory/kv_groups.h"
+
+enum { NODES = 5, SEATS = 3, LOOK_MS = 100, MOVE_LOOKS = 15, DOOR = 9, JUDGE_BYTES = 256 << 20 };
+static const uint64_t COOKIE = (uint64_t)DOOR << NODE_DOOR_SHIFT | 1;
+static uint64_t first_seed = 1, last_seed = 8;
+
+static struct {
+    uint64_t seed;
+    uint64_t remote_looks, remote_notices; /* at nodes without a replica */
+} run;
+
+static uint32_t shard_at(const struct node *node)
+{
+    return directory_slot_owner(node_directory(node), 0);
+}
+
+static void noticed(void *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
+{
+    (void)origin, (void)cookie;
+    run.remote_notices += notices->list.size > 0 && !node_hosts(node, shard_at(node));
+}
+
+static void move_shard(struct node *node, uint64_t look)
+{
+    char why[NODE_WHY_SIZE];
+    struct member_plan plan = {.group = shard_at(node), .k = 1};
+    uint64_t first = hash_mix(run.seed, look) % NODES;
+    for (uint32_t id = 1; id <= NODES; id++)
+        if ((id + first) % NODES < SEATS)
+            plan.members[plan.member_count++] = id;
+    (void)node_plan(node, &plan, COOKIE, why);
+}
+
+static void rings(void *context, struct world *world, uint64_t look)
+{
+    char why[NODE_WHY_SIZE];
+    (void)context;
+    for (uint32_t place = 0; place < NODES; place++) {
+        if (!world_is_up(world, place))
+            continue;
+        struct node *node = world_node(world, place);
+        if (run.seed / 2 % 2 == 1)
+            node_set_door(node, &(struct node_door){
+                                    .context = node, .number = DOOR, .noticed = noticed, .notices_wanted = WANTS_KEYS});
+        run.remote_looks += !node_hosts(node, shard_at(node));
+        if (!world_is_healed(world) && node_directory(node)->count == 0 && place == look % NODES)
+            (void)node_shard_split(node, 0, 0, COOKIE, why);
+        if (!world_is_healed(world) && shard_at(node) != 0 && look % MOVE_LOOKS == 0)
+            move_shard(node, look);
+        process_wake(&world->processes[place], world_now_ns(world));
+    }
+    world_alarm(world, world_now_ns(world) + LOOK_MS * NS_PER_MS, look + 1);
+}
+
+static void *map(size_t size)
+{
+    void *region = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    assert_true(region != MAP_FAILED);
+    return region;
+}
+
+static struct world_result run_seed(uint64_t seed, const char *rule_off)
+{
+    void *judge_region = map(JUDGE_BYTES);
+    struct judge_history *judge = judge_history_create(heap_init(judge_region, JUDGE_BYTES));
+    const struct world_options options = {.seed = seed,
+                                          .protocol = protocol_find(seed % 2 == 0 ? "raft" : "paxos"),
+                                          .service = &kv_groups_service,
+                                          .node_count = NODES,
+                                          .groups_max = 4,
+                                          .client_count = 6,
+                                          .time_ns = 20 * NS_PER_S,
+                                          .faults = WORLD_ALL_FAULTS & ~(uint32_t)WORLD_AMNESIA,
+                                          .rules_off = {rule_off},
+                                          .watch = judge_history_begin(judge),
+                                          .alarm = {.rings = rings}};
+    size_t size = world_region_size(&options);
+    void *region = map(size);
+    struct world *world;
+    struct world_result result;
+    run.seed = seed;
+    world_run(region, size, &options, &result, &world);
+    if (!result.violated)
+        (void)judge_history_check(judge, world, "LINEARIZABLE");
+    world_sum_up(world, &result);
+    munmap(region, size);
+    munmap(judge_region, JUDGE_BYTES);
+    return result;
+}
+
+static void histories_are_linearizable(void **state)
+{
+    uint32_t violations = 0;
+    (void)state;
+    for (uint64_t seed = first_seed; seed <= last_seed; seed++) {
+        struct world_result result = run_seed(seed, NULL);
+        violations += result.violated;
+        if (result.violated)
+            print_message("seed %llu: %s %s\n", (unsigned long long)seed, result.property, result.sentence);
+    }
+    assert_int_equal(violations, 0);
+    assert_true(last_seed - first_seed < 7 || (run.remote_looks > 0 && run.remote_notices > 0));
+}
+
+static void a_new_remote_member_must_not_reuse_numbers(void **state)
+{
+    (void)state;
+    uint64_t seed = 1;
+    while (!run_seed(seed, RULE_NUMBERS_RISE).violated)
+        assert_true(seed++ < 100);
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 3) {
+        first_seed = strtoull(argv[1], NULL, 10);
+        last_seed = strtoull(argv[2], NULL, 10);
+    }
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(histories_are_linearizable),
+        cmocka_unit_test(a_new_remote_member_must_not_reuse_numbers),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

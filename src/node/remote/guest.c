@@ -1,0 +1,328 @@
+/* Guests at a replica, and their requests.
+ *
+ * A request stays in its line until the replica has room for it, so none is lost or overtaken. A replica that does not
+ * lead drops requests, and names the leader instead. */
+#include "base/array.h"
+#include "node/remote/remote_internal.h"
+
+enum { AGAIN_MS = 2, SWEEP_S = 5, SILENT_S = 20 };
+
+struct guest *guest_find(const struct member *member, uint32_t node)
+{
+    const struct guests *guests = guests_of(member);
+    for (uint32_t i = 0; i < guests->count; i++)
+        if (guests->list[i]->node == node)
+            return guests->list[i];
+    return NULL;
+}
+
+static void sum_up_wants(struct member *member)
+{
+    struct guests *guests = guests_of(member);
+    uint8_t wants = 0;
+    for (uint32_t i = 0; i < guests->count; i++)
+        wants |= guests->list[i]->wants;
+    guests->journals = wants != 0;
+    member->has_guests = guests->count > 0;
+    member->guests_want = wants & (uint8_t)~WANTS_TIES;
+    member->notices_wanted = member->node->notices_wanted | member->guests_want;
+}
+
+static void remove_from(struct guest **list, uint32_t *count, const struct guest *guest)
+{
+    uint32_t place = 0;
+    while (list[place] != guest)
+        place++;
+    memmove(list + place, list + place + 1, (--*count - place) * sizeof(struct guest *));
+}
+
+static void guest_free(struct guest *guest)
+{
+    struct member *member = guest->member;
+    struct remotes *remotes = remotes_of(member->node);
+    remove_from(guests_of(member)->list, &guests_of(member)->count, guest);
+    remove_from(remotes->guests, &remotes->guest_count, guest);
+    line_reset(&guest->line, member->node->heap, 0);
+    heap_free(member->node->heap, guest);
+    sum_up_wants(member);
+}
+
+/* The guest of that incarnation, a new one if need be. NULL: a later incarnation is known, or there is no memory. */
+static struct guest *guest_of(struct member *member, uint32_t id, uint64_t incarnation)
+{
+    struct node *node = member->node;
+    struct guests *guests = guests_of(member);
+    struct remotes *remotes = remotes_of(node);
+    struct guest *guest = guest_find(member, id);
+    if (guest != NULL && guest->incarnation >= incarnation)
+        return guest->incarnation == incarnation ? guest : NULL;
+    if (guest != NULL)
+        guest_free(guest);
+    if (!array_reserve(node->heap, &guests->list, &guests->capacity, guests->count + 1) ||
+        !array_reserve(node->heap, &remotes->guests, &remotes->guest_capacity, remotes->guest_count + 1) ||
+        (guest = heap_alloc_zero(node->heap, sizeof *guest)) == NULL)
+        return NULL;
+    *guest = (struct guest){.member = member, .node = id, .incarnation = incarnation, .heard_ns = node->now_ns};
+    guest->since = member_executed_index(member);
+    guests->journal.heap = node->heap;
+    guests->list[guests->count++] = remotes->guests[remotes->guest_count++] = guest;
+    member->has_guests = true;
+    return guest;
+}
+
+static void take_wants(struct guest *guest, uint8_t wants)
+{
+    guest->heard_ns = guest->member->node->now_ns;
+    if (wants == guest->wants)
+        return;
+    /* The journal has the news of all ties, as long as it is kept at all. */
+    if (guest->wants == 0 || (wants & ~guest->wants & ~WANTS_TIES) != 0)
+        guest->since = member_executed_index(guest->member);
+    guest->wants = wants;
+    guest->state_due = guest->line.number != 0;
+    sum_up_wants(guest->member);
+}
+
+static void refuse(struct node *node, uint32_t group, uint32_t to, uint64_t line, enum refuse_reason reason)
+{
+    uint8_t seats[4 * ROSTER_SEATS_MAX];
+    struct remote_refuse refusal = {.line = line, .reason = (uint8_t)reason};
+    refusal.seats = seats_encode(node, group, seats, &refusal.version);
+    remote_send(node, group, to, REMOTE_REFUSE, &refusal);
+}
+
+void guest_refuse(struct guest *guest, enum refuse_reason reason)
+{
+    struct member *member = guest->member;
+    if (guest->line.number != 0)
+        refuse(member->node, member->spec->group, guest->node, guest->line.number, reason);
+    line_reset(&guest->line, member->node->heap, 0);
+    guest->is_open = guest->state_due = guest->rows_due = false;
+}
+
+static struct member *replica_of(const struct node *node, uint32_t group)
+{
+    struct member *member = node_member_of(node, group);
+    bool serves = member != NULL && member->has_stream && !member->is_twin && !spec_proven(member->spec);
+    return serves && !node->arriving ? member : NULL;
+}
+
+void guest_stands_by(struct node *node, const struct header *header, const struct remote_standby *standby)
+{
+    struct member *member = replica_of(node, header->group);
+    struct guest *guest = member != NULL ? guest_of(member, header->sender, header->incarnation) : NULL;
+    if (guest != NULL)
+        take_wants(guest, guest->line.number != 0 ? guest->wants | standby->wants : standby->wants);
+}
+
+static void begin_line(struct guest *guest, const struct remote_ask *ask)
+{
+    struct node *node = guest->member->node;
+    line_reset(&guest->line, node->heap, ask->line);
+    guest->last_line = ask->line;
+    guest->serial = ++remotes_of(node)->serials;
+    guest->after = ask->after;
+    guest->resumes = ask->resumes != 0;
+    guest->insists = ask->insists != 0;
+    guest->is_open = false;
+    guest->again_ns = 0;
+}
+
+void guest_hears_piece(struct node *node, const struct header *header, const struct remote_ask *ask)
+{
+    struct member *member = replica_of(node, header->group);
+    if (member == NULL || !member->started || member_level(member) < LEVEL_SHARDS ||
+        member->adopting.phase != ADOPT_NONE) {
+        refuse(node, header->group, header->sender, ask->line, REFUSE_ABSENT);
+        return;
+    }
+    struct guest *guest = guest_of(member, header->sender, header->incarnation);
+    if (guest == NULL || ask->line < guest->last_line || ask->line == 0)
+        return;
+    if (ask->line > guest->last_line)
+        begin_line(guest, ask);
+    if (guest->line.number == 0) {
+        refuse(node, header->group, header->sender, ask->line, REFUSE_BROKEN);
+        return;
+    }
+    if (!line_receive(&guest->line, ask->sequence, ask->bytes)) {
+        guest_refuse(guest, REFUSE_BROKEN);
+        return;
+    }
+    take_wants(guest, ask->wants);
+    guest->version = ask->version;
+    guest->state_due |= ask->bytes.size == 0 || !guest->is_open;
+    guest_open(guest);
+    if (ask->bytes.size > 0 || (ask->sequence == 0 && member->orderer != node->options->id))
+        member_wake(member);
+}
+
+/* The listeners of a shard's slots stay listeners when it splits, and find the heir's journal complete. */
+void guests_inherit(struct member *heir)
+{
+    const struct directory_group *listed = directory_find_number(&heir->node->directory, heir->spec->group);
+    if (heir->is_twin || listed == NULL || listed->shard.standing != SHARD_RESERVED)
+        return;
+    const struct member *parent = node_member_of(heir->node, listed->shard.parent);
+    for (uint32_t i = 0; parent != NULL && i < guests_of(parent)->count; i++) {
+        const struct guest *former = guests_of(parent)->list[i];
+        struct guest *guest = former->wants != 0 ? guest_of(heir, former->node, former->incarnation) : NULL;
+        if (guest == NULL || guest->wants != 0)
+            continue;
+        take_wants(guest, former->wants);
+        guest->since = 0;
+    }
+}
+
+void guests_free(struct member *member)
+{
+    struct guests *guests = guests_of(member);
+    while (guests->count > 0) {
+        guest_flush(guests->list[0]);
+        guest_refuse(guests->list[0], REFUSE_ABSENT);
+        guest_free(guests->list[0]);
+    }
+    heap_free(member->node->heap, guests->list);
+    if (guests->journal.heap != NULL)
+        buffer_free(&guests->journal);
+    *guests = (struct guests){0};
+}
+
+void guests_sweep(struct node *node)
+{
+    struct remotes *remotes = remotes_of(node);
+    remotes->sweep_ns = node->now_ns + SWEEP_S * NS_PER_S;
+    for (uint32_t i = remotes->guest_count; i-- > 0;) {
+        struct guest *guest = remotes->guests[i];
+        struct guests *guests = guests_of(guest->member);
+        if (guest == guests->list[0]) {
+            journal_trim(guests, guests->journal_old);
+            guests->journal_old = guests->journal.size;
+        }
+        if (guest->heard_ns + SILENT_S * NS_PER_S > node->now_ns)
+            continue;
+        guest_refuse(guest, REFUSE_BROKEN);
+        guest_free(guest);
+        if (guests->count == 0)
+            journal_trim(guests, guests->journal.size);
+    }
+}
+
+/* ---- requests ---- */
+
+uint32_t replica_leader(const struct member *member)
+{
+    bool is_self = member->orderer == member->node->options->id;
+    if (member->instance.stopped || (is_self && (member_learns(member) || member->stand_in != NULL)))
+        return 0;
+    return member->orderer;
+}
+
+static bool takes_requests(const struct guest *guest)
+{
+    const struct member *member = guest->member;
+    if (member_learns(member) || member->stand_in != NULL || replica_leader(member) == 0)
+        return false;
+    return guest->insists || replica_leader(member) == member->node->options->id;
+}
+
+/* These return false if the replica has no room now. */
+static bool submit_updates(struct guest *guest, const struct bundle *bundle, struct span bytes)
+{
+    struct member *member = guest->member;
+    const struct session *session = session_find(&member->sessions, guest->node, guest->incarnation);
+    uint64_t end = bundle->first_number + bundle->count, number = bundle->first_number;
+    if (session != NULL && (end - 1 <= session->last_executed || end <= session->first_incomplete)) {
+        struct command command;
+        for (struct span rest = bundle->commands; command_next(&rest, &command); number++)
+            if (number >= session->first_incomplete)
+                guest_tell_kept(guest, session, &command, number);
+        return true;
+    }
+    struct event event = {.kind = EVENT_REQUEST};
+    event.request = (struct event_request){.kind = REQUEST_UPDATE,
+                                           .origin = bundle->node,
+                                           .incarnation = bundle->incarnation,
+                                           .first_number = bundle->first_number,
+                                           .count = bundle->count,
+                                           .first_incomplete = bundle->first_incomplete,
+                                           .bytes = bytes};
+    member->asked_by_client = true;
+    member_step(member, &event);
+    bool taken = !member->gave_back;
+    member->asked_by_client = member->gave_back = false;
+    return taken;
+}
+
+static bool submit_reads(struct guest *guest, const struct bundle *bundle)
+{
+    struct node *node = guest->member->node;
+    const struct lane *lane = &guest->member->lanes[1];
+    uint32_t group = guest->member->spec->group;
+    uint64_t open = lane->next_number - lane->first_incomplete, number = bundle->first_number;
+    if (open > 0 && open + bundle->count > node->options->window)
+        return false;
+    struct command command;
+    for (struct span rest = bundle->commands; command_next(&rest, &command); number++) {
+        if (!node_request_room(node, group, true))
+            break;
+        guest->read_number = number;
+        if (buffer_append(node_request_begin(node, group, true), command.whole.data, command.whole.size))
+            node_request_commit(node, group, true, guest_cookie(guest, number));
+        else
+            node_request_abandon(node, group, true);
+    }
+    return true;
+}
+
+static bool submit(struct guest *guest, const struct line_record *record)
+{
+    struct member *member = guest->member;
+    struct bundle bundle;
+    if (record->kind == RECORD_COUNT) {
+        node_request_count(member->node, member->spec->group, record->value, guest_cookie(guest, record->number));
+        return true;
+    }
+    if (!bundle_open(record->bytes, &bundle) || bundle.count == 0 || bundle.first_number == 0 ||
+        bundle.node != guest->node || bundle.incarnation != guest->incarnation || bundle.level > COMMAND_LEVEL) {
+        node_reject(member->node, REJECT_BODY);
+        return true;
+    }
+    return record->kind == RECORD_READ ? submit_reads(guest, &bundle) : submit_updates(guest, &bundle, record->bytes);
+}
+
+bool guest_has_input(const struct guest *guest)
+{
+    struct span unit;
+    return guest->is_open && line_unit(&guest->line, &unit);
+}
+
+void guests_warn(struct member *member)
+{
+    for (uint32_t i = 0; member->has_guests && i < guests_of(member)->count; i++)
+        if (guest_has_input(guests_of(member)->list[i]) && takes_requests(guests_of(member)->list[i])) {
+            member_warn_for_guest(member);
+            return;
+        }
+}
+
+void guests_submit(struct member *member)
+{
+    bool any = false;
+    for (uint32_t i = 0; member->has_guests && i < guests_of(member)->count; i++) {
+        struct guest *guest = guests_of(member)->list[i];
+        struct span unit;
+        struct line_record record;
+        while (guest->is_open && guest->again_ns <= member->node->now_ns && line_unit(&guest->line, &unit)) {
+            struct span rest = unit;
+            guest->state_due |= !takes_requests(guest);
+            any = true;
+            if (takes_requests(guest) && line_record_next(&rest, &record) && !submit(guest, &record))
+                guest->again_ns = member->node->now_ns + AGAIN_MS * NS_PER_MS;
+            else
+                line_take(&guest->line, unit);
+        }
+    }
+    if (any)
+        member_requests_turn(member); /* their reads join this turn's round */
+}

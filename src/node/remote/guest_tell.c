@@ -1,0 +1,250 @@
+/* What a replica tells its guests, and its journal.
+ *
+ * The journal has the notices and the news of ties of the last five to ten seconds, in the order of their indices, as
+ * long as any guest watches. Answers are not in it, since the session table keeps them. */
+#include "base/panic.h"
+#include "node/remote/remote_internal.h"
+
+enum { JOURNAL_BYTES_MAX = 8 << 20, SERIAL_SHIFT = 32, SERIAL_BITS = NODE_DOOR_SHIFT - SERIAL_SHIFT };
+
+static uint64_t index_now(const struct member *member)
+{
+    return member_executed_index(member) + 1;
+}
+
+static void tell(struct guest *guest, struct line_record record)
+{
+    record.index = index_now(guest->member);
+    line_add(&guest->line, &record);
+}
+
+static void tell_rows(struct guest *guest, uint64_t connection)
+{
+    struct buffer rows = {.heap = guest->member->node->heap};
+    invariant(member_mirror_write(guest->member, &(struct asker_id){guest->node, connection}, &rows),
+              "the rows of a guest have room in the node's heap");
+    tell(guest, (struct line_record){.kind = RECORD_ROWS, .number = connection, .bytes = buffer_span(&rows)});
+    buffer_free(&rows);
+}
+
+/* ---- the journal ---- */
+
+void journal_trim(struct guests *guests, size_t size)
+{
+    struct span rest = buffer_span(&guests->journal);
+    struct line_record record;
+    while (guests->journal.size - rest.size < size && line_record_next(&rest, &record))
+        guests->lost_index = record.index;
+    size = guests->journal.size - rest.size;
+    guests->journal_old -= size < guests->journal_old ? size : guests->journal_old;
+    if (rest.size == 0)
+        buffer_free(&guests->journal);
+    else
+        buffer_consume(&guests->journal, size);
+}
+
+static bool concerns(const struct guest *guest, const struct line_record *record)
+{
+    if (record->kind == RECORD_NOTICES)
+        return (guest->wants & ~WANTS_TIES) != 0;
+    return record->who == guest->node;
+}
+
+static void publish(struct member *member, struct line_record record)
+{
+    struct guests *guests = guests_of(member);
+    record.index = index_now(member);
+    for (uint32_t i = 0; i < guests->count; i++)
+        if (guests->list[i]->is_open && concerns(guests->list[i], &record))
+            line_add(&guests->list[i]->line, &record);
+    if (!guests->journals)
+        return;
+    if (guests->journal.size > JOURNAL_BYTES_MAX)
+        journal_trim(guests, guests->journal.size / 2);
+    line_record_append(&guests->journal, &record);
+}
+
+void guest_open(struct guest *guest)
+{
+    struct member *member = guest->member;
+    const struct guests *guests = guests_of(member);
+    if (guest->is_open || guest->line.number == 0 || member_executed_index(member) < guest->after)
+        return;
+    if (guest->resumes && (guest->since > guest->after || guests->lost_index > guest->after)) {
+        guest_refuse(guest, REFUSE_LACKS);
+        return;
+    }
+    struct line_record record;
+    for (struct span rest = buffer_span(&guests->journal); guest->resumes && line_record_next(&rest, &record);)
+        if (record.index > guest->after && concerns(guest, &record))
+            line_add(&guest->line, &record);
+    guest->is_open = guest->rows_due = guest->state_due = true;
+    if (guest_has_input(guest))
+        member_wake(member);
+}
+
+/* ---- deliveries ---- */
+
+/* A guest that only stands by needs the notices of its subscriptions, which are made only for the asker. */
+bool guest_asks(struct member *member, const struct bundle *bundle)
+{
+    struct guest *guest = guest_find(member, bundle->node);
+    guests_of(member)->asking = guest;
+    if (guest == NULL || guest->incarnation != bundle->incarnation)
+        return false;
+    struct command command;
+    for (struct span rest = bundle->commands; !guest->is_open && command_next(&rest, &command);)
+        if (command.op == OP_FROM)
+            return guest->wants != 0;
+    return guest->is_open;
+}
+
+/* The connection that a tied command names, or 0. */
+static uint64_t connection_of(const struct command *command)
+{
+    struct span rest = command->arguments, head;
+    return command->op == OP_FROM && argument_next(&rest, &head) && head.size == 12 ? load_u64(head.data + 4) : 0;
+}
+
+static void tell_answer(struct guest *guest, const struct command *command, const struct client_answer *answer)
+{
+    if (connection_of(command) != 0)
+        tell_rows(guest, connection_of(command));
+    tell(guest, (struct line_record){.kind = RECORD_UPDATE,
+                                     .flags = answer->lost ? FLAG_LOST : 0,
+                                     .number = answer->number,
+                                     .value = answer->index,
+                                     .bytes = answer->lost ? (struct span){0} : answer->bytes});
+}
+
+void guest_answer(struct member *member, const struct command *command, const struct client_answer *answer)
+{
+    if (guests_of(member)->asking->is_open)
+        tell_answer(guests_of(member)->asking, command, answer);
+}
+
+void guest_tell_kept(struct guest *guest, const struct session *session, const struct command *command, uint64_t number)
+{
+    struct client_answer answer = {.number = number};
+    answer.lost = !session_reply(session, number, &answer.bytes);
+    tell_answer(guest, command, &answer);
+}
+
+void guest_news(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes)
+{
+    struct guest *guest = guest_find(member, asker->node);
+    if (guest == NULL)
+        return;
+    if (news == GUEST_STANDING)
+        guest->rows_due |= guest->is_open && guest->wants != 0;
+    else if (session_find(&member->sessions, guest->node, guest->incarnation) != NULL)
+        publish(member, (struct line_record){.kind = news, .who = asker->node, .number = asker->connection, .bytes = bytes});
+}
+
+/* ---- reads and counts, which go through a door of the node as a front's do ---- */
+
+uint64_t guest_cookie(const struct guest *guest, uint64_t number)
+{
+    uint64_t serial = guest->serial & ((UINT64_C(1) << SERIAL_BITS) - 1);
+    return (uint64_t)GUEST_DOOR << NODE_DOOR_SHIFT | serial << SERIAL_SHIFT | (uint32_t)number;
+}
+
+static struct guest *guest_of_cookie(struct guest *const *list, uint32_t count, uint64_t cookie)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (list[i]->is_open && guest_cookie(list[i], cookie) == cookie)
+            return list[i];
+    return NULL;
+}
+
+/* A cookie has the lower half of a read's number. */
+static uint64_t read_number_of(const struct guest *guest, uint64_t cookie)
+{
+    return guest->read_number + (uint64_t)(int64_t)(int32_t)((uint32_t)cookie - (uint32_t)guest->read_number);
+}
+
+void guest_door_answer(void *context, uint64_t cookie, const struct answer *answer)
+{
+    const struct node *node = context;
+    struct guest *guest = guest_of_cookie(remotes_of(node)->guests, remotes_of(node)->guest_count, cookie);
+    if (guest != NULL && answer->kind == ANSWER_COUNT)
+        tell(guest, (struct line_record){.kind = RECORD_COUNT, .number = (uint32_t)cookie, .value = answer->count});
+    else if (guest != NULL && node->answering.lane != NULL)
+        tell(guest, (struct line_record){.kind = RECORD_READ,
+                                         .flags = answer->kind != ANSWER_VALUE ? FLAG_LOST : 0,
+                                         .number = read_number_of(guest, cookie),
+                                         .value = answer->index,
+                                         .bytes = answer->bytes});
+}
+
+void guest_notices(struct member *member, const struct delivery *delivery, const struct notices *notices,
+                   uint64_t cookie)
+{
+    const struct guests *guests = guests_of(member);
+    struct line_record record = {.kind = RECORD_NOTICES,
+                                 .flags = notices->missed ? FLAG_LOST : 0,
+                                 .who = delivery != NULL ? delivery->origin : 0,
+                                 .bytes = notices->list};
+    struct guest *reader = cookie != 0 ? guest_of_cookie(guests->list, guests->count, cookie) : NULL;
+    if (reader != NULL) {
+        record.kind = RECORD_READ_NOTICES;
+        record.who = reader->node;
+        record.number = read_number_of(reader, cookie);
+        record.value = reader->incarnation;
+        tell(reader, record);
+    }
+    if (member->for_guest && delivery != NULL) {
+        record.number = member->asked_number;
+        record.value = guests->asking->incarnation;
+    }
+    if (reader == NULL && (delivery == NULL || !delivery->read) && (notices->list.size > 0 || notices->missed))
+        publish(member, record);
+}
+
+/* ---- the end of a turn ---- */
+
+static void tell_state(struct guest *guest)
+{
+    const struct member *member = guest->member;
+    struct node *node = member->node;
+    if (guest->rows_due)
+        tell_rows(guest, 0);
+    if (node_roster_version(node, member->spec->group) > guest->version) {
+        uint8_t seats[4 * ROSTER_SEATS_MAX];
+        struct span bytes = seats_encode(node, member->spec->group, seats, &guest->version);
+        tell(guest, (struct line_record){.kind = RECORD_SEATS, .value = guest->version, .bytes = bytes});
+    }
+    /* Terms of a later instance are higher than all of an earlier one. A learner knows none. */
+    uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (member_learns(member) ? 0 : member->view_number);
+    tell(guest, (struct line_record){.kind = RECORD_STATE,
+                                     .flags = (guest->is_open ? 0u : FLAG_LOST) | (node->is_full ? FLAG_FULL : 0u) |
+                                              (uint32_t)guest->wants << WANTS_SHIFT,
+                                     .who = replica_leader(member),
+                                     .number = term,
+                                     .value = member_executed_index(member)});
+    line_end_unit(&guest->line);
+    guest->state_due = guest->rows_due = false;
+}
+
+void guest_flush(struct guest *guest)
+{
+    struct member *member = guest->member;
+    struct line *line = &guest->line;
+    if (line->number == 0)
+        return;
+    if (member->adopting.phase != ADOPT_NONE) {
+        guest_refuse(guest, REFUSE_ABSENT);
+        return;
+    }
+    guest_open(guest);
+    if (line->number != 0 && (line->unit_at != 0 || guest->state_due || guest->rows_due))
+        tell_state(guest);
+    while (line_can_send(line, member->node, guest->node)) {
+        const struct remote_tell piece = {line->number, line->sent, guest->serial, line_piece(line)};
+        remote_send(member->node, member->spec->group, guest->node, REMOTE_TELL, &piece);
+        line_sent(line, piece.bytes.size);
+    }
+    /* A guest that takes nothing must not fill the memory. A single large answer may pass. */
+    if (line->out.size - line->out_at > member->node->options->peer_output_bytes_max + member->spec->tuning.command_bytes_max)
+        guest_refuse(guest, REFUSE_BROKEN);
+}

@@ -1,0 +1,178 @@
+/* What a remote member hears from the replica that serves it. */
+#include "node/remote/remote_internal.h"
+
+static const char reply_lost[] = "INDETERMINATE the command was executed once, but its answer was too large to keep";
+
+static struct remote *receiver_of(const struct node *node, const struct header *header, uint64_t line)
+{
+    struct remote *remote = remote_find(node, header->group);
+    return remote != NULL && line != 0 && remote->line.number == line && remote->server == header->sender ? remote
+                                                                                                          : NULL;
+}
+
+void remote_hears_piece(struct node *node, const struct header *header, const struct remote_tell *tell)
+{
+    struct remote *remote = receiver_of(node, header, tell->line);
+    if (remote == NULL)
+        return;
+    if (remote->serial == 0) {
+        remote->serial = tell->serial;
+        remote->server_incarnation = header->incarnation;
+    }
+    if (remote->serial != tell->serial || remote->server_incarnation != header->incarnation ||
+        !line_receive(&remote->line, tell->sequence, tell->bytes)) {
+        remote_redial(remote, remote->server, 0);
+        return;
+    }
+    remote->asked_ns = 0;
+    remote->heard_ns = node->now_ns;
+    remote->has_news = true;
+}
+
+void remote_hears_refusal(struct node *node, const struct header *header, const struct remote_refuse *refuse)
+{
+    struct remote *remote = receiver_of(node, header, refuse->line);
+    if (remote == NULL)
+        return;
+    remote_hear_units(remote);
+    remote_take_seats(remote, refuse->version, refuse->seats);
+    if (remote->line.number != refuse->line)
+        return;
+    if (refuse->reason == REFUSE_BROKEN) {
+        remote_redial(remote, remote->server, 0);
+        return;
+    }
+    uint32_t count = remote->member.spec->member_count;
+    if (refuse->reason == REFUSE_LACKS && ++remote->lacking > 2 * count) {
+        remote->resumes = false;
+        remote->skipped = true;
+    }
+    remote->refusals += refuse->reason == REFUSE_ABSENT;
+    int64_t delay_ns = remote->refusals > 8 * count ? remote->member.spec->tuning.heartbeat_ns
+                       : remote->refusals >= count  ? 2 * NS_PER_MS
+                                                    : 0;
+    remote_redial(remote, 0, delay_ns);
+}
+
+/* ---- records ---- */
+
+static void hear_answer(struct remote *remote, const struct line_record *record)
+{
+    struct member *member = &remote->member;
+    bool read = record->kind == RECORD_READ, is_again = !read && record->value == 0;
+    struct answer answer = {
+        .kind = ANSWER_VALUE, .bytes = record->bytes, .index = is_again ? record->index - 1 : record->value};
+    answer.unnoticed = is_again;
+    if ((record->flags & FLAG_LOST) != 0) {
+        answer.kind = read ? ANSWER_REFUSED : ANSWER_INDETERMINATE;
+        answer.bytes = read ? record->bytes : span_string(reply_lost);
+    }
+    member_mirror_flush(member);
+    lane_answer(member, &member->lanes[read], record->number, &answer);
+}
+
+static void hear_notices(struct remote *remote, const struct line_record *record)
+{
+    struct member *member = &remote->member;
+    struct node *node = member->node;
+    const struct lane *lane = &member->lanes[record->kind == RECORD_READ_NOTICES];
+    bool is_own = record->who == node->options->id && record->value == node->incarnation &&
+                  lane_waiting(lane, record->number);
+    uint64_t cookie = is_own ? lane_cookie(member, lane, record->number) : 0;
+    const struct notices notices = {record->bytes, (record->flags & FLAG_LOST) != 0};
+    node_notices_tell(node, &notices, record->who, cookie != NODE_COOKIE_OWN ? cookie : 0);
+}
+
+static void hear_rows(struct remote *remote, const struct line_record *record)
+{
+    bool skipped = record->number == 0 && remote->skipped;
+    if (skipped) {
+        remote->skipped = false;
+        member_notices_missed(&remote->member);
+    }
+    member_mirror_read(&remote->member, record->number, record->bytes, skipped);
+}
+
+static void hear_record(struct remote *remote, const struct line_record *record)
+{
+    struct member *member = &remote->member;
+    switch ((enum record_kind)record->kind) {
+    case RECORD_REPLY:
+    case RECORD_PUSH:
+    case RECORD_ENDED:
+        member_mirror_hear(member, (enum guest_news)record->kind, record->number, record->bytes);
+        break;
+    case RECORD_ROWS:
+        hear_rows(remote, record);
+        break;
+    case RECORD_NOTICES:
+    case RECORD_READ_NOTICES:
+        hear_notices(remote, record);
+        break;
+    case RECORD_UPDATE:
+    case RECORD_READ:
+        hear_answer(remote, record);
+        break;
+    case RECORD_COUNT:
+        member_count_answer(
+            member, &(struct effect_reply){.first_number = record->number, .count_stored = (uint32_t)record->value});
+        break;
+    case RECORD_SEATS:
+        remote_take_seats(remote, record->value, record->bytes);
+        break;
+    case RECORD_STATE:
+        break;
+    }
+}
+
+/* A replica that has not reached the remote member's index tells only who leads, and says FLAG_LOST. */
+static void hear_state(struct remote *remote, const struct line_record *state)
+{
+    struct member *member = &remote->member;
+    if ((state->flags & FLAG_LOST) == 0) {
+        remote->is_open = true;
+        remote->is_full = (state->flags & FLAG_FULL) != 0;
+        remote->wants = (uint8_t)(state->flags >> WANTS_SHIFT);
+        remote->resumes = remote->wants != 0 && remote->phase != REMOTE_PREPARES;
+        if (state->who == remote->server)
+            remote->lacking = 0;
+        if (state->value > member->state_index)
+            member->state_index = state->value;
+    }
+    remote_hear_leader(remote, state->who, state->number);
+}
+
+/* While it prepares, it keeps all that follows the beginning of the line. While it yields, it takes only what lets it
+ * catch up with the replica here. */
+static bool hears_more(const struct remote *remote)
+{
+    const struct member *replica = node_member_of(remote->member.node, remote->member.spec->group);
+    if (replica == NULL || remote->phase == REMOTE_SERVES)
+        return true;
+    return remote->phase == REMOTE_PREPARES ? !remote->is_open
+                                            : remote->member.state_index < member_executed_index(replica);
+}
+
+/* The replica that it takes over from executes the earlier commands itself. */
+static bool is_news(const struct remote *remote, const struct line_record *record)
+{
+    return record->kind == RECORD_SEATS ||
+           (remote->phase != REMOTE_PREPARES && record->index > remote->member.state_index);
+}
+
+void remote_hear_units(struct remote *remote)
+{
+    struct span unit;
+    while (hears_more(remote) && line_unit(&remote->line, &unit)) {
+        struct line_record record, state = {0};
+        for (struct span rest = unit; line_record_next(&rest, &record);) {
+            if (record.kind == RECORD_STATE)
+                state = record;
+            else if (is_news(remote, &record))
+                hear_record(remote, &record);
+        }
+        member_mirror_flush(&remote->member);
+        line_take(&remote->line, unit);
+        hear_state(remote, &state);
+    }
+}

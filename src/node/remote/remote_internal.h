@@ -1,0 +1,245 @@
+/* Remote members: how a node of a sharded cluster uses a group that it does not host. Private to remote/.
+ *
+ * A *remote member* has the request lanes and the ties of a member, but no core, no service and no log. It is not in
+ * node.members. It has a *line* to one replica, normally the leader, which knows it as a *guest*. A line is a stream of
+ * units in each direction. Any loss breaks it, and the remote member then opens another and submits again what is
+ * unanswered. The session table makes an update execute once. A read joins the replica's own reads.
+ *
+ * The replica sends answers, notices, later replies and pushes in the order in which it produces them, with its index.
+ * A remote member that has ties or wants notices *watches* the group: it also announces itself to the other replicas,
+ * and all keep a journal of the last seconds. A new line goes on from that journal, so a failover loses nothing.
+ *
+ *     remote_line.c    messages, lines and records
+ *     remote_member.c  making and dropping remote members; exchanging one with a replica at the same node
+ *     remote_ask.c     finding the leader, and sending requests
+ *     remote_hear.c    what comes back
+ *     guest.c          at a replica: guests, and their requests
+ *     guest_tell.c     at a replica: what guests are told, and the journal
+ *     remote_part.c    where the kernel calls all this */
+#ifndef LOCKSTEP_NODE_REMOTE_REMOTE_INTERNAL_H
+#define LOCKSTEP_NODE_REMOTE_REMOTE_INTERNAL_H
+
+#include "base/time.h"
+#include "node/node_shards.h"
+#include "node/part.h"
+#include "node/speech/speech.h"
+
+/* ---- on the wire ---- */
+
+enum remote_message { REMOTE_ASK = 32, REMOTE_TELL, REMOTE_STANDBY, REMOTE_REFUSE };
+enum { WANTS_TIES = 0x80 }; /* beside enum notices_wanted */
+
+/* The next piece of a line; an empty one asks for a sign of life. `after` is the index up to which the remote member
+ * has heard. With `resumes` it must hear all that follows. With `insists` a follower is to forward its updates. */
+#define REMOTE_ASK_FIELDS(FIELD, S)                                                                                    \
+    FIELD(S, U64, line) FIELD(S, U64, sequence) FIELD(S, U64, after) FIELD(S, U64, version) FIELD(S, U8, wants)        \
+    FIELD(S, U8, resumes) FIELD(S, U8, insists) FIELD(S, BYTES, bytes)
+/* The next piece in the other direction. `serial` tells apart guests that a duplicated message has made. */
+#define REMOTE_TELL_FIELDS(FIELD, S)                                                                                   \
+    FIELD(S, U64, line) FIELD(S, U64, sequence) FIELD(S, U32, serial) FIELD(S, BYTES, bytes)
+#define REMOTE_STANDBY_FIELDS(FIELD, S) FIELD(S, U8, wants)
+/* `seats` are those of the roster with that version: u32 each, the members first. */
+#define REMOTE_REFUSE_FIELDS(FIELD, S)                                                                                 \
+    FIELD(S, U64, line) FIELD(S, U8, reason) FIELD(S, U64, version) FIELD(S, BYTES, seats)
+MESSAGE_STRUCT(remote_ask, REMOTE_ASK_FIELDS)
+MESSAGE_STRUCT(remote_tell, REMOTE_TELL_FIELDS)
+MESSAGE_STRUCT(remote_standby, REMOTE_STANDBY_FIELDS)
+MESSAGE_STRUCT(remote_refuse, REMOTE_REFUSE_FIELDS)
+
+enum refuse_reason {
+    REFUSE_BROKEN, /* a piece of the line was lost */
+    REFUSE_ABSENT, /* the node has no replica that could serve */
+    REFUSE_LACKS,  /* its journal does not reach back far enough */
+};
+
+/* A unit of a line is a list of records. The first three kinds are those of enum guest_news. */
+enum record_kind {
+    RECORD_REPLY,   /* who: a node; number: a connection */
+    RECORD_PUSH,    /* the same */
+    RECORD_ENDED,   /* the same */
+    RECORD_ROWS,    /* number: a connection, or 0 for all (member_mirror_write) */
+    RECORD_NOTICES, /* who: the origin; number: of its update; value: its incarnation */
+    RECORD_READ_NOTICES,
+    RECORD_UPDATE, /* a bundle; or the answer to `number`, with its index as value, which is 0 if it comes again */
+    RECORD_READ,   /* the same */
+    RECORD_COUNT,  /* number: the question; value: an index, or in the answer the count */
+    RECORD_SEATS,  /* value: a roster's version */
+    RECORD_STATE,  /* ends each unit of a replica. who: the leader; number: the term; value: the replica's index */
+};
+enum { FLAG_LOST = 1, FLAG_FULL = 2, WANTS_SHIFT = 8, RECORD_HEAD_SIZE = 40 };
+
+struct line_record {
+    uint32_t kind, flags, who;
+    uint64_t index; /* one more than that of the last bundle which was executed before it */
+    uint64_t number, value;
+    struct span bytes;
+};
+
+struct line {
+    uint64_t number; /* 0: there is none */
+    uint64_t sent, received;
+    struct buffer out, in; /* units: u32 size, records */
+    size_t out_at, in_at;
+    size_t unit_at; /* where the records of the open unit begin in `out`; 0: none is open */
+};
+
+/* remote_line.c */
+void remote_send(struct node *node, uint32_t group, uint32_t to, enum remote_message type, const void *body);
+bool remote_decode(struct node *node, uint16_t type, struct span bytes, void *out);
+void line_record_append(struct buffer *out, const struct line_record *record);
+bool line_record_next(struct span *rest, struct line_record *out);
+void line_reset(struct line *line, struct heap *heap, uint64_t number);
+/* Adds a record to the open unit, or opens one. */
+void line_add(struct line *line, const struct line_record *record);
+void line_end_unit(struct line *line);
+/* Are there bytes to send, for which that node's connection has room? */
+bool line_can_send(const struct line *line, const struct node *node, uint32_t to);
+/* The next piece, which counts as sent when line_sent is called. */
+struct span line_piece(const struct line *line);
+void line_sent(struct line *line, size_t size);
+/* False: an earlier piece is missing. */
+bool line_receive(struct line *line, uint64_t sequence, struct span piece);
+/* The first unit that has not been taken, if it is whole. */
+bool line_unit(const struct line *line, struct span *out);
+void line_take(struct line *line, struct span unit);
+/* The seats of a group as this node knows them, and the version of that roster. */
+struct span seats_encode(const struct node *node, uint32_t group, uint8_t out[4 * ROSTER_SEATS_MAX], uint64_t *version);
+
+/* ---- at the node that asks ---- */
+
+enum remote_phase {
+    REMOTE_SERVES,
+    REMOTE_PREPARES, /* the replica here still takes the requests, until it has reached the beginning of the line */
+    REMOTE_YIELDS,   /* it hears no more, so that the replica here can reach its index and take over */
+};
+
+struct remote {
+    struct member member; /* state_index is the index up to which it has heard */
+    uint32_t seats[ROSTER_SEATS_MAX];
+    uint64_t version; /* of the roster that they are from */
+    enum remote_phase phase;
+    int64_t phase_ns; /* when the phase is given up; while it serves, the earliest time for another */
+
+    struct line line;
+    uint32_t server, serial, tried;
+    uint64_t server_incarnation, term, resent_turn;
+    uint64_t sent_number;       /* behind the last update on this line */
+    uint8_t wants, wants_sent;  /* that the last server has confirmed; that this one was told */
+    bool is_open, insists;      /* the replica has begun to tell; it is a follower that forwards */
+    bool resumes, skipped;      /* the next line must go on without a gap; that was given up */
+    bool is_full, has_news;
+    uint32_t refusals, lacking; /* in a row */
+    int64_t asked_ns;           /* since when a sign of life is awaited; 0: none is */
+    int64_t heard_ns, leaderless_ns, standby_ns, used_ns, dial_ns, due_ns;
+};
+
+struct remotes {
+    struct remote **list; /* ascending by group */
+    uint32_t count, capacity;
+    uint64_t lines;
+    uint64_t next_number;   /* no dropped member has used this or a higher one for an update */
+    uint64_t changes_seen;  /* of groups and rosters */
+    uint8_t wants_followed; /* for these notices each group has a member here */
+    struct guest **guests;
+    uint32_t guest_count, guest_capacity, serials;
+    int64_t sweep_ns;
+};
+
+static inline struct remotes *remotes_of(const struct node *node)
+{
+    return node->parts[PART_remote];
+}
+
+static inline uint8_t remote_wants(const struct remote *remote)
+{
+    const struct member *replica = node_member_of(remote->member.node, remote->member.spec->group);
+    bool has_ties = member_has_ties(remote->phase == REMOTE_PREPARES && replica != NULL ? replica : &remote->member);
+    return (uint8_t)(remote->member.node->notices_wanted | (has_ties ? WANTS_TIES : 0));
+}
+
+/* remote_member.c */
+struct remote *remote_find(const struct node *node, uint32_t group);
+void remotes_follow(struct node *node);
+void remotes_turn(struct node *node);
+/* The replica has executed a bundle; and it is about to be dropped. */
+void replica_advanced(struct member *replica);
+void replica_departs(struct member *replica);
+
+/* remote_ask.c */
+extern const struct member_role remote_role;
+void remote_take_seats(struct remote *remote, uint64_t version, struct span seats);
+/* Ends the line. The next one goes to that node, or with 0 to the next seat. */
+void remote_redial(struct remote *remote, uint32_t server, int64_t delay_ns);
+void remote_hear_leader(struct remote *remote, uint32_t leader, uint64_t term);
+void remote_turn(struct remote *remote);
+
+/* remote_hear.c */
+void remote_hears_piece(struct node *node, const struct header *header, const struct remote_tell *tell);
+void remote_hears_refusal(struct node *node, const struct header *header, const struct remote_refuse *refuse);
+void remote_hear_units(struct remote *remote);
+
+/* ---- at a replica ---- */
+
+enum { GUEST_DOOR = NODE_DOORS_MAX - 2 };
+
+struct guest {
+    struct member *member;
+    uint32_t node, serial;
+    uint64_t incarnation;
+    uint8_t wants;
+    uint64_t since; /* the journal has all that it wants behind this index */
+    int64_t heard_ns;
+
+    struct line line; /* none while it stands by */
+    uint64_t last_line, after, version;
+    uint64_t read_number; /* of its last read */
+    bool is_open, resumes, insists, state_due, rows_due;
+    int64_t again_ns; /* the replica had no room for its next request */
+};
+
+struct guests {
+    struct guest **list;
+    uint32_t count, capacity;
+    struct guest *asking; /* whose bundle is being executed */
+    bool journals;
+    struct buffer journal; /* records */
+    size_t journal_old;    /* so many bytes were there at the last sweep */
+    uint64_t lost_index;   /* of the last record that was removed */
+};
+
+static inline struct guests *guests_of(const struct member *member)
+{
+    return member->parts[PART_remote];
+}
+
+/* guest.c */
+struct guest *guest_find(const struct member *member, uint32_t node);
+void guest_hears_piece(struct node *node, const struct header *header, const struct remote_ask *ask);
+void guest_stands_by(struct node *node, const struct header *header, const struct remote_standby *standby);
+void guest_refuse(struct guest *guest, enum refuse_reason reason);
+void guests_inherit(struct member *heir);
+void guests_free(struct member *member);
+void guests_sweep(struct node *node);
+/* Submits their requests. */
+void guests_warn(struct member *member);
+void guests_submit(struct member *member);
+bool guest_has_input(const struct guest *guest);
+uint32_t replica_leader(const struct member *member);
+
+/* guest_tell.c */
+/* Begins to tell, if the replica has reached the guest's index. */
+void guest_open(struct guest *guest);
+void guest_flush(struct guest *guest);
+void guest_tell_kept(struct guest *guest, const struct session *session, const struct command *command,
+                     uint64_t number);
+void guest_door_answer(void *context, uint64_t cookie, const struct answer *answer);
+uint64_t guest_cookie(const struct guest *guest, uint64_t number);
+bool guest_asks(struct member *member, const struct bundle *bundle);
+void guest_answer(struct member *member, const struct command *command, const struct client_answer *answer);
+void guest_notices(struct member *member, const struct delivery *delivery, const struct notices *notices,
+                   uint64_t cookie);
+void guest_news(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
+/* Removes at least so many bytes from the front of the journal. */
+void journal_trim(struct guests *guests, size_t size);
+
+#endif

@@ -1,0 +1,396 @@
+/* Making and dropping remote members, and exchanging one with a replica at the same node.
+ *
+ * A node has one session in a group, so only one of the two has the lanes and the ties at a time. A replica that is
+ * being filled, or is leaving, has the remote member as its stand-in. The exchange happens when both are at the same
+ * index, so that no notice or push is lost or comes twice. */
+#include "base/array.h"
+#include "node/remote/remote_internal.h"
+#include "node/remote/remote_rules.h"
+#include "node/succession/succession.h"
+#include "protocol/registry.h"
+#include "service/registry.h"
+
+enum { UNUSED_S = 10 };
+
+static uint32_t place_of(const struct remotes *remotes, uint32_t group)
+{
+    uint32_t low = 0, high = remotes->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (remotes->list[middle]->member.spec->group < group)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+struct remote *remote_find(const struct node *node, uint32_t group)
+{
+    const struct remotes *remotes = remotes_of(node);
+    uint32_t place = place_of(remotes, group);
+    return place < remotes->count && remotes->list[place]->member.spec->group == group ? remotes->list[place] : NULL;
+}
+
+/* ---- making and dropping ---- */
+
+bool node_reaches_remotely(const struct node *node, uint32_t group)
+{
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    if (listed == NULL || !directory_is_sharded(&node->directory) || node->options->groups[0].served_by != NULL)
+        return false;
+    const struct protocol *protocol = protocol_find(listed->protocol);
+    return protocol != NULL && protocol_is_consensus(protocol) && protocol->masks != MASKS_ARBITRARY &&
+           service_find(listed->service) != NULL;
+}
+
+static void number_from(struct lane *lane, uint64_t number)
+{
+    if (number > lane->next_number)
+        lane->next_number = lane->first_incomplete = number;
+}
+
+static void remote_free(struct remote *remote)
+{
+    struct member *member = &remote->member;
+    line_reset(&remote->line, member->node->heap, 0);
+    lane_free(member, &member->lanes[0]);
+    lane_free(member, &member->lanes[1]);
+    member_mirror_free(member);
+    heap_free(member->node->heap, member->counts);
+    heap_free(member->node->heap, remote);
+}
+
+static void describe(struct remote *remote, struct node *node, const struct directory_group *listed)
+{
+    static const struct roster none;
+    const struct group_spec *first = &node->options->groups[0];
+    struct member *member = &remote->member;
+    member->instance.spec = (struct group_spec){.group = listed->number,
+                                                .name = "remote",
+                                                .self = node->options->id,
+                                                .members = remote->seats,
+                                                .protocol = protocol_find(listed->protocol),
+                                                .service = service_find(listed->service),
+                                                .tuning = first->tuning,
+                                                .rules_off = first->rules_off};
+    member->instance.roster = &none;
+    member->node = node;
+    member->spec = &member->instance.spec;
+    member->role = &remote_role;
+    member->protocol = member->spec->protocol;
+    member->service = member->spec->service;
+    member->sessions.level = LEVEL_SHARDS;
+    member->bundle_flags = BUNDLE_OF_NODE;
+    member->started = member->touched = true;
+    member->calls.heap = node->heap;
+}
+
+static struct remote *remote_make(struct node *node, uint32_t group)
+{
+    struct remotes *remotes = remotes_of(node);
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    struct remote *remote = heap_alloc_zero(node->heap, sizeof *remote);
+    if (remote == NULL)
+        return NULL;
+    struct member *member = &remote->member;
+    describe(remote, node, listed);
+    bool lanes = lane_init(member, false);
+    if (!(lane_init(member, true) && lanes) || !member_mirror_make(member) ||
+        !array_reserve(node->heap, &remotes->list, &remotes->capacity, remotes->count + 1)) {
+        remote_free(remote);
+        return NULL;
+    }
+    number_from(&member->lanes[0], remotes->next_number);
+    remote->used_ns = node->now_ns;
+    /* Listeners that are there already must hear what a new shard has done since its split. */
+    remote->resumes = remotes->wants_followed != 0 && directory_is_shard(listed);
+    uint32_t place = place_of(remotes, group);
+    memmove(remotes->list + place + 1, remotes->list + place, (remotes->count++ - place) * sizeof(struct remote *));
+    return remotes->list[place] = remote;
+}
+
+static void note_numbers(const struct member *member)
+{
+    struct remotes *remotes = remotes_of(member->node);
+    if (member->lanes[0].next_number > remotes->next_number && !rule_is_off(member->spec, RULE_NUMBERS_RISE))
+        remotes->next_number = member->lanes[0].next_number;
+}
+
+static void remote_drop(struct remote *remote)
+{
+    struct node *node = remote->member.node;
+    struct remotes *remotes = remotes_of(node);
+    struct member *replica = node_member_of(node, remote->member.spec->group);
+    uint32_t place = place_of(remotes, remote->member.spec->group);
+    memmove(remotes->list + place, remotes->list + place + 1, (--remotes->count - place) * sizeof(struct remote *));
+    note_numbers(&remote->member);
+    if (replica != NULL && replica->stand_in != NULL) {
+        replica->stand_in = NULL;
+        number_from(&replica->lanes[0], remote->member.lanes[0].next_number);
+    }
+    remote_free(remote);
+}
+
+static bool is_idle(const struct member *member)
+{
+    return member->lanes[0].first_incomplete == member->lanes[0].next_number &&
+           member->lanes[1].first_incomplete == member->lanes[1].next_number && member->count_requests == 0 &&
+           !member_has_ties(member);
+}
+
+/* It has never caught up, and has taken no request. */
+static bool is_being_filled(const struct member *replica)
+{
+    return member_learns(replica) && replica->led_view_leader == 0 && is_idle(replica);
+}
+
+/* ---- exchanging ---- */
+
+static void move_requests(struct member *to, struct member *from)
+{
+    for (int read = 0; read < 2; read++) {
+        struct lane lane = to->lanes[read];
+        to->lanes[read] = from->lanes[read];
+        from->lanes[read] = lane;
+    }
+    /* The lane that is left empty must not give out these numbers again. */
+    number_from(&from->lanes[0], to->lanes[0].next_number);
+    number_from(&from->lanes[1], to->lanes[1].next_number);
+    struct count_request *spare = to->counts;
+    uint32_t capacity = to->count_capacity;
+    to->counts = from->counts;
+    to->count_capacity = from->count_capacity;
+    to->count_requests = from->count_requests;
+    to->next_count_id = from->next_count_id;
+    from->counts = spare;
+    from->count_capacity = capacity;
+    from->count_requests = 0;
+    for (uint32_t i = 0; i < to->count_requests; i++)
+        to->counts[i].sent = false;
+    to->counts_due = to->count_requests > 0;
+    to->resume_due = from->resume_due;
+    to->resume_number = from->resume_number;
+    to->tick_pending = from->tick_pending = from->resume_due = false;
+    to->node->answering.looked_lane = NULL;
+    member_ties_move(to, from);
+    member_requests_take_back(to);
+    to->touched = true;
+    member_wake(to);
+}
+
+static void replica_to_remote(struct member *replica, struct remote *remote)
+{
+    remote->resumes = remote_wants(remote) != 0;
+    remote->member.state_index = member_executed_index(replica);
+    remote->phase = REMOTE_SERVES;
+    remote->has_news = true;
+    replica->stand_in = &remote->member;
+    if (rule_is_off(replica->spec, RULE_NUMBERS_RISE) && is_idle(replica))
+        replica->lanes[0].next_number = replica->lanes[0].first_incomplete = 1;
+    move_requests(&remote->member, replica);
+}
+
+static void remote_to_replica(struct remote *remote, struct member *replica)
+{
+    uint64_t index = remote->member.state_index;
+    bool skipped = remote_wants(remote) != 0 && member_executed_index(replica) > index;
+    replica->stand_in = NULL;
+    replica->noticed_index = index;
+    move_requests(replica, &remote->member);
+    remote_drop(remote);
+    if (skipped)
+        member_notices_missed(replica);
+    member_answers_from_sessions(replica);
+    member_ties_settle(replica, skipped);
+}
+
+void replica_advanced(struct member *replica)
+{
+    struct remote *remote = remote_find(replica->node, replica->spec->group);
+    if (remote->phase == REMOTE_YIELDS && member_executed_index(replica) == remote->member.state_index)
+        remote_to_replica(remote, replica);
+}
+
+void replica_departs(struct member *replica)
+{
+    struct node *node = replica->node;
+    uint32_t group = replica->spec->group;
+    if (!replica->has_stream || replica->is_twin)
+        return;
+    note_numbers(replica);
+    if (replica->stand_in != NULL || !node_reaches_remotely(node, group))
+        return;
+    struct remote *remote = remote_find(node, group);
+    if (remote == NULL && (remote = remote_make(node, group)) == NULL)
+        return;
+    replica_to_remote(replica, remote);
+    remote->resumes = remote_wants(remote) != 0;
+    remote_redial(remote, 0, 0);
+}
+
+static void enter_phase(struct remote *remote, enum remote_phase phase)
+{
+    remote->phase = phase;
+    remote->phase_ns = remote->member.node->now_ns + member_patience_ns(&remote->member);
+    remote->has_news = true;
+}
+
+static void prepare_turn(struct remote *remote, struct member *replica)
+{
+    if (!node_leaves_group(replica->node, replica->spec->group)) {
+        remote_drop(remote);
+        return;
+    }
+    bool has_reached = remote->is_open && member_executed_index(replica) >= remote->member.state_index;
+    if (replica->adopting.phase != ADOPT_NONE || (!has_reached && remote->phase_ns > replica->node->now_ns))
+        return;
+    replica_to_remote(replica, remote);
+    if (!has_reached)
+        remote_redial(remote, 0, 0);
+}
+
+static void stand_in_turn(struct remote *remote, struct member *replica)
+{
+    struct node *node = replica->node;
+    uint64_t index = member_executed_index(replica), heard = remote->member.state_index;
+    bool leaves = node_leaves_group(node, replica->spec->group), is_late = remote->phase_ns <= node->now_ns;
+    if (leaves)
+        node_let_go(node, replica->spec->group);
+    bool is_ready = !leaves && replica->adopting.phase == ADOPT_NONE && (replica->orderer != 0 || !member_learns(replica));
+    if (is_ready && (remote_wants(remote) == 0 || index == heard ||
+                     (index > heard && remote->phase == REMOTE_YIELDS && is_late)))
+        remote_to_replica(remote, replica);
+    else if (is_late && remote->phase == REMOTE_YIELDS)
+        enter_phase(remote, REMOTE_SERVES);
+    else if (is_late && is_ready)
+        enter_phase(remote, REMOTE_YIELDS);
+}
+
+/* ---- the node ---- */
+
+static struct remote *stand_in_for(struct member *replica)
+{
+    struct remote *remote = remote_make(replica->node, replica->spec->group);
+    if (remote == NULL)
+        return NULL;
+    number_from(&remote->member.lanes[0], replica->lanes[0].next_number);
+    replica->stand_in = &remote->member;
+    return remote;
+}
+
+bool node_reach_group(struct node *node, uint32_t group)
+{
+    struct member *replica = node_member_of(node, group);
+    if (replica != NULL && (!member_learns(replica) || replica->stand_in != NULL || !is_being_filled(replica)))
+        return true;
+    struct remote *remote = remote_find(node, group);
+    if (remote != NULL) {
+        remote->used_ns = node->now_ns;
+        return true;
+    }
+    if (!node_reaches_remotely(node, group))
+        return replica != NULL;
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    if (listed->shard.standing == SHARD_RESERVED && node_has_seat(node, listed))
+        return replica != NULL; /* its twin is about to begin */
+    return (replica != NULL ? stand_in_for(replica) : remote_make(node, group)) != NULL || replica != NULL;
+}
+
+bool node_notices_flow(const struct node *node)
+{
+    const struct remotes *remotes = remotes_of(node);
+    if (directory_is_sharded(&node->directory) && (node->notices_wanted & ~remotes->wants_followed) != 0)
+        return false;
+    for (uint32_t i = 0; i < remotes->count; i++)
+        if (remotes->list[i]->phase != REMOTE_PREPARES && (node->notices_wanted & ~remotes->list[i]->wants) != 0)
+            return false;
+    return true;
+}
+
+static void follow_replica(struct member *replica)
+{
+    struct node *node = replica->node;
+    uint32_t group = replica->spec->group;
+    struct remote *remote = remote_find(node, group);
+    if (remote != NULL && remote->phase != REMOTE_PREPARES)
+        replica->stand_in = &remote->member;
+    if (remote == NULL && is_idle(replica) && node_reaches_remotely(node, group))
+        number_from(&replica->lanes[0], remotes_of(node)->next_number);
+    if (remote != NULL || !node_leaves_group(node, group) || !node_reaches_remotely(node, group) ||
+        (remote = remote_make(node, group)) == NULL)
+        return;
+    enter_phase(remote, REMOTE_PREPARES);
+    remote->resumes = false;
+    remote->server = replica->orderer;
+    if (member_level(replica) >= LEVEL_SHARDS)
+        replica->bundle_flags = BUNDLE_OF_NODE;
+}
+
+void remotes_follow(struct node *node)
+{
+    struct remotes *remotes = remotes_of(node);
+    if (!directory_is_sharded(&node->directory))
+        return;
+    uint64_t changes = node_group_changes(node) + node_roster_changes(node) + node->member_count;
+    if (changes == remotes->changes_seen && node->notices_wanted == remotes->wants_followed)
+        return;
+    for (uint32_t i = 1; i < node->member_count; i++)
+        follow_replica(node->members[i]);
+    for (uint32_t i = 0; node->notices_wanted != 0 && i < node->directory.count; i++)
+        if (directory_group_has_keys(&node->directory.groups[i]))
+            (void)node_reach_group(node, node->directory.groups[i].number);
+    for (uint32_t i = 0; i < remotes->count; i++)
+        remotes->list[i]->has_news = true;
+    remotes->changes_seen = changes;
+    remotes->wants_followed = node->notices_wanted;
+}
+
+static bool is_unused(const struct remote *remote)
+{
+    return remote->used_ns + UNUSED_S * NS_PER_S <= remote->member.node->now_ns && is_idle(&remote->member) &&
+           remote_wants(remote) == 0 && !remote->is_full;
+}
+
+/* False: it is gone. */
+static bool keeps(struct remote *remote)
+{
+    struct member *member = &remote->member;
+    struct node *node = member->node;
+    uint32_t group = member->spec->group;
+    struct member *replica = node_member_of(node, group);
+    if (directory_find_number(&node->directory, group) == NULL) {
+        member_requests_drop(member);
+        member_ties_drop(member);
+        member_notices_dropped(member);
+        remote_drop(remote);
+    } else if (replica != NULL && remote->phase == REMOTE_PREPARES) {
+        prepare_turn(remote, replica);
+    } else if (replica != NULL) {
+        stand_in_turn(remote, replica);
+    } else if (is_unused(remote)) {
+        remote_drop(remote);
+    } else {
+        remote->phase = REMOTE_SERVES;
+    }
+    return remote_find(node, group) != NULL;
+}
+
+void remotes_turn(struct node *node)
+{
+    struct remotes *remotes = remotes_of(node);
+    node->remote_is_full = false;
+    for (uint32_t i = 0; i < remotes->count;) {
+        struct remote *remote = remotes->list[i];
+        uint32_t group = remote->member.spec->group;
+        bool is_due = remote->member.touched || remote->has_news || remote->member.counts_due ||
+                      !remote->member.rest.calm || remote->due_ns <= node->now_ns ||
+                      line_can_send(&remote->line, node, remote->server);
+        if (is_due && !keeps(remote))
+            continue;
+        if (is_due)
+            remote_turn(remote);
+        node->remote_is_full |= remote->is_full;
+        i = is_due ? place_of(remotes, group) + 1 : i + 1; /* an answer may have made another remote member */
+    }
+}
