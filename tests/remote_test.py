@@ -117,7 +117,8 @@ def check_dead_node(cluster):
     blocked.send_command("BLPOP", "orphan", 0)
     until("a client waits", lambda: connect(third).info("clients")["blocked_clients"] == 1)
     third.kill()
-    until("the lock is free", lambda: attempt(lambda: connect(first).execute_command("LOCK.ACQUIRE", "door", "TTL", 1000)))
+    client = connect(first)
+    until("the lock is free", lambda: attempt(lambda: client.execute_command("LOCK.ACQUIRE", "door", "TTL", 1000)))
     until("a push is answered", lambda: attempt(lambda: connect(first).rpush("orphan", "kept")))
     assert connect(first).lindex("orphan", 0) == "kept"
     third.start()
@@ -152,9 +153,11 @@ def check_failover(cluster):
 
 def check_transactions(cluster):
     """A transaction spans two shards that have no node in common. The key b is in slot 3300, and a in 15495."""
-    until("the split begins", lambda: attempt(lambda: connect(cluster.nodes[0]).execute_command("GROUP.SPLIT", "shard-1", 8192)))
+    first = connect(cluster.nodes[0])
+    until("the split begins", lambda: attempt(lambda: first.execute_command("GROUP.SPLIT", "shard-1", 8192)))
     until("the heir is hosted", lambda: all(hosts(node, "shard-2") for node in cluster.nodes[:2]))
-    until("the heir serves", lambda: all(attempt(lambda node=node: connect(node).set("a", 0)) for node in cluster.nodes))
+    for node in cluster.nodes:
+        until("the heir serves", lambda node=node: attempt(lambda: connect(node).set("a", 0)))
     move(cluster, "add 3", (1, 2, 3), "shard-2")
     move(cluster, "remove 1 2", (3,), "shard-2")
     for node in cluster.nodes:

@@ -15,6 +15,7 @@
 #include "node/node_tie.h"
 #include "service/commands.h"
 #include "service/kv/kv_room.h"
+#include "node/node_shards.h"
 
 enum { GROUP = 5, DOOR = 3 };
 static const int64_t TIMEOUT_NS = NS_PER_S;
@@ -50,6 +51,16 @@ void node_set_door(struct node *node, const struct node_door *door)
 bool node_hosts(const struct node *node, uint32_t group)
 {
     return group == 0 || !node->dropped;
+}
+
+bool node_reach_group(struct node *node, uint32_t group)
+{
+    return node_hosts(node, group);
+}
+
+void node_follow_heir(struct node *node, uint32_t heir)
+{
+    (void)node, (void)heir;
 }
 
 bool node_reaches_remotely(const struct node *node, uint32_t group)

@@ -9,13 +9,13 @@
 #include "base/panic.h"
 
 enum { /* offsets */
-    AT_NODE = 0,
-    AT_COUNT = 4,
-    AT_INCARNATION = 8,
-    AT_FIRST_NUMBER = 16,
-    AT_FIRST_INCOMPLETE = 24,
-    AT_LEVEL = 32,
-    AT_FLAGS = 36,
+       AT_NODE = 0,
+       AT_COUNT = 4,
+       AT_INCARNATION = 8,
+       AT_FIRST_NUMBER = 16,
+       AT_FIRST_INCOMPLETE = 24,
+       AT_LEVEL = 32,
+       AT_FLAGS = 36,
 };
 
 void bundle_header_read(const uint8_t *bytes, struct bundle *out)

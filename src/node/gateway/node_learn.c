@@ -15,6 +15,7 @@
 #include "node/gateway/gateway_internal.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
+#include "service/kv/shard/kv_shard_state.h"
 
 static const int64_t interval_ns = NS_PER_S;
 static const int64_t hurry_ns = 10 * NS_PER_MS; /* from one question to the next, at least */
@@ -74,6 +75,7 @@ void node_learn_hint(struct node *node, const struct answer *answer)
     static const char again[] = "-TRYAGAIN";
     size_t size = sizeof again - 1;
     bool changed = answer->kind == ANSWER_VALUE && answer->bytes.size > size && memcmp(answer->bytes.data, again, size) == 0;
+    changed |= answer->kind == ANSWER_VALUE && shard_is_refusal(answer->bytes);
     if (!changed || !node_learns_directory(node) || learning_of(node)->asked)
         return;
     int64_t soon_ns = node->now_ns + hurry_ns;

@@ -215,9 +215,9 @@ static bool execute_entry(struct member *member, const struct effect_deliver *de
 }
 
 /* The command's number decides whether it executes now. */
-static void deliver_in_session(struct member *member, const struct effect_deliver *deliver,
-                               const struct bundle *bundle, struct session *session, const struct command *command,
-                               uint32_t place, const struct peer *client)
+static void deliver_in_session(struct member *member, const struct effect_deliver *deliver, const struct bundle *bundle,
+                               struct session *session, const struct command *command, uint32_t place,
+                               const struct peer *client)
 {
     struct node *node = member->node;
     uint64_t number = bundle->first_number + place, index = deliver->index + place;
@@ -237,7 +237,8 @@ static void deliver_in_session(struct member *member, const struct effect_delive
         break;
     case SESSION_DUPLICATE:
         node->counters.duplicates++;
-        if (client != NULL) tell_again(member, client, session, command, number);
+        if (client != NULL)
+            tell_again(member, client, session, command, number);
         if (!own(member, bundle) || !lane_waiting(&member->lanes[0], number)) break;
         if (session_reply(session, number, &reply)) {
             answer_own(member, number, index, reply);
@@ -304,7 +305,8 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
             return;
         if (member->ahead == NULL)
             member_foresee(member, place, rest);
-        if (ordered) deliver_in_session(member, deliver, &bundle, session, &command, place, client);
+        if (ordered)
+            deliver_in_session(member, deliver, &bundle, session, &command, place, client);
         else deliver_plain(member, deliver, &bundle, &command, place);
     }
     member->for_guest = false;

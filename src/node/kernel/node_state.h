@@ -315,7 +315,7 @@ struct member {
     struct checkpoint_head serving_head;
 
     struct instance instance;
-    bool is_twin;          /* it executes the log of another group, and tells nobody (shard/shard_internal.h) */
+    bool is_twin; /* it executes the log of another group, and tells nobody (shard/shard_internal.h) */
     /* A remote member that takes this node's requests while this replica is being filled, or is leaving. */
     struct member *stand_in;
     uint32_t bundle_flags;  /* of this node's own bundles */

@@ -138,7 +138,8 @@ void guest_news(struct member *member, enum guest_news news, const struct asker_
     if (news == GUEST_STANDING)
         guest->rows_due |= guest->is_open && guest->wants != 0;
     else if (session_find(&member->sessions, guest->node, guest->incarnation) != NULL)
-        publish(member, (struct line_record){.kind = news, .who = asker->node, .number = asker->connection, .bytes = bytes});
+        publish(member,
+                (struct line_record){.kind = news, .who = asker->node, .number = asker->connection, .bytes = bytes});
 }
 
 /* ---- reads and counts, which go through a door of the node as a front's do ---- */
@@ -245,6 +246,7 @@ void guest_flush(struct guest *guest)
         line_sent(line, piece.bytes.size);
     }
     /* A guest that takes nothing must not fill the memory. A single large answer may pass. */
-    if (line->out.size - line->out_at > member->node->options->peer_output_bytes_max + member->spec->tuning.command_bytes_max)
+    if (line->out.size - line->out_at >
+        member->node->options->peer_output_bytes_max + member->spec->tuning.command_bytes_max)
         guest_refuse(guest, REFUSE_BROKEN);
 }

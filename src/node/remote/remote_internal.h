@@ -123,10 +123,10 @@ struct remote {
     struct line line;
     uint32_t server, serial, tried;
     uint64_t server_incarnation, term, resent_turn;
-    uint64_t sent_number;       /* behind the last update on this line */
-    uint8_t wants, wants_sent;  /* that the last server has confirmed; that this one was told */
-    bool is_open, insists;      /* the replica has begun to tell; it is a follower that forwards */
-    bool resumes, skipped;      /* the next line must go on without a gap; that was given up */
+    uint64_t sent_number;      /* behind the last update on this line */
+    uint8_t wants, wants_sent; /* that the last server has confirmed; that this one was told */
+    bool is_open, insists;     /* the replica has begun to tell; it is a follower that forwards */
+    bool resumes, skipped;     /* the next line must go on without a gap; that was given up */
     bool is_full, has_news;
     uint32_t refusals, lacking; /* in a row */
     int64_t asked_ns;           /* since when a sign of life is awaited; 0: none is */

@@ -117,7 +117,8 @@ bool line_can_send(const struct line *line, const struct node *node, uint32_t to
 struct span line_piece(const struct line *line)
 {
     size_t left = line->out.size - line->out_at;
-    return left == 0 ? (struct span){0} : span_of(line->out.data + line->out_at, left < PIECE_BYTES ? left : PIECE_BYTES);
+    return left == 0 ? (struct span){0}
+                     : span_of(line->out.data + line->out_at, left < PIECE_BYTES ? left : PIECE_BYTES);
 }
 
 static void consume(struct buffer *buffer, size_t *at, size_t size)

@@ -257,9 +257,10 @@ static void stand_in_turn(struct remote *remote, struct member *replica)
     bool leaves = node_leaves_group(node, replica->spec->group), is_late = remote->phase_ns <= node->now_ns;
     if (leaves)
         node_let_go(node, replica->spec->group);
-    bool is_ready = !leaves && replica->adopting.phase == ADOPT_NONE && (replica->orderer != 0 || !member_learns(replica));
-    if (is_ready && (remote_wants(remote) == 0 || index == heard ||
-                     (index > heard && remote->phase == REMOTE_YIELDS && is_late)))
+    bool is_ready = !leaves && replica->adopting.phase == ADOPT_NONE &&
+                    (replica->orderer != 0 || !member_learns(replica));
+    if (is_ready &&
+        (remote_wants(remote) == 0 || index == heard || (index > heard && remote->phase == REMOTE_YIELDS && is_late)))
         remote_to_replica(remote, replica);
     else if (is_late && remote->phase == REMOTE_YIELDS)
         enter_phase(remote, REMOTE_SERVES);

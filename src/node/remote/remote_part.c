@@ -140,8 +140,8 @@ static int64_t member_deadline_ns(const struct member *member)
 
 static const char *member_check(struct member *member)
 {
-    if (member->stand_in != NULL && (member_has_ties(member) ||
-                                     member->lanes[0].first_incomplete != member->lanes[0].next_number))
+    if (member->stand_in != NULL &&
+        (member_has_ties(member) || member->lanes[0].first_incomplete != member->lanes[0].next_number))
         return "REMOTE-1 a replica and a remote member both have requests in the node's one session";
     return NULL;
 }

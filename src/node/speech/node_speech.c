@@ -235,9 +235,8 @@ bool member_believes(struct member *member, const struct word *word)
 
 void member_hear(struct member *member, struct news news)
 {
-    struct service_out out = {.tick_at_ns = member->tick_at_ns,
-                              .voice = &speech_of(member)->voice,
-                              .notices_wanted = member->notices_wanted};
+    struct service_out out = {
+        .tick_at_ns = member->tick_at_ns, .voice = &speech_of(member)->voice, .notices_wanted = member->notices_wanted};
     out.built_max = member->node->answer_bytes_max;
     news.level = speech_of(member)->delivery->level;
     news.index = speech_of(member)->delivery->index;

@@ -160,8 +160,8 @@ void node_untie(struct node *node, uint64_t connection)
     for (struct member *member = node->awake; member != NULL; member = member->rest.next)
         untie(member, connection);
     struct member *remote;
-    FOR_PARTS_WITH(remote_at, for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++)
-                                  untie(remote, connection));
+    FOR_PARTS_WITH(remote_at,
+                   for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++) untie(remote, connection));
 }
 
 /* ---- from the group ---- */
