@@ -80,7 +80,9 @@ static enum front_outcome submit(struct front_call *call)
     const char *error = laid_out.size > 0 ? front_route_to(connection, &call->preview->owner, &group)
                                           : front_route(connection, call->spec, &call->words, &group);
     if (error != NULL)
-        return tx_is_spanning_script(call) ? tx_script(call) : reject(call, error);
+        return tx_spans(call)                ? tx_span_call(call)
+               : tx_is_spanning_script(call) ? tx_script(call)
+                                             : reject(call, error);
     if (call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, group))
         return tx_ack(call, group);
     if (front_op_subscribes(call->spec->op))

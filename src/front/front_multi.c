@@ -349,6 +349,27 @@ static enum front_outcome exec_submit(struct front_call *call)
     return FRONT_DONE;
 }
 
+/* In a sharded cluster the transaction is kept as one command, so that it can be repeated after a split. */
+static enum front_outcome exec_over_shards(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    struct transaction *transaction = connection->transaction;
+    struct buffer command = {.heap = call->front->heap};
+    if (connection_unanswered(connection) > 0)
+        return front_stall(connection, STALL_BARRIER);
+    size_t once_at = call->spec->op == OP_ONCE ? front_wrapper_begin(&command, call) : 0;
+    bool whole = once_at != SIZE_MAX && exec_encode(&command, transaction, front_flags(connection));
+    if (whole && call->spec->op == OP_ONCE)
+        front_wrapper_end(&command, once_at);
+    uint32_t pending = connection->pending;
+    enum front_outcome outcome = whole ? tx_span_encoded(call, buffer_span(&command)) : no_memory(call);
+    buffer_free(&command);
+    if (connection->pending == pending || transaction->local_count == 0)
+        front_multi_reset(connection);
+    transaction->open = false;
+    return outcome;
+}
+
 /* The service must know whose subscriptions they are. */
 static enum front_outcome exec_subscribing(struct front_call *call)
 {
@@ -395,7 +416,9 @@ static enum front_outcome exec(struct front_call *call)
     if ((transaction->publishes || notifies) && listen_order_holds(connection, group_of(transaction) == 0))
         return FRONT_STALL;
     if (transaction->group == GROUP_SEVERAL)
-        return tx_exec(call);
+        return directory_is_sharded(node_directory(call->front->node)) && !transaction->subscribes
+                   ? exec_over_shards(call)
+                   : tx_exec(call);
     const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});
     if (error != NULL) { /* the group was dropped meanwhile */
         front_multi_reset(connection);

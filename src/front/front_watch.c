@@ -80,13 +80,14 @@ static bool encode_for(const struct front_call *call, struct errand_part *part)
 
 static enum front_outcome watch_in_groups(struct front_call *call)
 {
-    uint32_t groups[TX_GROUPS_MAX], count = 0;
+    uint32_t groups[FRONT_GROUPS_MAX], count = 0;
+    uint32_t most = directory_is_sharded(node_directory(call->front->node)) ? FRONT_GROUPS_MAX : TX_GROUPS_MAX;
     for (uint32_t place = 1; place < call->words.count; place++) {
         uint32_t group = front_group_of_key(call->front, call_argument(call, place)), known = 0;
         while (known < count && groups[known] != group)
             known++;
-        const char *error = known == TX_GROUPS_MAX ? "CROSSGROUP a transaction has at most 16 groups"
-                                                   : front_reach(call->connection, group, call_argument(call, place));
+        const char *error = known == most ? "CROSSGROUP a transaction has at most 16 groups"
+                                          : front_reach(call->connection, group, call_argument(call, place));
         if (error != NULL)
             return front_group_error(call, error);
         groups[known] = group;

@@ -32,7 +32,7 @@ struct coordinator *coordinator_create(struct connection *connection)
     if (coordinator != NULL) {
         coordinator->front = front;
         coordinator->connection = connection;
-        buffer_init(&coordinator->routes, front->heap);
+        buffer_init(&coordinator->whole, front->heap);
         buffer_init(&coordinator->once.arguments, front->heap);
     }
     return coordinator;
@@ -46,7 +46,10 @@ static void destroy(struct coordinator *coordinator)
         buffer_free(&party->parcel);
         buffer_free(&party->answers);
     }
-    buffer_free(&coordinator->routes);
+    heap_free(coordinator->front->heap, coordinator->parties);
+    heap_free(coordinator->front->heap, coordinator->moves);
+    heap_free(coordinator->front->heap, coordinator->routes);
+    buffer_free(&coordinator->whole);
     buffer_free(&coordinator->once.arguments);
     buffer_free(&coordinator->once.failure);
     heap_free(coordinator->front->heap, coordinator);
@@ -130,18 +133,14 @@ static void end_failed_job(struct coordinator *coordinator, struct buffer *value
 static void succeed(struct coordinator *coordinator)
 {
     struct buffer value = {.heap = coordinator->front->heap};
-    struct span answers[TX_GROUPS_MAX];
-    for (uint32_t i = 0; i < coordinator->party_count; i++)
-        answers[i] = buffer_span(&coordinator->parties[i].answers);
     if (coordinator->job == JOB_EXEC)
-        (void)reply_array(&value, coordinator->routes.size);
+        (void)reply_array(&value, coordinator->command_count);
     else if (coordinator->job == JOB_COMMIT)
         (void)reply_simple(&value, "OK");
     else if (coordinator->job == JOB_ENLIST)
         outside_reply_id(coordinator->front, coordinator->enlisted, coordinator->parties[coordinator->home].group,
                          coordinator->id, &value);
-    for (size_t i = 0; i < coordinator->routes.size; i++)
-        (void)reply_append(&value, resp_next(&answers[coordinator->routes.data[i]]));
+    cut_join_all(coordinator, &value);
     end_job(coordinator, &value);
 }
 
@@ -268,10 +267,9 @@ static bool hear_of_token(struct coordinator *coordinator, const struct move *mo
     return true;
 }
 
-/* Its connection takes nothing else while a job runs. */
 static struct slot *slot_of(const struct coordinator *coordinator)
 {
-    return connection_slot(coordinator->connection, coordinator->connection->tail - 1);
+    return connection_slot(coordinator->connection, coordinator->sequence);
 }
 
 /* A step was deferred since its answer needs that many bytes. It is made again, with more room if the reserve has it.
@@ -289,6 +287,15 @@ static void widen(struct coordinator *coordinator, uint64_t needed)
         list(coordinator);
 }
 
+/* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
+ * aborted, and its command is repeated as a new one for as long as its client's patience lasts. */
+static bool is_to_be_repeated(const struct coordinator *coordinator, struct span value)
+{
+    return coordinator->whole.size > 0 && coordinator->outcome == 0 &&
+           (begins_with(value, "-" TX_ERROR_STRAYS) || begins_with(value, "-" TX_ERROR_ENDED)) &&
+           await_left_ms(&coordinator->front->access, &coordinator->patience) > 0;
+}
+
 static void hear(struct coordinator *coordinator, const struct answer *answer)
 {
     const struct move *move = &coordinator->moves[coordinator->move];
@@ -302,6 +309,11 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
         return;
     }
     coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
+    if (answer->kind == ANSWER_VALUE && is_to_be_repeated(coordinator, value)) {
+        coordinator->repeats = true;
+        coordinator_abort(coordinator);
+        return;
+    }
     if (coordinator_has_token(coordinator) && hear_of_token(coordinator, move, answer))
         return;
     if (move->flags == MOVE_TOLD) {
@@ -371,6 +383,7 @@ static struct tx_head head_of(const struct coordinator *coordinator, const struc
     return head;
 }
 
+/* `out` has room for all groups and outsiders. */
 static size_t list_others(const struct coordinator *coordinator, const struct move *move, uint8_t *out)
 {
     size_t count = 0;
@@ -386,7 +399,7 @@ static bool encode_step(const struct coordinator *coordinator, const struct move
 {
     const struct party *party = &coordinator->parties[move->party];
     const struct tx_head head = head_of(coordinator, move);
-    uint8_t bytes[TX_HEAD_SIZE], numbers[4 * (TX_GROUPS_MAX + TX_OUTSIDERS_MAX)];
+    uint8_t bytes[TX_HEAD_SIZE], numbers[4 * (FRONT_GROUPS_MAX + TX_OUTSIDERS_MAX)];
     struct span others = span_of(numbers, list_others(coordinator, move, numbers));
     tx_head_store(bytes, &head);
     if (move->flags == MOVE_TOLD)
@@ -473,9 +486,26 @@ static bool has_room(const struct coordinator *coordinator, uint32_t party)
     return node_request_room(coordinator->front->node, coordinator->parties[party].group, false);
 }
 
+static void repeat(struct coordinator *aborted)
+{
+    struct front *front = aborted->front;
+    struct connection *connection = aborted->connection;
+    tx_abandon(connection);
+    const char *error = span_begin(connection, aborted->sequence, buffer_span(&aborted->whole));
+    if (error == NULL) {
+        connection->coordinator->patience = aborted->patience;
+        return;
+    }
+    const struct answer answer = {
+        .kind = ANSWER_REFUSED, .bytes = span_string(error), .taken_ns = front->now_ns, .now_ns = front->now_ns};
+    front_answer_for_node(front, aborted->cookie, &answer);
+}
+
 static void go_on(struct coordinator *coordinator, bool in_company)
 {
     bool waits = false;
+    if (coordinator->repeats && coordinator->connection != NULL)
+        repeat(coordinator);
     if (in_company && coordinator->outcome == TX_COMMIT)
         coordinator->retell_ns = 0;
     for (uint32_t i = 0; i < coordinator->party_count; i++) {
@@ -528,9 +558,26 @@ void tx_free_all(struct front *front)
     }
 }
 
-enum front_outcome coordinator_start(struct coordinator *coordinator, enum job job)
+void coordinator_run(struct coordinator *coordinator, enum job job, uint32_t sequence)
 {
     struct front *front = coordinator->front;
+    struct connection *connection = coordinator->connection;
+    if (coordinator->id.node == 0)
+        coordinator->id = (struct tx_id){node_id(front->node), node_incarnation(front->node),
+                                         access_door_bits(&front->access) | ++front->coordinators.count};
+    connection_slot(connection, sequence)->assured = true; /* it is put together from the answers of several steps */
+    coordinator->job = job;
+    coordinator->sequence = sequence;
+    coordinator->cookie = connection_cookie(connection, sequence);
+    /* Its moves travel one after the other, and so does the commit of a transaction that it may have to wait for. */
+    int64_t travel_ns = (coordinator->move_count + 1) * node_travel_ns(front->node);
+    coordinator->patience = await_begin(&front->access, node_request_timeout_ns(front->node) + travel_ns);
+    connection->barrier = true;
+    list(coordinator);
+}
+
+enum front_outcome coordinator_start(struct coordinator *coordinator, enum job job)
+{
     struct connection *connection = coordinator->connection;
     bool ok;
     uint32_t sequence = connection_slot_add(connection, SLOT_UPDATE, job == JOB_EXEC ? MEANING_EXEC : MEANING_WRITE,
@@ -539,18 +586,8 @@ enum front_outcome coordinator_start(struct coordinator *coordinator, enum job j
         connection_break(connection);
         return FRONT_DONE;
     }
-    if (coordinator->id.node == 0)
-        coordinator->id = (struct tx_id){node_id(front->node), node_incarnation(front->node),
-                                         access_door_bits(&front->access) | ++front->coordinators.count};
     reserve_promise(connection, connection_slot(connection, sequence), reserve_share(connection));
-    connection_slot(connection, sequence)->assured = true; /* it is put together from the answers of several steps */
-    coordinator->job = job;
-    coordinator->cookie = connection_cookie(connection, sequence);
-    /* Its moves travel one after the other, and so does the commit of a transaction that it may have to wait for. */
-    int64_t travel_ns = (coordinator->move_count + 1) * node_travel_ns(front->node);
-    coordinator->patience = await_begin(&front->access, node_request_timeout_ns(front->node) + travel_ns);
+    coordinator_run(coordinator, job, sequence);
     front_submitted(connection, coordinator->parties[coordinator->home].group, true);
-    connection->barrier = true;
-    list(coordinator);
     return FRONT_DONE;
 }

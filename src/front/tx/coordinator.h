@@ -6,7 +6,7 @@
 #include "front/tx/tx.h"
 #include "service/kv/tx/tx_words.h"
 
-enum { TX_DEPTH_MAX = 32, TX_MOVES_MAX = 2 * TX_GROUPS_MAX + 1 };
+enum { TX_DEPTH_MAX = 32 };
 
 /* A group of the transaction. */
 struct party {
@@ -20,6 +20,22 @@ struct party {
     uint32_t count;                          /* of commands, */
     struct buffer commands, watched, parcel; /* for its next step */
     struct buffer answers;
+    size_t answers_taken; /* bytes, while the client's answer is put together */
+};
+
+/* How the answers to the pieces of a command become the command's answer. */
+enum join {
+    JOIN_NOT,   /* the command was not cut */
+    JOIN_ARRAY, /* each piece gives an array of one value */
+    JOIN_SUM,
+    JOIN_OK,
+};
+
+/* Which party executes a command, or a piece of one. A piece has one key. */
+struct route {
+    uint32_t party;
+    enum join join;
+    uint32_t pieces; /* of its command, in the first of them */
 };
 
 enum job {
@@ -55,8 +71,8 @@ struct coordinator {
 
     struct tx_id id; /* drawn for its first step */
     uint32_t home;   /* the same */
-    uint32_t party_count, outsider_count;
-    struct party parties[TX_GROUPS_MAX];
+    uint32_t party_count, party_capacity, outsider_count;
+    struct party *parties;
     uint32_t outsiders[TX_OUTSIDERS_MAX], enlisted; /* by the last TX.ENLIST */
     enum tx_word outcome;                           /* 0: none yet; TX_ASK: in doubt */
 
@@ -68,13 +84,17 @@ struct coordinator {
     int64_t retell_ns; /* not before */
 
     enum job job;
-    uint64_t cookie; /* of the client's request */
+    uint32_t sequence; /* of the client's request, */
+    uint64_t cookie;   /* and its cookie */
     uint64_t index;  /* of the last step */
     struct patience patience;
     bool asks; /* a move is with the node */
-    uint32_t move, move_count;
-    struct move moves[TX_MOVES_MAX];
-    struct buffer routes; /* for each command, a byte: the party that executes it */
+    uint32_t move, move_count, move_capacity;
+    struct move *moves;
+    uint32_t command_count, route_count, route_capacity;
+    struct route *routes; /* in the order of the commands */
+    struct buffer whole;  /* in a sharded cluster: the encoded command, for a repetition (tx_span.c) */
+    bool repeats;         /* it was aborted by a split, and its job goes to a new transaction */
     struct once once;
 };
 
@@ -88,6 +108,8 @@ static inline bool coordinator_has_token(const struct coordinator *coordinator)
 struct coordinator *coordinator_create(struct connection *connection);
 /* Its moves are planned, and the connection has nothing unanswered. */
 enum front_outcome coordinator_start(struct coordinator *coordinator, enum job job);
+/* The same for a request that has its slot, and is counted as pending. */
+void coordinator_run(struct coordinator *coordinator, enum job job, uint32_t sequence);
 /* Aborts it, unless it has an outcome. The connection keeps it. */
 void coordinator_abort(struct coordinator *coordinator);
 
@@ -98,6 +120,19 @@ const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider);
 void plan_commit(struct coordinator *coordinator);
 /* NULL: the key's group is none of them. */
 struct party *plan_party_of(struct coordinator *coordinator, struct span key);
+
+/* tx_cut.c */
+/* JOIN_NOT: the command cannot be executed key by key. */
+enum join cut_join_of(const struct command *command);
+/* Appends, as one argument, the piece for the next key among `arguments`. False: the heap is full. */
+bool cut_piece(const struct command *command, struct span *arguments, struct buffer *out);
+/* Appends the answer to each command, from the answers of the parties. */
+void cut_join_all(struct coordinator *coordinator, struct buffer *out);
+
+/* tx_span.c */
+/* Plans the encoded command as a new transaction of the connection, and runs it for that slot. Returns NULL, or an
+ * error's text; then the connection has no transaction. */
+const char *span_begin(struct connection *connection, uint32_t sequence, struct span command);
 
 /* tx_once.c. Functions that return false or leave a buffer short have run out of memory. */
 /* Takes the token and the user from an ONCE, before the moves are planned. */

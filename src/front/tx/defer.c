@@ -156,6 +156,16 @@ static bool goes_as_read(struct connection *connection, uint32_t sequence)
            node_request_room(connection->front->node, connection->caller.group, true);
 }
 
+/* A split can leave the keys of one command in several shards. */
+static bool spans_shards(struct connection *connection, uint32_t sequence)
+{
+    const struct directory *directory = node_directory(connection->front->node);
+    const struct slot *slot = connection_slot(connection, sequence);
+    uint32_t group = 0;
+    return directory_is_sharded(directory) && slot->op != OP_WATCH && !is_blocking(connection, sequence) &&
+           !route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
+}
+
 /* False: it must wait for space in the reserve. */
 static bool hand_in(struct connection *connection, uint32_t sequence, bool alone)
 {
@@ -177,6 +187,8 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
         error = reserve_error_full(front);
+    else if (spans_shards(connection, sequence))
+        error = tx_span(connection, sequence, command);
     else if (read)
         error = hand_in_as_read(connection, sequence, command);
     else if (alone)
@@ -214,7 +226,7 @@ static void hand_in_some(struct connection *connection)
     for (uint32_t at = connection->head; connection->deferred > 0 && !connection->broken; at++) {
         if (!connection_slot(connection, at)->deferred)
             continue;
-        bool alone = !together || is_blocking(connection, at);
+        bool alone = !together || is_blocking(connection, at) || spans_shards(connection, at);
         if ((alone && connection->pending > 0) || !route_anew(connection, at))
             return;
         if (!node_request_room(connection->front->node, connection->caller.group, false)) {

@@ -3,6 +3,8 @@
  *     defer.c         ordinary requests that met one
  *     coordinator.c   steps to groups, one after the other; the end
  *     tx_plan.c       from commands to steps
+ *     tx_span.c       commands over several shards, as transactions by themselves
+ *     tx_cut.c        commands that are executed key by key
  *     tx_commands.c   TX.BEGIN TX.COMMIT TX.ABORT TX.ENLIST, and the commands between them
  *     tx_once.c       a whole one under ONCE, and ONCE.ACK of its token
  *     tx_operate.c    TX.LIST TX.RESOLVE; figures; what GROUP.DROP must see to
@@ -42,6 +44,18 @@ void tx_refused(struct connection *connection);
 bool tx_is_spanning_script(const struct front_call *call);
 /* EXEC, or a script, over keys of several groups; alone or under ONCE. */
 front_control tx_exec, tx_script;
+
+/* tx_span.c: in a sharded cluster */
+/* Whether the call has keys of several groups, and is to run as a transaction by itself. */
+bool tx_spans(const struct front_call *call);
+/* Runs such a call. */
+front_control tx_span_call;
+/* The same for the EXEC, alone or under ONCE, that is encoded in `command`. */
+enum front_outcome tx_span_encoded(struct front_call *call, struct span command);
+/* Runs an encoded command as a transaction, and answers the slot as the node would. The slot is of the kind SLOT_UPDATE,
+ * and nothing else of its connection is with the node. Returns NULL, and then the caller counts the request as pending;
+ * or an error's text, and then nothing was begun. A blocking command does not wait. */
+const char *tx_span(struct connection *connection, uint32_t sequence, struct span command);
 
 /* tx_once.c */
 /* Whether an ONCE.ACK whose key belongs to that group may name a token that an older group has recorded. */

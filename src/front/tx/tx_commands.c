@@ -129,6 +129,9 @@ enum front_outcome front_tx_begin(struct front_call *call)
     uint64_t lease_ms = LEASE_MS;
     if (call->connection->coordinator != NULL)
         return begin_child(call, call->connection->coordinator);
+    /* After a split, an earlier command may yet need the connection for a transaction of its own. */
+    if (directory_is_sharded(node_directory(front->node)) && waits_for_answers(call->connection))
+        return FRONT_STALL;
     if (call->words.count > 1 && (call->words.count != 3 || !front_same(call_argument(call, 1), "lease")))
         return front_group_error(call, "ERR syntax error; it is TX.BEGIN [LEASE milliseconds]");
     if (call->words.count > 1 && (!front_number(call_argument(call, 2), &lease_ms) || lease_ms - 1 >= LEASE_MS_MAX))

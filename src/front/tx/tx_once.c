@@ -46,15 +46,15 @@ bool once_identify(struct coordinator *coordinator, struct span commands, bool s
 
 static bool list_known_answers(const struct coordinator *coordinator, struct buffer *out)
 {
-    const struct buffer *routes = &coordinator->routes;
+    const struct route *routes = coordinator->routes;
     uint32_t awaited = coordinator->parties[coordinator->home].count;
-    struct span answers[TX_GROUPS_MAX];
+    struct span answers[FRONT_GROUPS_MAX];
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         answers[i] = buffer_span(&coordinator->parties[i].answers);
-    bool whole = coordinator->once.of_script || reply_array(out, routes->size);
-    for (size_t i = 0; whole && awaited < routes->size && i < routes->size; i++) {
-        bool to_come = awaited > 0 && routes->data[i] == coordinator->home;
-        struct span answer = to_come ? span_string(PLACEHOLDER) : resp_next(&answers[routes->data[i]]);
+    bool whole = coordinator->once.of_script || reply_array(out, coordinator->route_count);
+    for (size_t i = 0; whole && awaited < coordinator->route_count && i < coordinator->route_count; i++) {
+        bool to_come = awaited > 0 && routes[i].party == coordinator->home;
+        struct span answer = to_come ? span_string(PLACEHOLDER) : resp_next(&answers[routes[i].party]);
         whole = answer.size > 0 && reply_append(out, answer);
     }
     return whole;

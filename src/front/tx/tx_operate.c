@@ -198,14 +198,14 @@ static enum front_outcome resolved(struct front_call *call)
 enum front_outcome front_tx_resolve(struct front_call *call)
 {
     struct tx_letter letter = {.word = front_same(call_argument(call, 2), "commit") ? TX_COMMIT : TX_ABORT};
-    uint32_t groups[TX_GROUPS_MAX], count = 0;
+    uint32_t groups[FRONT_GROUPS_MAX], count = 0;
     uint8_t bytes[TX_LETTER_SIZE];
     struct reports reports;
     if (!tx_id_parse(call_argument(call, 1), &letter.id) ||
         (letter.word == TX_ABORT && !front_same(call_argument(call, 2), "abort")))
         return front_group_error(call, "ERR syntax error; it is TX.RESOLVE id COMMIT|ABORT, with an id of TX.LIST");
     for (reports_begin(&reports, call->front); reports_next(&reports);)
-        if (tx_id_equal(reports.report.id, letter.id) && count < TX_GROUPS_MAX &&
+        if (tx_id_equal(reports.report.id, letter.id) && count < FRONT_GROUPS_MAX &&
             (reports.report.state == TX_PREPARED || (reports.report.state < TX_PREPARED && letter.word == TX_ABORT)))
             groups[count++] = reports.group;
     if (count == 0)

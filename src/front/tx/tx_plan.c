@@ -5,12 +5,19 @@
  * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
  *
  * Under ONCE every attempt must find the same home, so that is the oldest group of the commands, whatever is watched.
- * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step. */
+ * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step.
+ * With shards the home is the shard of the first key, since that has the record however the shards have been split. */
+#include "base/array.h"
 #include "front/front_text.h"
 #include "front/tx/coordinator.h"
 #include "service/kv/kv_exec.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
+
+static bool is_sharded(const struct coordinator *coordinator)
+{
+    return directory_is_sharded(node_directory(coordinator->front->node));
+}
 
 static struct party *party_in(struct coordinator *coordinator, uint32_t group)
 {
@@ -41,7 +48,7 @@ static const char *unfit(struct coordinator *coordinator, uint32_t group)
     else if (why != NULL)
         front_print(&front->text, "CROSSGROUP with group '%s' the transaction would have %s; nothing was executed",
                     name, why);
-    else if (coordinator->party_count == TX_GROUPS_MAX)
+    else if (coordinator->party_count == (is_sharded(coordinator) ? FRONT_GROUPS_MAX : TX_GROUPS_MAX))
         front_print(&front->text, "CROSSGROUP a transaction has at most %d groups; nothing was executed",
                     TX_GROUPS_MAX);
     return front->text.size > 0 ? front_error_text(front) : NULL;
@@ -55,6 +62,11 @@ static const char *involve(struct coordinator *coordinator, uint32_t group)
     if (error != NULL)
         return error;
     if (party == NULL) {
+        /* A job has at most two moves for each party, and one more. */
+        uint32_t count = coordinator->party_count + 1;
+        if (!array_reserve(heap, &coordinator->moves, &coordinator->move_capacity, 2 * count + 1) ||
+            !array_reserve(heap, &coordinator->parties, &coordinator->party_capacity, count))
+            return no_memory;
         party = &coordinator->parties[coordinator->party_count++];
         *party = (struct party){
             .group = group, .commands.heap = heap, .watched.heap = heap, .parcel.heap = heap, .answers.heap = heap};
@@ -66,7 +78,7 @@ static const char *involve(struct coordinator *coordinator, uint32_t group)
 static void begin(struct coordinator *coordinator)
 {
     coordinator->move = coordinator->move_count = 0;
-    buffer_clear(&coordinator->routes);
+    coordinator->command_count = coordinator->route_count = 0;
     for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++) {
         party->involved = false;
         party->count = 0;
@@ -102,6 +114,12 @@ static uint32_t group_of(const struct front *front, struct command command)
     return command_keys_next(&keys, &key) ? front_group_of_key(front, key) : 0;
 }
 
+/* The record of ONCE is made of whole answers, so nothing is cut under a token. */
+static enum join join_of(const struct coordinator *coordinator, const struct command *command)
+{
+    return is_sharded(coordinator) && !coordinator_has_token(coordinator) ? cut_join_of(command) : JOIN_NOT;
+}
+
 struct survey {
     bool travels, wraps;
     uint32_t command_parties; /* in a whole transaction, so many of the first parties have keys of commands */
@@ -115,10 +133,11 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
     for (struct command command; error == NULL && next_of_service(&commands, &command);) {
         uint32_t first = group_of(coordinator->front, command);
         struct command_keys keys = keys_of(command);
+        bool is_cut = join_of(coordinator, &command) != JOIN_NOT;
         out->wraps |= command_wraps(command.op);
         for (error = involve(coordinator, first); error == NULL && command_keys_next(&keys, &key);) {
             uint32_t group = front_group_of_key(coordinator->front, key);
-            out->travels |= group != first;
+            out->travels |= group != first && !is_cut;
             error = involve(coordinator, group);
         }
     }
@@ -143,14 +162,40 @@ static bool lend_keys(struct coordinator *coordinator, struct command command, c
     return true;
 }
 
+static bool add_route(struct coordinator *coordinator, struct party *party, enum join join)
+{
+    party->count++;
+    return array_append(coordinator->front->heap, &coordinator->routes, &coordinator->route_count,
+                        &coordinator->route_capacity, (struct route){(uint32_t)(party - coordinator->parties), join, 1});
+}
+
+static bool deal_pieces(struct coordinator *coordinator, const struct command *command, enum join join)
+{
+    uint32_t first = coordinator->route_count;
+    for (struct span rest = command->arguments; rest.size > 0;) {
+        struct span from_key = rest, key = {0};
+        (void)argument_next(&from_key, &key);
+        struct party *party = plan_party_of(coordinator, key);
+        if (!cut_piece(command, &rest, &party->commands) || !add_route(coordinator, party, join))
+            return false;
+    }
+    coordinator->routes[first].pieces = coordinator->route_count - first;
+    return true;
+}
+
 /* `host`: NULL unless values travel. */
 static bool deal(struct coordinator *coordinator, struct span commands, struct span watched, struct party *host)
 {
     for (struct command command; next_of_service(&commands, &command);) {
+        enum join join = host == NULL ? join_of(coordinator, &command) : JOIN_NOT;
+        coordinator->command_count++;
+        if (join != JOIN_NOT) {
+            if (!deal_pieces(coordinator, &command, join))
+                return false;
+            continue;
+        }
         struct party *party = host != NULL ? host : party_in(coordinator, group_of(coordinator->front, command));
-        uint8_t route = (uint8_t)(party - coordinator->parties);
-        party->count++;
-        if (!command_argument(&party->commands, command.whole) || !buffer_append(&coordinator->routes, &route, 1) ||
+        if (!command_argument(&party->commands, command.whole) || !add_route(coordinator, party, JOIN_NOT) ||
             (host != NULL && !lend_keys(coordinator, command, host)))
             return false;
     }
@@ -169,7 +214,7 @@ static void add(struct coordinator *coordinator, uint32_t party, uint32_t flags)
     coordinator->moves[coordinator->move_count++] = (struct move){party, flags};
 }
 
-static uint32_t descending(const struct coordinator *coordinator, uint32_t places[TX_GROUPS_MAX])
+static uint32_t descending(const struct coordinator *coordinator, uint32_t places[FRONT_GROUPS_MAX])
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < coordinator->party_count; i++) {
@@ -185,6 +230,12 @@ static uint32_t descending(const struct coordinator *coordinator, uint32_t place
 
 static uint32_t home_of_token(const struct coordinator *coordinator, const struct survey *found, uint32_t last)
 {
+    const struct directory *directory = node_directory(coordinator->front->node);
+    for (uint32_t i = 0; i < found->command_parties; i++) {
+        const struct directory_group *group = directory_find_number(directory, coordinator->parties[i].group);
+        if (group != NULL && directory_is_shard(group))
+            return i;
+    }
     uint32_t home = found->command_parties > 0 ? 0 : last;
     for (uint32_t i = 1; i < found->command_parties; i++)
         if (coordinator->parties[i].group < coordinator->parties[home].group)
@@ -195,7 +246,7 @@ static uint32_t home_of_token(const struct coordinator *coordinator, const struc
 const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched)
 {
     struct survey found = {0};
-    uint32_t places[TX_GROUPS_MAX] = {0};
+    uint32_t places[FRONT_GROUPS_MAX] = {0};
     begin(coordinator);
     const char *error = survey(coordinator, commands, watched, &found);
     if (error == NULL && coordinator->party_count == 0)

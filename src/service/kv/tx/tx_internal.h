@@ -29,7 +29,6 @@
 #define TX_MARKS "tx marks"
 
 #define TX_ERROR_MALFORMED "ERR malformed transaction"
-#define TX_ERROR_STRAYS "TRYAGAIN a key belongs to a group that has just been created; nothing was executed"
 
 struct tx_part {
     struct tx_id id;

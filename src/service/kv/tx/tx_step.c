@@ -7,7 +7,7 @@
 
 enum { STEP_ARGUMENTS = 4 };
 
-static const char ended[] = "ABORTED the transaction has ended without a commit: its lease is over, its node was "
+static const char ended[] = TX_ERROR_ENDED ": its lease is over, a shard of it was split, its node was "
                             "given up, a key of it was evicted, or TX.RESOLVE ended it; nothing of it has taken effect";
 static const char closed[] = "ABORTED a group of the transaction is being dropped; nothing of it has taken effect";
 static const char unprepared[] = "ABORTED an outside participant has not prepared the transaction, or could not "
@@ -146,8 +146,10 @@ static void decide(struct kv *kv, const struct tx_part *part, const struct tx_st
 static bool is_sound(const struct kv_call *call, const struct tx_step *step)
 {
     bool at_home = step->head.home == call->kv->shard.group;
+    bool unlimited = call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS;
+    size_t groups_max = unlimited ? DIRECTORY_GROUPS_MAX : TX_GROUPS_MAX;
     return !call->nested && (step->head.flags & (at_home ? TX_PREPARE : TX_DECIDE)) == 0 &&
-           step->others.size <= 4 * (size_t)(at_home ? TX_GROUPS_MAX + TX_OUTSIDERS_MAX : 0) &&
+           step->others.size <= 4 * (at_home ? groups_max + TX_OUTSIDERS_MAX : 0) &&
            kv_exec_is_whole(step->watched, step->commands);
 }
 

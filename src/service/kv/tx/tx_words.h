@@ -25,11 +25,15 @@ enum {
     TX_HEAD_SIZE = TX_ID_SIZE + 28,
     TX_LETTER_SIZE = TX_ID_SIZE + 1,
     TX_REPORT_SIZE = TX_ID_SIZE + 20,
-    TX_GROUPS_MAX = 16,   /* of one transaction, */
+    TX_GROUPS_MAX = 16,   /* of one transaction in a cluster without shards, */
     TX_OUTSIDERS_MAX = 8, /* and outside participants */
     TX_REPORTS_MAX = 1000,
     TX_DEADLOCK_MS = 500,
 };
+
+/* The errors that a step gets from a split, among other causes. The second is only the beginning of the text. */
+#define TX_ERROR_STRAYS "TRYAGAIN a key belongs to a group that has just been created; nothing was executed"
+#define TX_ERROR_ENDED "ABORTED the transaction has ended without a commit"
 
 /* Of one front the numbers rise; they begin with its door. */
 struct tx_id {

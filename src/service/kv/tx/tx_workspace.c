@@ -74,11 +74,13 @@ static uint8_t mark_unchanged(const struct spot *spot)
     return spot->entry != NULL;
 }
 
-/* Its front has taken it for one of `default`. Steps without guests are looked through before they run. */
+/* Its front has taken it for one of this group. Steps without guests are looked through before they run. */
 static bool strays(const struct kv *kv, struct span key)
 {
-    return (kv->tx.workspace->step->head.flags & TX_HOST) != 0 && kv->directory != NULL &&
-           directory_owner(kv->directory, key) != NULL && !tx_is_guest(kv, key);
+    if ((kv->tx.workspace->step->head.flags & TX_HOST) == 0)
+        return false;
+    bool has_prefix = kv->directory != NULL && directory_owner(kv->directory, key) != NULL;
+    return (has_prefix || !kv_shard_owns(&kv->shard, key)) && !tx_is_guest(kv, key);
 }
 
 static void fetch(struct kv *kv, struct spot *spot)
