@@ -21,7 +21,7 @@ def settled(client, *commands):
     while True:
         reply = client(*commands)
         reply = reply[-1] if len(commands) > 1 else reply
-        if not str(reply).startswith(("TRYAGAIN", "CLUSTERDOWN", "ABORTED")):
+        if not str(reply).lstrip("-").startswith(("TRYAGAIN", "CLUSTERDOWN", "ABORTED")):
             return reply
 
 
@@ -31,7 +31,7 @@ def write_and_read(port, stop, rounds, wrong):
         value = str(len(rounds))
         written = settled(client, ("MSET", *(word for key in KEYS for word in (key, value))))
         values = settled(client, ("MGET", *KEYS))
-        if len(set(values)) != 1 or not (values[0] == value or str(written).startswith("INDETERMINATE")):
+        if len(set(values)) != 1 or not (values[0] == value or "INDETERMINATE" in written):
             wrong.append((written, values))
         rounds.append(value)
 
@@ -50,8 +50,9 @@ def check_commands(client, other):
     expect(0, "MSETNX a 1 b 1")
     assert "wrong number of arguments" in settled(client, "MSET a 1 b")
     expect(2, "RPUSH a x y")
+    assert "CROSSGROUP" in settled(client, "SORT a BY weight_* ALPHA")
     expect("x", "LMOVE a d LEFT LEFT")
-    assert settled(client, "LMOVE a b LEFT LEFT").startswith("WRONGTYPE")
+    assert "WRONGTYPE" in settled(client, "LMOVE a b LEFT LEFT")
     expect([3, "PONG", ["3", "1"], 0], "MULTI", "INCR b", "PING", "MGET b c", "PUBLISH news x", "EXEC")
     for _ in range(2):
         expect([4, 2], "MULTI", "INCR b", "INCR c", "ONCE first EXEC")
@@ -67,6 +68,9 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
     first, second, _ = cluster.nodes
     split(first.port, "default", 0, "shard-1")
     split(first.port, "shard-1", 16384 * (SHARDS - 1) // SHARDS, "shard-2")
+    early = Client(first.port)
+    assert settled(early, "ONCE early MSETNX b 1 c 1") == 1  # both keys are still in shard-1
+    assert settled(early, "WATCH b") == "OK"
     stop, rounds, wrong = threading.Event(), [], []
     split(first.port, "shard-1", 16384 * (SHARDS - 2) // SHARDS, "shard-3")
     writer = threading.Thread(target=write_and_read, args=(second.port, stop, rounds, wrong), daemon=True)
@@ -78,4 +82,6 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
     stop.set()
     writer.join()
     assert not wrong, wrong[0]
+    assert settled(early, "MULTI", "GET b", "EXEC") is None
+    assert settled(early, "ONCE early MSETNX b 1 c 1") == 1
     check_commands(Client(first.port), Client(second.port))

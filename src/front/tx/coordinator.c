@@ -453,6 +453,80 @@ static void make_move(struct coordinator *coordinator)
         hear(coordinator, &(struct answer){.kind = ANSWER_REFUSED, .bytes = span_string(error)});
 }
 
+/* ---- preparing all groups at once ----
+ *
+ * These steps never wait for a lock, so they cannot be part of a deadlock. If one fails for any reason, the transaction
+ * is aborted and repeated in the order of groups, which also finds the error to report. The deciding step may wait,
+ * because the home is the last group of that order. */
+
+static void end_preparing(struct coordinator *coordinator)
+{
+    coordinator->asks = false;
+    if (coordinator->repeats)
+        coordinator_abort(coordinator);
+    else
+        coordinator->move = coordinator->move_count - 1;
+    list(coordinator);
+}
+
+static void hear_of_preparing(const struct ask *ask, const struct answer *answer)
+{
+    struct coordinator *coordinator = ask->context;
+    const struct move *move = &coordinator->moves[ask->note];
+    coordinator->parties[move->party].joined = answer->kind != ANSWER_REFUSED;
+    if (answer->kind != ANSWER_VALUE || !begins_with(answer->bytes, "*") ||
+        take_step(coordinator, move, resp_elements(answer->bytes)) != NULL)
+        coordinator->repeats = true;
+    if (--coordinator->preparing == 0)
+        end_preparing(coordinator);
+}
+
+static bool may_prepare_at_once(const struct coordinator *coordinator)
+{
+    struct node *node = coordinator->front->node;
+    if (coordinator->whole.size == 0 || coordinator->in_order || coordinator->move > 0 || coordinator->move_count < 3)
+        return false;
+    for (uint32_t i = 0; i < coordinator->move_count - 1; i++) {
+        uint32_t group = coordinator->parties[coordinator->moves[i].party].group;
+        if (coordinator->moves[i].flags != TX_PREPARE || !node_reach_group(node, group) ||
+            !node_request_room(node, group, false))
+            return false;
+    }
+    return true;
+}
+
+static bool hand_in_preparing(struct coordinator *coordinator, uint32_t place, struct buffer *step)
+{
+    struct access *access = &coordinator->front->access;
+    const struct move *move = &coordinator->moves[place];
+    buffer_clear(step);
+    if (!encode_step(coordinator, move, step) || step->size > access->command_bytes_max)
+        return false;
+    front_set_room(step->data, slot_of(coordinator)->room);
+    const struct ask ask = {.group = coordinator->parties[move->party].group,
+                            .command = buffer_span(step),
+                            .done = hear_of_preparing,
+                            .context = coordinator,
+                            .note = place,
+                            .waiter = coordinator->cookie};
+    return ask_once(access, &ask, NULL) == NULL;
+}
+
+static void prepare_at_once(struct coordinator *coordinator)
+{
+    struct buffer step = {.heap = coordinator->front->heap};
+    for (uint32_t i = 0; i < coordinator->move_count - 1 && !coordinator->repeats; i++) {
+        coordinator->repeats = !hand_in_preparing(coordinator, i, &step);
+        coordinator->preparing += !coordinator->repeats;
+    }
+    buffer_free(&step);
+    coordinator->asks = true;
+    if (coordinator->preparing == 0)
+        end_preparing(coordinator);
+}
+
+/* ---- turns ---- */
+
 /* The groups find out by themselves if this is lost; but of the abort of one that stays open, only when its lease is
  * over. So that is told until it is heard. */
 static void tell(struct coordinator *coordinator, struct party *party)
@@ -494,6 +568,7 @@ static void repeat(struct coordinator *aborted)
     const char *error = span_begin(connection, aborted->sequence, buffer_span(&aborted->whole));
     if (error == NULL) {
         connection->coordinator->patience = aborted->patience;
+        connection->coordinator->in_order = true;
         return;
     }
     const struct answer answer = {
@@ -504,7 +579,7 @@ static void repeat(struct coordinator *aborted)
 static void go_on(struct coordinator *coordinator, bool in_company)
 {
     bool waits = false;
-    if (coordinator->repeats && coordinator->connection != NULL)
+    if (coordinator->repeats && !coordinator->asks && coordinator->connection != NULL)
         repeat(coordinator);
     if (in_company && coordinator->outcome == TX_COMMIT)
         coordinator->retell_ns = 0;
@@ -516,7 +591,7 @@ static void go_on(struct coordinator *coordinator, bool in_company)
     }
     if (has_move(coordinator) && coordinator->patience.again_ns <= coordinator->front->now_ns &&
         has_room(coordinator, coordinator->moves[coordinator->move].party))
-        make_move(coordinator);
+        (may_prepare_at_once(coordinator) ? prepare_at_once : make_move)(coordinator);
     if (waits || has_move(coordinator))
         list(coordinator);
     else if (coordinator->connection == NULL && !coordinator->listed)

@@ -24,13 +24,16 @@ bool once_begin(struct coordinator *coordinator, const struct front_call *call)
            command_argument(&once->arguments, call->connection->caller.user->name);
 }
 
-/* Commands of one group are sent whole, since that group takes their fingerprint with a hash key of its own. */
+/* Commands of one group are sent whole, since that group takes their fingerprint with a hash key of its own. All shards
+ * share the hash key of `default`, and count as one group with it. */
 bool once_identify(struct coordinator *coordinator, struct span commands, bool spans)
 {
     const uint64_t hash_key[2] = {coordinator->once.of_script, 0};
     struct buffer sent = {.heap = coordinator->front->heap};
     uint8_t fingerprint[8];
     bool whole = true;
+    if (!spans && coordinator->once.of_script && (whole = command_begin(&sent, OP_ONCE, 0, 0) == 0))
+        command_end(&sent, 0);
     for (struct command command; whole && command_next(&commands, &command);)
         whole = (command.flags & TRANSACTION_LOCAL) != 0 ||
                 buffer_append(&sent, command.whole.data, command.whole.size);

@@ -228,14 +228,27 @@ static uint32_t descending(const struct coordinator *coordinator, uint32_t place
     return count;
 }
 
+static bool is_shard(const struct coordinator *coordinator, uint32_t party)
+{
+    const struct directory_group *group = directory_find_number(node_directory(coordinator->front->node),
+                                                                coordinator->parties[party].group);
+    return group != NULL && directory_is_shard(group);
+}
+
+/* For once_identify: the shards and `default` count as one group. */
+static bool commands_span(const struct coordinator *coordinator, const struct survey *found)
+{
+    bool has_prefix = false;
+    for (uint32_t i = 0; i < found->command_parties; i++)
+        has_prefix |= coordinator->parties[i].group != 0 && !is_shard(coordinator, i);
+    return found->command_parties > 1 && has_prefix;
+}
+
 static uint32_t home_of_token(const struct coordinator *coordinator, const struct survey *found, uint32_t last)
 {
-    const struct directory *directory = node_directory(coordinator->front->node);
-    for (uint32_t i = 0; i < found->command_parties; i++) {
-        const struct directory_group *group = directory_find_number(directory, coordinator->parties[i].group);
-        if (group != NULL && directory_is_shard(group))
+    for (uint32_t i = 0; i < found->command_parties; i++)
+        if (is_shard(coordinator, i))
             return i;
-    }
     uint32_t home = found->command_parties > 0 ? 0 : last;
     for (uint32_t i = 1; i < found->command_parties; i++)
         if (coordinator->parties[i].group < coordinator->parties[home].group)
@@ -260,7 +273,7 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
                "of its commands; nothing was executed";
     if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
-        (coordinator_has_token(coordinator) && !once_identify(coordinator, commands, found.command_parties > 1)))
+        (coordinator_has_token(coordinator) && !once_identify(coordinator, commands, commands_span(coordinator, &found))))
         return no_memory;
     for (uint32_t i = 0; found.travels && i <= others; i++)
         add(coordinator, places[i], i < others ? TX_LEND : TX_HOST);

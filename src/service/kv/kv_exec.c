@@ -18,12 +18,13 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
 
-enum { DATABASE_SHIFT = 59 };
+enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51 };
 
-/* Above the index it names the database, which may be another by the time of EXEC. */
+/* Above the index it names the database, which may be another by the time of EXEC. It also has the low
+ * bits of the shard's epoch, so that a WATCH from before a split fails its EXEC. */
 static uint64_t watch_version(const struct kv *kv, uint32_t db, struct span key)
 {
-    return (uint64_t)db << DATABASE_SHIFT | kv_store_version(kv, db, key);
+    return (uint64_t)db << DATABASE_SHIFT | (kv->shard.epoch & 0xff) << EPOCH_SHIFT | kv_store_version(kv, db, key);
 }
 
 uint32_t kv_watched_database(uint64_t version)

@@ -15,6 +15,7 @@
 #include "service/kv/once/kv_once.h"
 
 #include "service/directory/directory_borders.h"
+#include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/kv_rules.h"
@@ -251,6 +252,35 @@ static void record_make_for_transaction(struct kv_call *call, struct record *rec
     record_store(call->kv, record, row);
 }
 
+/* A split can make a repetition span shards although the first attempt did not. Both have the same fingerprint. */
+static uint64_t fingerprint_of_identity(const struct kv *kv, struct span identity)
+{
+    struct span rest = identity;
+    struct command command;
+    if (identity.size == FINGERPRINT_SIZE)
+        return load_u64(identity.data);
+    if (kv->shard.has_range && command_next(&rest, &command) && command.op == OP_ONCE && command_next(&rest, &command))
+        return fingerprint_of(kv, command);
+    return once_fingerprint(kv->spec->hash_key, identity);
+}
+
+static bool is_any_key(void *context, struct span key)
+{
+    (void)context;
+    (void)key;
+    return true;
+}
+
+/* Then the record may be in an heir, and its absence here says nothing. */
+static bool first_key_has_moved(const struct kv *kv, struct span identity)
+{
+    struct span key;
+    for (struct command command; kv->shard.has_range && command_next(&identity, &command);)
+        if (command.op != OP_ONCE && command_find_key(&command, is_any_key, NULL, &key))
+            return !kv_shard_owns(&kv->shard, key);
+    return false;
+}
+
 void kv_tx_once(struct kv_call *call)
 {
     struct kv *kv = call->kv;
@@ -263,8 +293,7 @@ void kv_tx_once(struct kv_call *call)
     bool sound = !call->nested && once_token_suits(token) && (decides || step_bytes.size == 0);
     if (kv_call_failed(call, sound ? NULL : TX_ERROR_MALFORMED))
         return;
-    uint64_t fingerprint = identity.size == FINGERPRINT_SIZE ? load_u64(identity.data)
-                                                             : once_fingerprint(kv->spec->hash_key, identity);
+    uint64_t fingerprint = fingerprint_of_identity(kv, identity);
     struct record record;
     record_find(kv, token, &record);
     if (record.spot.entry != NULL) {
@@ -273,7 +302,8 @@ void kv_tx_once(struct kv_call *call)
         return;
     }
     if (!decides) {
-        kv_call_null(call);
+        if (!kv_call_failed(call, first_key_has_moved(kv, identity) ? TX_ERROR_STRAYS : NULL))
+            kv_call_null(call);
         return;
     }
     if (kv_call_failed(call, has_memory(call) ? NULL : KV_ERROR_MEMORY))

@@ -6,6 +6,7 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/list/kv_list.h"
 #include "service/kv/set/kv_set.h"
+#include "service/kv/tx/tx.h"
 #include "service/kv/zset/kv_zset.h"
 
 /* What GET fetches is a product of elements, patterns and sizes, and so needs a limit of its own. */
@@ -88,6 +89,12 @@ static struct span fetch(struct sort *sort, struct span pattern, struct span ele
     if (!buffer_append(&sort->key, pattern.data, star) || !buffer_append(&sort->key, element.data, element.size) ||
         !buffer_append(&sort->key, pattern.data + star + 1, (in_hash ? arrow : pattern.size) - star - 1))
         sort->error = KV_ERROR_MEMORY;
+    const struct kv *kv = sort->call->kv;
+    if (!kv_shard_owns(&kv->shard, buffer_span(&sort->key)) && !tx_is_guest(kv, buffer_span(&sort->key))) {
+        sort->error = "CROSSGROUP a pattern of SORT names a key of another shard; nothing was executed: give all its "
+                      "keys the same hash tag";
+        return (struct span){0};
+    }
     struct spot spot = kv_call_find(sort->call, buffer_span(&sort->key));
     kv_call_looked(sort->call, &spot);
     if (spot.entry == NULL || spot.entry->type != (in_hash ? TYPE_HASH : TYPE_STRING))
