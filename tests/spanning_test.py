@@ -44,6 +44,10 @@ def check_commands(client, other):
     expect(len(KEYS), ("EXISTS", *KEYS, "absent"))
     expect(len(KEYS), ("DEL", *KEYS, KEYS[0]))
     expect("OK", "SELECT 3")
+    replies = client(*(command for key in KEYS for command in (f"RPUSH {key} x", f"GET {key}", f"LPOP {key}")))
+    if not any(str(reply).startswith(("-INDETERMINATE", "-CLUSTERDOWN", "-TRYAGAIN")) for reply in replies):
+        assert replies[0::3] == [1] * len(KEYS) and replies[2::3] == ["x"] * len(KEYS), replies
+        assert all(reply.startswith("-WRONGTYPE") for reply in replies[1::3]), replies
     expect("OK", "MSET a 1 b 2")
     expect("OK", "RENAME a c")
     expect([None, "2", "1"], "MGET a b c")

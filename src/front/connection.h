@@ -214,6 +214,8 @@ struct connection {
     uint16_t lists;           /* a bit for each that it is in */
     uint32_t deferred;        /* slots */
     struct patience patience; /* of theirs */
+    uint32_t stretch;         /* the last so many of them are to run as one transaction (tx/stretch.c), */
+    bool gathers;             /* which has not begun, so that more may join */
 
     struct transaction *transaction;
     struct coordinator *coordinator; /* tx/coordinator.h */

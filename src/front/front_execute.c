@@ -98,6 +98,12 @@ static enum front_outcome submit(struct front_call *call)
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
     read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
+    if (connection->caller.group != group || connection->gathers) {
+        if (stretch_takes(call))
+            return stretch_add(call);
+        if (connection->gathers)
+            return front_stall(connection, STALL_BARRIER);
+    }
     bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
     if (!tried && !front_may_submit(connection, group, read))
         return FRONT_STALL;
@@ -334,7 +340,8 @@ enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
 enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
 {
     const struct resp_command *command = &preview->words;
-    if (connection->barrier && connection_unanswered(connection) > 0 && !listen_may_follow(connection, preview->spec))
+    if (connection->barrier && connection_unanswered(connection) > 0 && !listen_may_follow(connection, preview->spec) &&
+        !(connection->gathers && stretch_suits(preview->spec)))
         return front_stall(connection, STALL_BARRIER);
     if (connection_unanswered(connection) >= front->options.pipeline_max)
         return front_stall(connection, STALL_PIPELINE);

@@ -64,6 +64,10 @@ static bool has_overtaken(struct connection *connection, uint32_t sequence)
 
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
+    if (connection->stretch > 0 && !connection->gathers && !connection->broken) {
+        stretch_hear(connection, answer);
+        return true;
+    }
     struct slot *slot = connection_slot(connection, sequence);
     bool deferred = answer->kind == ANSWER_VALUE &&
                     (await_is_deferred(answer->bytes) || has_overtaken(connection, sequence));
@@ -105,6 +109,8 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
                "TRYAGAIN a key is held by a transaction, and this cannot wait; nothing was executed");
         return true;
     }
+    connection->gathers = false; /* what has gathered behind it goes shard by shard */
+    connection->stretch = 0;
     connection->caller.reads -= slot->kind == SLOT_READ;
     connection->caller.updates += slot->kind == SLOT_READ;
     slot->kind = SLOT_UPDATE;
@@ -221,6 +227,8 @@ static bool route_anew(struct connection *connection, uint32_t sequence)
 /* What is handed in together has no RESUME in between. */
 static void hand_in_some(struct connection *connection)
 {
+    if (connection->gathers && !connection->broken && stretch_run(connection))
+        return;
     bool together = connection->head_awaited;
     connection->head_awaited = false;
     for (uint32_t at = connection->head; connection->deferred > 0 && !connection->broken; at++) {

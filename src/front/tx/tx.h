@@ -4,6 +4,7 @@
  *     coordinator.c   steps to groups, one after the other; the end
  *     tx_plan.c       from commands to steps
  *     tx_span.c       commands over several shards, as transactions by themselves
+ *     stretch.c       pipelines over several shards
  *     tx_cut.c        commands that are executed key by key
  *     tx_commands.c   TX.BEGIN TX.COMMIT TX.ABORT TX.ENLIST, and the commands between them
  *     tx_once.c       a whole one under ONCE, and ONCE.ACK of its token
@@ -56,6 +57,17 @@ enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
  * and nothing else of its connection is with the node. Returns NULL, and then the caller counts the request as pending;
  * or an error's text, and then nothing was begun. A blocking command does not wait. */
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command);
+
+/* stretch.c */
+/* May a command of that kind be part of a stretch? `spec` may be NULL. */
+bool stretch_suits(const struct command_spec *spec);
+/* May the call, which must wait for the answers of another group, begin or join a stretch? */
+bool stretch_takes(const struct front_call *call);
+front_control stretch_add;
+/* When nothing of the connection is with the node. False: its deferred requests go shard by shard. */
+bool stretch_run(struct connection *connection);
+/* Takes the answer of that transaction. */
+void stretch_hear(struct connection *connection, const struct answer *answer);
 
 /* tx_once.c */
 /* Whether an ONCE.ACK whose key belongs to that group may name a token that an older group has recorded. */
