@@ -86,7 +86,7 @@ struct coordinator {
     enum job job;
     uint32_t sequence; /* of the client's request, */
     uint64_t cookie;   /* and its cookie */
-    uint64_t index;  /* of the last step */
+    uint64_t index;    /* of the last step */
     struct patience patience;
     bool asks; /* a move is with the node */
     uint32_t move, move_count, move_capacity;

@@ -62,8 +62,8 @@ static bool encode_as_exec(struct connection *connection, struct buffer *out)
     bool whole = command_begin(out, OP_EXEC, 0, 1 + connection->stretch) == 0 &&
                  command_argument(out, (struct span){0});
     for (uint32_t at = connection->head; whole && at != connection->tail; at++)
-        whole = command_argument(out, span_of(connection_slot(connection, at)->bytes,
-                                              connection_slot(connection, at)->size));
+        whole = command_argument(
+            out, span_of(connection_slot(connection, at)->bytes, connection_slot(connection, at)->size));
     if (whole)
         command_end(out, 0);
     return whole;

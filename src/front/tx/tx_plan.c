@@ -166,7 +166,8 @@ static bool add_route(struct coordinator *coordinator, struct party *party, enum
 {
     party->count++;
     return array_append(coordinator->front->heap, &coordinator->routes, &coordinator->route_count,
-                        &coordinator->route_capacity, (struct route){(uint32_t)(party - coordinator->parties), join, 1});
+                        &coordinator->route_capacity,
+                        (struct route){(uint32_t)(party - coordinator->parties), join, 1});
 }
 
 static bool deal_pieces(struct coordinator *coordinator, const struct command *command, enum join join)
@@ -273,7 +274,8 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
                "of its commands; nothing was executed";
     if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
-        (coordinator_has_token(coordinator) && !once_identify(coordinator, commands, commands_span(coordinator, &found))))
+        (coordinator_has_token(coordinator) &&
+         !once_identify(coordinator, commands, commands_span(coordinator, &found))))
         return no_memory;
     for (uint32_t i = 0; found.travels && i <= others; i++)
         add(coordinator, places[i], i < others ? TX_LEND : TX_HOST);

@@ -7,8 +7,9 @@
 
 enum { STEP_ARGUMENTS = 4 };
 
-static const char ended[] = TX_ERROR_ENDED ": its lease is over, a shard of it was split, its node was "
-                            "given up, a key of it was evicted, or TX.RESOLVE ended it; nothing of it has taken effect";
+static const char ended[] = TX_ERROR_ENDED
+    ": its lease is over, a shard of it was split, its node was "
+    "given up, a key of it was evicted, or TX.RESOLVE ended it; nothing of it has taken effect";
 static const char closed[] = "ABORTED a group of the transaction is being dropped; nothing of it has taken effect";
 static const char unprepared[] = "ABORTED an outside participant has not prepared the transaction, or could not "
                                  "commit it (see the nodes' logs); nothing of it has taken effect";
@@ -28,9 +29,9 @@ bool step_open(const struct command *command, struct tx_step *out)
 static bool may_take(struct kv_call *call, const struct tx_step *step, struct span key)
 {
     const struct directory *directory = call->kv->directory;
-    bool strays = (directory != NULL && directory_owner(directory, key) != NULL) || !kv_shard_owns(&call->kv->shard, key);
-    return !kv_call_failed(call, strays ? TX_ERROR_STRAYS : NULL) &&
-           !gate_is_taken(call->kv, key, step->head.id);
+    bool strays = (directory != NULL && directory_owner(directory, key) != NULL) ||
+                  !kv_shard_owns(&call->kv->shard, key);
+    return !kv_call_failed(call, strays ? TX_ERROR_STRAYS : NULL) && !gate_is_taken(call->kv, key, step->head.id);
 }
 
 static bool may_take_keys_of(struct kv_call *call, const struct tx_step *step, struct command command)

@@ -34,7 +34,7 @@ static inline uint64_t group_call(void *context, uint32_t to, struct span comman
 static inline void group_join(struct group *group, uint32_t number, struct kv_test *test)
 {
     *group = (struct group){.test = test, .call.heap = test->other};
-    test->spec.group = number;
+    test->spec.group = test->kv->shard.group = number;
     kv_waiters_join(&group->clients, test);
     group->clients.voice.call = group_call;
 }
