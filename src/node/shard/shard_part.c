@@ -78,6 +78,13 @@ static void follow_directory(struct node *node)
     }
 }
 
+static int64_t next_ns(const struct node *node)
+{
+    const struct shards *shards = node->parts[PART_shard];
+    bool unseen = node->directory.shard_count > 0 && !node->arriving && shards->changes_seen != node_group_changes(node);
+    return unseen ? node->now_ns : INT64_MAX;
+}
+
 /* ---- a member ---- */
 
 static bool is_twin(const struct member *member)
@@ -190,6 +197,7 @@ const struct node_part shard_part = {
                   [MEMBER_STEPPED] = stepped,
                   [MEMBER_VIEW_CHANGED] = look_again,
                   [MEMBER_LOADED] = look_again},
+    .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
     .busy = {[NEEDS_TURN_NOW] = twin_is_behind, [NEEDS_EVERY_TURN] = needs_every_turn},
     .after_bundle = after_bundle,
