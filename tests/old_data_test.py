@@ -496,7 +496,8 @@ def streams_wait_for_level_9(root: str, _protocol: str, _version: int) -> None:
         for line in ("XNACK s g FAIL IDS 1 1", "XADD s IDMP p i * a 1", "XTRIM s MAXLEN 0 ACKED", setting,
                      "XREADGROUP GROUP g c BLOCK 1 CLAIM 0 STREAMS s >"):
             until(f"{line} names the level", lambda each=line: "needs level 9" in str(client(each)))
-        until("the level is raised", lambda: client("LOCKSTEP RAISE") == 9 and client(setting) == "OK")
+        newest = until("the node tells its levels", lambda: status(PORT + 1).get(2, {}).get("level_newest"))
+        until("the level is raised", lambda: client("LOCKSTEP RAISE") == newest and client(setting) == "OK")
         create = "GROUP.CREATE late PROTOCOL raft PREFIX late:"
         until("a group is made", lambda: "late" in client(create, "GROUP.LIST")[1])
         until("the group has inherited the setting", lambda: "idmp-maxsize 7 " in flat(
