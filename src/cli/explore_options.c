@@ -13,7 +13,7 @@
 
 enum { WORD_SIZE = 64, MEMORY_MB_DEFAULT = 4096 };
 
-static const struct plot *const plots[] = {&succession_plot, &transaction_plot, &lock_plot, NULL};
+static const struct plot *const plots[] = {&succession_plot, &transaction_plot, &lock_plot, &split_plot, NULL};
 
 /* The rules that this explorer can do without, one a line or in a sentence. */
 static void print_rules(FILE *out, const struct protocol *protocol, const char *separator)
@@ -214,7 +214,7 @@ static void settle_plot(struct explore_options *all)
     if (all->needed != NULL && all->needed != plot)
         subcommand_refuse(&cli_explore, "--%s needs --%s", all->of_plot, all->needed->name);
     if (plot == NULL && all->of_plots != NULL)
-        subcommand_refuse(&cli_explore, "--%s needs --succession, --transaction or --lock", all->of_plots);
+        subcommand_refuse(&cli_explore, "--%s needs --succession, --transaction, --lock or --split", all->of_plots);
     if (plot != NULL && all->of_cores != NULL)
         subcommand_refuse(&cli_explore, "--%s does not go with --%s; bound that by --deviations", all->of_cores,
                           plot->name);
@@ -279,6 +279,8 @@ static const struct option options[] = {
      .help = "the same of one transaction over two groups"},
     {"lock", 0, OPTION_OWN, NULL, OPTION_AT(struct explore_options, deviations.plot), .take = take_plot,
      .help = "the same of two clients that write under a lock"},
+    {"split", 0, OPTION_OWN, NULL, OPTION_AT(struct explore_options, deviations.plot), .take = take_plot,
+     .help = "the same of the split of a shard, under raft or paxos"},
     {"deviations", 0, OPTION_NUMBER, "N", OPTION_AT(struct explore_options, deviations.count), 0, DEVIATIONS_MAX,
      .help = "with one of these: in one run at most (up to 4)"},
     {"kinds", 0, OPTION_OWN, "LIST", OPTION_AT(struct explore_options, deviations.kinds), .take = take_kinds,

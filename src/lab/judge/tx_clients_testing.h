@@ -1,5 +1,6 @@
-/* The clients of world_transactions_test.c. Each draws a *program*, the requests of a few deeds (tx_deeds_testing.h),
- * and sends it at once, or one request after the other. What the answers mean is as docs/using/transactions.md says. */
+/* The clients of world_transactions_test.c and world_shards_test.c. Each draws a *program*, the requests of a few deeds
+ * (tx_deeds_testing.h), and sends it at once, or one request after the other.
+ * What the answers mean is as docs/using/transactions.md says. */
 #ifndef LOCKSTEP_LAB_JUDGE_TX_CLIENTS_TESTING_H
 #define LOCKSTEP_LAB_JUDGE_TX_CLIENTS_TESTING_H
 
@@ -9,7 +10,7 @@
 /* A key is in use for a few appends; then another takes its slot, which says its group and whether it is a list. */
 enum { GROUPS = 3, SLOTS_MAX = 4 * GROUPS, APPENDS_A_KEY = 12, REQUESTS_MAX = 64, REQUEST_SIZE = 512 };
 
-static const char *const prefixes[GROUPS] = {"", "a:", "b:"};
+static const char *prefixes[GROUPS] = {"", "a:", "b:"};
 static const char script[] =
     "local r = {} for i = 1, #ARGV, 2 do local k, v = ARGV[i], ARGV[i + 1] local l = k:find('l') "
     "r[#r + 1] = v ~= '-' and redis.call(l and 'RPUSH' or 'APPEND', k, v) or "

@@ -132,4 +132,17 @@ static inline bool deeds_are_serializable(bool ordered, struct verdict *verdict)
     return verdict->kind == VERDICT_OK;
 }
 
+/* Makes a run a violation if its history is not strictly serializable. */
+static inline void deeds_judge(struct world_result *result)
+{
+    struct verdict verdict;
+    if (result->violated || deeds_are_serializable(true, &verdict))
+        return;
+    struct verdict unordered;
+    bool serial = deeds_are_serializable(false, &unordered);
+    result->violated = true;
+    snprintf(result->property, sizeof result->property, serial ? "PIPELINE" : "SERIAL");
+    snprintf(result->sentence, sizeof result->sentence, "%.255s", serial ? verdict.reason : unordered.reason);
+}
+
 #endif

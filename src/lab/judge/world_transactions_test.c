@@ -428,18 +428,6 @@ static void tell_seed(const char *what, void *seed)
     print_error("%s; again: world_transactions_test %llu %llu\n", what, number, number);
 }
 
-static void judge(struct world_result *result)
-{
-    struct verdict verdict;
-    if (result->violated || deeds_are_serializable(true, &verdict))
-        return;
-    struct verdict unordered;
-    bool serial = deeds_are_serializable(false, &unordered);
-    result->violated = true;
-    snprintf(result->property, sizeof result->property, serial ? "PIPELINE" : "SERIAL");
-    snprintf(result->sentence, sizeof result->sentence, "%.255s", serial ? verdict.reason : unordered.reason);
-}
-
 static struct world_result run_world(unsigned long long seed, const char *rule_off)
 {
     static const char *const others[] = {"raft", "paxos", "pbft"};
@@ -470,7 +458,7 @@ static struct world_result run_world(unsigned long long seed, const char *rule_o
     struct world_result result =
         sites_run(options, (struct sites_plot){.serve = serve, .attend = attend, .restarts = kind == 3});
     panic_hook_set(NULL, NULL);
-    judge(&result);
+    deeds_judge(&result);
     for (enum sight sight = 0; sight < SIGHT_COUNT; sight++)
         sights[sight] += run.seen >> sight & 1;
     return result;

@@ -4,7 +4,8 @@
  *     story.c              what all plots share
  *     story_succession.c   the last node takes the place of node 1, which leads
  *     story_transaction.c  one transaction over two groups
- *     story_lock.c         two clients take turns at a lock */
+ *     story_lock.c         two clients take turns at a lock
+ *     story_split.c        a shard is split under writes */
 #ifndef LOCKSTEP_LAB_SEARCH_STORY_H
 #define LOCKSTEP_LAB_SEARCH_STORY_H
 
@@ -48,7 +49,7 @@ struct plot {
     void (*acts)(struct story *story); /* but in this, which follows at once if the answer was a value */
 };
 
-extern const struct plot succession_plot, transaction_plot, lock_plot;
+extern const struct plot succession_plot, transaction_plot, lock_plot, split_plot;
 
 /* Makes a world tell it. The story has what stands before its `world`, and is borrowed for the run. */
 void story_options(struct story *story, struct world_options *out);
