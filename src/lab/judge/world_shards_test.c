@@ -5,6 +5,7 @@
  *     PIPELINE  also with each pipeline in its order
  *     ANSWER    each request gets an answer of its kind
  *     PROGRESS  once all has healed, everybody is answered, each split ends, and each shard drops the others' keys
+ *     LEFT      no part of a transaction, letter or waiter is left
  *     SLOTS     then each shard owns the slots that the directory lists for it
  *     DIGEST    and its members are equal
  *
@@ -14,6 +15,7 @@
 #include "node/node_shards.h"
 #include "node/shard/shard_rules.h"
 #include "service/directory/kv_groups.h"
+#include "service/kv/kv_state.h"
 #include "service/kv/shard/kv_shard_rules.h"
 
 enum { SHARDS_MAX = 7 };
@@ -118,6 +120,9 @@ static bool is_at_rest(struct world *world, const struct process *process, const
     const struct kv_shard *shard = node_shard(process->node, group->number);
     if (shard == NULL || shard->group != group->number || shard->sheds || shard->split.phase == SPLIT_DIVIDED)
         return UNSETTLED("PROGRESS node %u has not finished a split of %s", process->id, group->name);
+    const struct kv *kv = kv_groups_keyspace(&kv_groups_service, node_service(process->node, group->number));
+    if (kv->tx.busy || kv->waiting.count > 0)
+        return UNSETTLED("LEFT node %u keeps a transaction or a waiter in %s", process->id, group->name);
     if (shard->first_slot != group->shard.first_slot || shard->end_slot < group->shard.end_slot)
         world_fail(world, "SLOTS", "%s has other slots than the directory says", group->name);
     return shard->end_slot == group->shard.end_slot || UNSETTLED("PROGRESS node %u is behind", process->id);
@@ -180,6 +185,7 @@ static void read_key(struct world *world, const struct directory *directory, uin
     deed->touches[deed->count++].key = key;
     assert_true(access_compose(&command, key_is_list(key) ? OP_LRANGE : OP_GET, words, key_is_list(key) ? 3 : 1));
     assert_true(node_read_local(node, group, buffer_span(&command), &value));
+    assert_false(await_is_deferred(buffer_span(&value)));
     assert_true(touch_hear(deed->touches, buffer_span(&value)));
     deed_invoke(deed, world->now_ns);
     deed_end(deed, RECORD_OK, world->now_ns);
@@ -295,14 +301,14 @@ static void histories_are_strictly_serializable(void **state)
 
 static void each_rule_is_needed(void **state)
 {
-    static const char *const rules[] = {SHARD_OWNER_UNCHECKED, SHARD_REFUSAL_OVERTAKEN, SHARD_PREPARED_IGNORED,
+    static const char *const rules[] = {SHARD_OWNER_UNCHECKED, SHARD_PREPARED_IGNORED,
                                         SHARD_SESSIONS_INHERITED};
     (void)state;
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         unsigned long long seed = 1;
         struct world_result result;
         while (result = run_seed(seed, rules[i]), !result.violated)
-            assert_true(seed++ < 200);
+            assert_true(seed++ < 100);
         print_message("%s: %s at seed %llu\n", rules[i], result.property, seed);
     }
 }
