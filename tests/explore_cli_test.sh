@@ -154,5 +154,8 @@ says 0 "no violation" pbft --transaction --deviations 0
 says 1 "after 0 deviations: SERIAL" raft --transaction --break readers-pass
 says 1 "after 1 deviation" raft --transaction --kinds crash --break decision-not-kept
 says 1 "after 1 deviation" raft --transaction --kinds cut --break transaction:no-fence
+refuses "--split does not go with pbft" pbft --split
+says 0 "runs with 1" raft --split --kinds crash,amnesia,death
+says 0 "no violation" paxos --split --deviations 0
 says 0 "runs with 1" raft --lock
 says 1 "after 1 deviation: FENCE" raft --lock --kinds cut --break no-fencing

@@ -221,6 +221,8 @@ static void settle_plot(struct explore_options *all)
     if (plot != NULL && deviations_members(protocol) == 0)
         subcommand_refuse(&cli_explore, "--%s does not go with %s; take raft, paxos or pbft", plot->name,
                           protocol->name);
+    if (plot == &split_plot && protocol->masks == MASKS_ARBITRARY)
+        subcommand_refuse(&cli_explore, "--split does not go with %s; take raft or paxos", protocol->name);
     all->deviations.protocol = protocol;
     all->deviations.ablations = all->config.ablations & ~EXPLORE_ACK_BEFORE_SYNC;
     if ((all->config.ablations & EXPLORE_ACK_BEFORE_SYNC) != 0)

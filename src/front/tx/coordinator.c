@@ -113,6 +113,21 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
     buffer_free(value);
 }
 
+/* A client of a sharded cluster has not asked for a transaction over several groups, unless it said TX.BEGIN. So it
+ * gets the error word that Redis' clients know for a command that has had no effect. */
+static void hide_abort(const struct coordinator *coordinator, struct buffer *value)
+{
+    static const char word[] = "-ABORTED";
+    size_t size = sizeof word - 1;
+    if (coordinator->depth > 0 || !directory_is_sharded(node_directory(coordinator->front->node)) ||
+        value->size < size || memcmp(value->data, word, size) != 0)
+        return;
+    struct buffer renamed = {.heap = value->heap};
+    front_print(&renamed, "-TRYAGAIN%.*s", (int)(value->size - size), (const char *)value->data + size);
+    buffer_free(value);
+    *value = renamed;
+}
+
 /* Ends a job whose transaction has not committed, and takes over `value`. Under ONCE an earlier attempt may have
  * committed, and may be the very reason why a watched key has changed. So the home is asked for its record first,
  * unless the failed move has already done that. */
@@ -120,6 +135,7 @@ static void end_failed_job(struct coordinator *coordinator, struct buffer *value
 {
     struct move *move = &coordinator->moves[coordinator->move];
     coordinator_abort(coordinator);
+    hide_abort(coordinator, value);
     if (!coordinator_has_token(coordinator) || (move->flags & (TX_DECIDE | MOVE_LOOK)) != 0) {
         end_job(coordinator, value);
         return;
