@@ -244,7 +244,8 @@ static void write_checkpoint(struct member *member, uint64_t cut)
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     bool may_have_roster = member->is_twin || /* its roster is that of another group, and nobody believes it */
                            (known != NULL && member->spec->instance <= known->instance && !is_to_begin(member, known));
-    if (!may_have_roster || !member_may_replace_state(member) || (member->state_index <= member->checkpoint_index && !frees_log))
+    if (!may_have_roster || !member_may_replace_state(member) ||
+        (member->state_index <= member->checkpoint_index && !frees_log))
         return;
     succession_of(member)->learnt_bytes = 0;
     uint64_t stored = wal_stored_position(member->node->wal, member->spec->group);
