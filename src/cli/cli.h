@@ -19,7 +19,7 @@ extern const struct subcommand cli_level;
 extern const struct subcommand cli_measure;
 extern const struct subcommand cli_plan_placement; /* `plan` hands over to it */
 extern const struct subcommand cli_doctor, cli_top;
-extern const struct subcommand cli_member, cli_leader;
+extern const struct subcommand cli_member, cli_leader, cli_shard;
 extern const struct subcommand cli_backup, cli_restore, cli_recover;
 
 /* Adds the options that the fronts declare (access/front_kind.h) to those of a node. Once, before any is read. */

@@ -57,6 +57,11 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "data directory, used by one process at a time"},
     {"cluster-name", 0, OPTION_TEXT, "NAME", AT(cluster_name),
      .help = "nodes of clusters with different names refuse one another"},
+    {"zone", 0, OPTION_TEXT, "NAME", AT(zone), 1, .only = "server",
+     .help = "the rack or data centre of this node, of which 31 bytes count; shards are placed so that they survive "
+             "the loss of one zone"},
+    {"machine", 0, OPTION_TEXT, "NAME", AT(machine), 1, .only = "server",
+     .help = "nodes with the same name get no two copies of a shard (default: nodes under the same kernel)"},
     {"sentinel-master-name", 0, OPTION_LIST, "NAME,...", AT(sentinel_names),
      .help = "under which Sentinel clients ask for the master, if not mymaster or the cluster's name"},
     {"sentinel-login", 0, OPTION_YES_NO, "yes|no", AT(sentinel_login),

@@ -20,6 +20,7 @@ static const struct subcommand *const commands[] = {
     &cli_level,
     &cli_member,
     &cli_leader,
+    &cli_shard,
     &cli_backup,
     &cli_restore,
     &cli_recover,

@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "cli/cli.h"
 #include "cli/serve.h"
+#include "cli/shards/shard_client.h"
 #include "cli/up_data.h"
 #include "cli/up_nodes.h"
 #include "cli/up_tls.h"
@@ -25,6 +26,7 @@ enum {
     GROUPS_A_POLL = 100, /* a node needs about a millisecond to tell of so many */
     READY_POLL_MS = 50,
     SETTLED_MS = 500,
+    SHARDS_S = 300,
     ASK_TIMEOUT_MS = 400,
     PATH_SIZE = 4096,
     LINE_SIZE = 256,
@@ -33,6 +35,7 @@ enum {
 
 struct up {
     struct up_cluster cluster;
+    uint32_t shards; /* that the cluster is to have at least; 0: it is left as it is */
     bool fresh;
     bool no_http;
     bool terminal;
@@ -254,6 +257,20 @@ static void say_dashboard(const struct up_cluster *cluster)
         printf("no dashboard: the ports from %d on are not free; --http-port names others\n", cluster->http_port);
 }
 
+/* A cluster that has more shards from an earlier run keeps them. */
+static bool make_shards(const struct up *up)
+{
+    char address[32], count[16];
+    snprintf(address, sizeof address, "127.0.0.1:%d", first_process(&up->cluster)->port);
+    snprintf(count, sizeof count, "%" PRIu32, up->shards);
+    const struct shard_client client = {"up", address, SHARDS_S * NS_PER_S};
+    json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
+    bool enough = json_array_size(shards) >= up->shards;
+    json_decref(shards);
+    return enough || (shards != NULL && shard_tell(&client, (const char *const[]){"SHARD.SPLIT", "INTO", count, NULL}) &&
+                      shard_await(&client));
+}
+
 static int watch(struct up *up, const sigset_t *signals)
 {
     for (;;) {
@@ -278,6 +295,8 @@ static int watch(struct up *up, const sigset_t *signals)
             if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, UP_ROOT_USED))
                 fprintf(stderr, "lockstep up: cannot write in %s: %s\n", up->cluster.data, strerror(errno));
             up->cluster.init = false;
+            if (up->shards > 0 && !make_shards(up))
+                return CLI_FAILED;
             printf("ready: redis-cli -p %d", first_process(&up->cluster)->port);
             up_tls_print_options(&up->cluster);
             putchar('\n');
@@ -359,6 +378,8 @@ static int up_run(int argc, char **argv)
                     .terminal = isatty(STDOUT_FILENO) == 1};
     subcommand_read(&cli_up, &up, argc, argv);
     check(&up.cluster);
+    if (up.shards > 0 && up.cluster.gateway)
+        subcommand_refuse(&cli_up, "--shards needs Raft or Paxos, not %s", up.cluster.protocol);
     check_client_modes(&up);
     if (up.no_http || up.cluster.http_port == 0)
         up.cluster.http_port = up.no_http ? 0 : up.cluster.port + HTTP_PORT_ABOVE;
@@ -369,6 +390,8 @@ static int up_run(int argc, char **argv)
 
 static const struct option options[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(cluster.count), 1, UP_NODES_MAX, .help = "how many"},
+    {"shards", 0, OPTION_NUMBER, "N", AT(shards), 0, DIRECTORY_GROUPS_MAX,
+     .help = "over which the keys are spread; 0: all stay in the group default"},
     {"port", 0, OPTION_NUMBER, "PORT", AT(cluster.port), 1, 65526,
      .help = "of the first node, or the gateway; the next ones follow; each node has one more for the others, 10000 "
              "above, or below where that may be taken by outgoing connections"},

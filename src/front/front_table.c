@@ -6,6 +6,7 @@
 #include "front/front_internal.h"
 #include "front/members/membership.h"
 #include "front/sentinel/sentinel.h"
+#include "front/shards/shards.h"
 #include "front/topics/topics.h"
 #include "front/tx/tx.h"
 
@@ -199,6 +200,16 @@ front_control *front_control_of(uint16_t op)
         return front_member_cancel;
     case OP_MEMBER_INTEND:
         return front_member_intend;
+    case OP_SHARD_LIST:
+    case OP_SHARD_STATUS:
+    case OP_SHARD_SPLIT:
+    case OP_SHARD_MOVE:
+    case OP_SHARD_REBALANCE:
+    case OP_SHARD_DRAIN:
+    case OP_SHARD_PAUSE:
+    case OP_SHARD_RESUME:
+    case OP_SHARD_SET:
+        return front_shard;
     case OP_GROUP_WATCH:
         return front_group_watch;
     case OP_GROUP_UNWATCH:

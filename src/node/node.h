@@ -210,6 +210,8 @@ struct node_options {
     struct service_log service_log;
     struct last_resort *last_resort; /* node/last_resort.h; NULL: crashes are not counted */
     uint64_t boot;                   /* differs after each boot of the machine; 0: not known */
+    const char *zone;                /* NULL: none */
+    uint64_t machine;                /* the same for all nodes of one machine; 0: not known */
     uint64_t seed;
     struct disk *disk;
     uint64_t wal_segment_bytes; /* 0: default of production */

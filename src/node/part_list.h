@@ -20,6 +20,7 @@
     PART(presence)   /* which nodes are up, and which connections a large cluster keeps */ \
     PART(shard)      /* splits a shard in two */ \
     PART(remote)     /* asks the groups that the node does not host, and serves nodes that do so */ \
+    PART(balance)    /* places shards and their leaders */ \
     /* end of the list */
 /* clang-format on */
 

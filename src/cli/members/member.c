@@ -2,8 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/addresses.h"
 #include "cli/cli.h"
 #include "cli/members/member_table.h"
+#include "cli/shards/shard_client.h"
 #include "cli/words.h"
 #include "host/real/clock.h"
 #include "node/node_members.h"
@@ -40,7 +42,8 @@ static struct wish read_wish(const struct pursuit *pursuit, int count, char **ar
         wish.verb++;
     if (wish.verb == VERBS || (wish.count > 0) != (wish.verb >= ADD) || (wish.verb == REPLACE && wish.count % 2 != 0))
         subcommand_refuse(&cli_member,
-                          "it takes `list`, `add NODE...`, `remove NODE...`, `replace OLD NEW...` or `cancel`");
+                          "it takes `list`, `add NODE...`, `remove NODE...`, `replace OLD NEW...` or `cancel`, "
+                          "or `drain NODE` or `undrain NODE`");
     uint64_t k = PLAN_K_KEPT;
     if (pursuit->k != NULL && (wish.verb < ADD || !words_whole(pursuit->k, 0, ROSTER_MEMBERS_MAX - 1, &k)))
         subcommand_refuse(&cli_member, "--k takes a number from 0 to %d, beside add, remove or replace",
@@ -196,10 +199,24 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
+static bool drain(const struct pursuit *pursuit, const char *node, bool undo)
+{
+    const struct shard_client client = {"member", addresses_of_process(), pursuit->timeout_ns};
+    (void)pursuit_node(pursuit, node);
+    if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", node, undo ? "UNDO" : NULL, NULL}) ||
+        (!undo && !shard_await(&client)))
+        return false;
+    printf(undo ? "node %s may have shards again\n" : "node %s is drained\n", node);
+    return true;
+}
+
 static int member(int argc, char **argv)
 {
     static struct pursuit pursuit;
-    struct wish wish = read_wish(&pursuit, pursuit_read(&pursuit, &cli_member, argc, argv), argv);
+    int count = pursuit_read(&pursuit, &cli_member, argc, argv);
+    if (count == 2 && (strcmp(argv[1], "drain") == 0 || strcmp(argv[1], "undrain") == 0))
+        return drain(&pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
+    struct wish wish = read_wish(&pursuit, count, argv);
     if (!pursuit_begin(&pursuit) || !find_nodes(&pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
@@ -213,7 +230,7 @@ const struct subcommand cli_member = {
     "member",
     "add, remove and replace the nodes of a running cluster",
     member,
-    .argument = "list|add|remove|replace|cancel [NODE]...",
+    .argument = "list|add|remove|replace|cancel|drain|undrain [NODE]...",
     .options = pursuit_options,
     .about =
         "Changes the members of a cluster while clients go on. A new node is first started with `lockstep server --join\n"
@@ -224,5 +241,6 @@ const struct subcommand cli_member = {
         "  remove NODE...      takes them out of all their groups; each ends when its clients have gone\n"
         "  replace OLD NEW...  gives each NEW the place of its OLD in all groups, and removes that, dead or alive\n"
         "  cancel              gives up the plans that are under way\n"
+        "  drain NODE          moves its shards to other nodes, and gives it no more until `undrain NODE`\n"
         "\n"
         "All groups are checked before the first is changed. After any interruption the same command goes on."};

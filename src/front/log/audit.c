@@ -46,6 +46,13 @@ bool audit_covers(uint16_t op)
     case OP_MEMBER_DISMISS:
     case OP_MEMBER_PLAN:
     case OP_MEMBER_CANCEL:
+    case OP_SHARD_SPLIT:
+    case OP_SHARD_MOVE:
+    case OP_SHARD_REBALANCE:
+    case OP_SHARD_DRAIN:
+    case OP_SHARD_PAUSE:
+    case OP_SHARD_RESUME:
+    case OP_SHARD_SET:
     case OP_LOCKSTEP_RAISE:
     case OP_TX_RESOLVE:
     case OP_FLUSHALL:
@@ -123,7 +130,8 @@ void audit_describe(const struct front_call *call)
 {
     bool tried_before = head_is(call->connection, STAGE_PRESENT);
     if (audit_covers(call->spec->op) && call->front->options.host.audit != NULL && !tried_before &&
-        !(call->spec->op == OP_MEMBER_PLAN && has_word(call, "check")))
+        !(call->spec->op == OP_MEMBER_PLAN && has_word(call, "check")) &&
+        !(call->spec->op == OP_SHARD_REBALANCE && call->words.count > 1))
         (void)push(call);
 }
 

@@ -73,6 +73,7 @@ struct host_options {
     bool take_over;           /* for the program: from the process that has the directory */
     struct parcel *parcel;    /* what the last process left, and later what this one does; borrowed; NULL: neither */
     const char *detector;     /* the name of node_options.detector */
+    const char *zone, *machine; /* NULL: none, and detected */
     bool hold_level;          /* node_options.holds_level */
     bool init;                /* the node may begin a new cluster with the others, if none of them ever had one */
     const char *init_without; /* "3,4": nodes that need not answer for that; NULL or "": all must */

@@ -17,6 +17,7 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/heap_system.h"
+#include "base/hash.h"
 #include "base/memory_limit.h"
 #include "base/panic.h"
 #include "contract/level.h"
@@ -370,6 +371,10 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->service_log = (struct service_log){host, tell_script_line};
     node->connectors = (struct connector_door){host, host_call_participant};
     node->boot = process_boot_of_machine();
+    node->zone = options->zone;
+    node->machine = options->machine != NULL
+                        ? hash_keyed((const uint64_t[2]){0}, options->machine, strlen(options->machine))
+                        : node->boot;
     node->seed = host_draw_seed();
     node->disk = real_disk_door(host->disk);
     node->log_bytes = log_bytes(host);

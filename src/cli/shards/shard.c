@@ -1,0 +1,168 @@
+/* lockstep shard: a thin client of the SHARD commands. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/time.h"
+#include "cli/cli.h"
+#include "cli/reach_options.h"
+#include "cli/shards/shard_client.h"
+
+struct wish {
+    struct shard_client client;
+    const char *into;
+    bool dry_run, json;
+};
+
+static long long number_of(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL && *text != '\0' ? text : "-";
+}
+
+static int print_nodes(const json_t *list)
+{
+    int width = 0;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        width += printf("%s%lld", i > 0 ? "," : "", (long long)json_integer_value(json_array_get(list, i)));
+    return width;
+}
+
+static void print_list(const json_t *shards)
+{
+    puts(json_array_size(shards) > 0
+             ? "SHARD       SLOTS        LEADER        KEYS       MIB     OPS/S  MEMBERS         STATE"
+             : "The cluster has no shards; `lockstep shard split --into N` makes some.");
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i), *moving = json_object_get(shard, "moving");
+        printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", text_of(shard, "name"), number_of(shard, "first_slot"),
+               number_of(shard, "last_slot"), number_of(shard, "leader"), number_of(shard, "keys"),
+               (double)number_of(shard, "bytes") / (1 << 20), number_of(shard, "ops"));
+        int width = print_nodes(json_object_get(shard, "members"));
+        printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"), json_array_size(moving) > 0 ? " to " : "");
+        print_nodes(moving);
+        putchar('\n');
+    }
+}
+
+static void print_lines(const char *label, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++)
+        printf("%s%s\n", label, json_string_value(json_array_get(lines, i)));
+}
+
+static void print_steps(const json_t *steps)
+{
+    print_lines("", steps);
+    puts(json_array_size(steps) > 0 ? "This was a dry run: nothing was changed." : "There is nothing to do.");
+}
+
+static void print_status(const json_t *status)
+{
+    const json_t *nodes = json_object_get(status, "nodes");
+    printf("automatic balancing is %s; steps pending: %lld\n", number_of(status, "automatic") != 0 ? "on" : "off",
+           number_of(status, "pending"));
+    printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n", number_of(status, "copies"),
+           number_of(status, "moves"), number_of(status, "split-bytes"), number_of(status, "split-ops"),
+           number_of(status, "dead-after-ms"));
+    print_lines("next: ", json_object_get(status, "next"));
+    print_lines("waiting: ", json_object_get(status, "obstacles"));
+    print_lines("given up: ", json_object_get(status, "failures"));
+    puts("\nNODE  SHARDS   LEADS       MIB        OF  ZONE          STATE");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s\n", number_of(node, "node"), number_of(node, "shards"),
+               number_of(node, "leads"), number_of(node, "bytes") >> 20, number_of(node, "capacity") >> 20,
+               text_of(node, "zone"), text_of(node, "state"), number_of(node, "draining") != 0 ? ", draining" : "");
+    }
+}
+
+static bool show(const struct wish *wish, const char *command, const char *word, void (*print)(const json_t *))
+{
+    json_t *reply = shard_ask(&wish->client, (const char *const[]){command, word, NULL});
+    if (reply != NULL && wish->json && json_dumpf(reply, stdout, JSON_INDENT(2)) == 0)
+        putchar('\n');
+    else if (reply != NULL && !wish->json)
+        print(reply);
+    json_decref(reply);
+    return reply != NULL;
+}
+
+static bool change(const struct wish *wish, const char *const *words)
+{
+    return shard_tell(&wish->client, words) && shard_await(&wish->client) && show(wish, "SHARD.LIST", NULL, print_list);
+}
+
+static bool carry_out(const struct wish *wish, const char *verb, char **arguments, int count)
+{
+    const char *first = count > 0 ? arguments[0] : NULL, *second = count > 1 ? arguments[1] : NULL;
+    bool splits = strcmp(verb, "split") == 0, rebalances = strcmp(verb, "rebalance") == 0 && count == 0;
+    if ((wish->into != NULL && !splits) || (wish->dry_run && !rebalances))
+        subcommand_refuse(&cli_shard, "--into goes with `split`, and --dry-run with `rebalance`");
+    if (strcmp(verb, "list") == 0 && count == 0)
+        return show(wish, "SHARD.LIST", NULL, print_list);
+    if (strcmp(verb, "status") == 0 && count == 0)
+        return show(wish, "SHARD.STATUS", NULL, print_status);
+    if (splits && count == 0 && wish->into != NULL)
+        return change(wish, (const char *const[]){"SHARD.SPLIT", "INTO", wish->into, NULL});
+    if (splits && count == 1)
+        return change(wish, (const char *const[]){"SHARD.SPLIT", first, "INTO", wish->into ? wish->into : "2", NULL});
+    if (strcmp(verb, "move") == 0 && (count == 2 || count == 3))
+        return change(wish, (const char *const[]){"SHARD.MOVE", first, second, count == 3 ? arguments[2] : NULL, NULL});
+    if (rebalances)
+        return wish->dry_run ? show(wish, "SHARD.REBALANCE", "DRYRUN", print_steps)
+                             : change(wish, (const char *const[]){"SHARD.REBALANCE", NULL});
+    const char *command = NULL;
+    if (count == 0 && (strcmp(verb, "pause") == 0 || strcmp(verb, "resume") == 0))
+        command = verb[0] == 'p' ? "SHARD.PAUSE" : "SHARD.RESUME";
+    else if (count == 2 && strcmp(verb, "set") == 0)
+        command = "SHARD.SET";
+    else
+        subcommand_refuse(&cli_shard, "it takes `list`, `status`, `split --into N`, `split NAME`, `move NAME [FROM] TO`, "
+                                      "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
+    return shard_tell(&wish->client, (const char *const[]){command, first, second, NULL}) &&
+           show(wish, "SHARD.STATUS", NULL, print_status);
+}
+
+static int shard(int argc, char **argv)
+{
+    struct wish wish = {.client = {"shard", .timeout_ns = 3600 * NS_PER_S}};
+    int count = subcommand_read(&cli_shard, &wish, argc, argv);
+    wish.client.addresses = addresses_of_process();
+    return carry_out(&wish, count > 0 ? argv[1] : "", argv + 2, count - 1) ? CLI_OK : CLI_FAILED;
+}
+
+#define AT(field) OPTION_AT(struct wish, field)
+
+static const struct option options[] = {
+    ADDRESS_OPTIONS,
+    {"into", 0, OPTION_TEXT, "N", AT(into), 1, .help = "how many shards a split is to give"},
+    {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of rebalance, and take none"},
+    {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
+     .help = "to wait for a change; the cluster goes on with it after that"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "of list, status and a dry run"},
+    REACH_OPTIONS,
+    {0}};
+
+const struct subcommand cli_shard = {
+    "shard",
+    "list, split, move and balance the shards of a cluster",
+    shard,
+    "list|status|split|move|rebalance|pause|resume|set [ARGUMENT]...",
+    .options = options,
+    .about = "Spreads the keys of a running cluster over shards, and the shards over its nodes.\n"
+             "\n"
+             "  list                    shows each shard's slots, members, leader, size and load\n"
+             "  status                  shows the nodes, the settings and the pending steps\n"
+             "  split --into N          splits until the cluster has N shards\n"
+             "  split NAME [--into N]   splits one shard into N, or in two\n"
+             "  move NAME [FROM] TO     moves one copy of a shard to the node TO\n"
+             "  rebalance [--dry-run]   evens out copies and leaders, also while paused\n"
+             "  pause, resume           stops and starts automatic moves and splits\n"
+             "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops or dead-after-ms\n"
+             "\n"
+             "The cluster stores each request, and finishes it even if this command or a node dies."};

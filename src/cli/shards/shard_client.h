@@ -1,0 +1,22 @@
+/* Giving the balancer a goal, and watching it get there. Functions that fail have said why on standard error. */
+#ifndef LOCKSTEP_CLI_SHARDS_SHARD_CLIENT_H
+#define LOCKSTEP_CLI_SHARDS_SHARD_CLIENT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct shard_client {
+    const char *command;   /* the subcommand's name, for messages */
+    const char *addresses; /* admin/addresses.h */
+    int64_t timeout_ns;    /* of shard_await */
+};
+
+/* Sends words that end with NULL. Returns the reply, which the caller frees, or NULL. */
+json_t *shard_ask(const struct shard_client *client, const char *const *words);
+/* The same for a command whose reply is OK. */
+bool shard_tell(const struct shard_client *client, const char *const *words);
+/* Prints progress until nothing is pending. False if a request was given up, or the time is over. */
+bool shard_await(const struct shard_client *client);
+
+#endif

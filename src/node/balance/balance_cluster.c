@@ -1,0 +1,166 @@
+/* The goals, the table and the rosters as the input of placement (node_balance.h). */
+#include <string.h>
+
+#include "base/crc32c.h"
+#include "node/balance/balance_internal.h"
+#include "service/commands.h"
+
+enum { DEAD_AFTER_MS = 60000 };
+
+/* ---- goals ---- */
+
+bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out)
+{
+    const struct member *first = node->members[0];
+    struct kv *kv = kv_groups_keyspace(first->service, first->service_self);
+    return kv != NULL && kv_goal_at(kv, place, out);
+}
+
+uint64_t node_balance_setting(const struct node *node, enum balance_setting setting)
+{
+    struct goal_entry goal;
+    for (uint64_t place = 0; node_goal_at(node, place, &goal) && goal.kind == GOAL_SETTING; place++)
+        if (goal.number == setting && goal.value.size == 8)
+            return load_u64(goal.value.data);
+    struct placement_goals usual = placement_usual_goals();
+    const uint64_t values[BALANCE_SETTINGS] = {[BALANCE_AUTOMATIC] = directory_is_sharded(&node->directory),
+                                               [BALANCE_COPIES] = usual.copies,
+                                               [BALANCE_MOVES] = usual.moves_max,
+                                               [BALANCE_SPLIT_BYTES] = usual.split_bytes,
+                                               [BALANCE_SPLIT_OPS] = usual.split_load,
+                                               [BALANCE_DEAD_AFTER_MS] = DEAD_AFTER_MS};
+    return values[setting];
+}
+
+bool goals_command(struct buffer *out, struct span list)
+{
+    size_t at = command_begin(out, OP_GOALS_SET, 0, 1);
+    if (at == SIZE_MAX || !command_argument(out, list))
+        return false;
+    command_end(out, at);
+    return true;
+}
+
+static void take_goal(const struct node *node, struct goal_entry goal, struct placement_cluster *cluster)
+{
+    struct placement_group *group = placement_group_of(cluster, goal.number);
+    struct placement_node *drained = placement_node_of(cluster, goal.number);
+    if (goal.kind == GOAL_CUT && goal.number < SLOT_COUNT)
+        placement_cut(&cluster->goals.cuts, goal.number);
+    const uint8_t *bytes = goal.kind >= GOAL_DRAIN ? span_take(&goal.value, 8) : NULL;
+    if (bytes == NULL || load_u64(bytes) != node_cluster_number(node))
+        return;
+    if (goal.kind == GOAL_DRAIN && drained != NULL)
+        drained->draining = true;
+    if (goal.kind == GOAL_PIN && group != NULL)
+        group->pinned = true;
+    while (goal.kind == GOAL_MOVE && group != NULL && (bytes = span_take(&goal.value, 4)) != NULL)
+        placement_add(&group->requested, load_u32(bytes));
+}
+
+static void describe_goals(const struct node *node, struct placement_cluster *out)
+{
+    out->goals = (struct placement_goals){.automatic = node_balance_setting(node, BALANCE_AUTOMATIC) != 0,
+                                          .thorough = node_balance_setting(node, BALANCE_THOROUGH) != 0,
+                                          .copies = (uint32_t)node_balance_setting(node, BALANCE_COPIES),
+                                          .moves_max = (uint32_t)node_balance_setting(node, BALANCE_MOVES),
+                                          .groups_max = DIRECTORY_GROUPS_MAX,
+                                          .split_bytes = node_balance_setting(node, BALANCE_SPLIT_BYTES),
+                                          .split_load = node_balance_setting(node, BALANCE_SPLIT_OPS)};
+    struct goal_entry goal;
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        take_goal(node, goal, out);
+}
+
+/* ---- nodes and groups ---- */
+
+uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MAX])
+{
+    return node_cluster_nodes(node, out);
+}
+
+static struct placement_node describe_node(const struct node *node, uint32_t id)
+{
+    const struct node_figures *figures = node_figures_of(node, id);
+    struct cluster_node listed = {0};
+    (void)node_cluster_node(node, id, &listed);
+    struct placement_node described = {.id = id,
+                                       .health = listed.up ? PLACEMENT_UP : PLACEMENT_DOWN,
+                                       .draining = (listed.seat.flags & SEAT_LEAVES) != 0};
+    if (figures != NULL) {
+        described.health = (enum placement_health)figures->health;
+        described.zone = crc32c(0, figures->zone, strlen(figures->zone));
+        described.machine = figures->machine;
+        described.capacity_bytes = figures->capacity_bytes;
+        described.used_bytes = figures->used_bytes;
+    }
+    return described;
+}
+
+static void list_seats(const struct placement_cluster *cluster, const struct roster *roster, enum seat_flag flag,
+                       struct placement_members *out)
+{
+    for (uint32_t i = 0; i < roster->seat_count; i++)
+        if ((roster->seats[i].flags & flag) != 0 && placement_node_of(cluster, roster->seats[i].node) != NULL)
+            placement_add(out, roster->seats[i].node);
+}
+
+static void describe_group(const struct node *node, struct placement_cluster *cluster, struct placement_group group)
+{
+    const struct group_figures *figures = node_group_figures(node, group.number);
+    struct roster roster;
+    if (!node_roster(node, group.number, &roster))
+        return;
+    list_seats(cluster, &roster, SEAT_MEMBER, &group.members);
+    list_seats(cluster, &roster, SEAT_PLANNED, &group.planned);
+    uint32_t leader = roster.planned_first != 0 ? roster.planned_first : node_group_leader(node, group.number);
+    bool fits = placement_has(&group.members, leader) || placement_has(&group.planned, leader);
+    bool is_measured = figures != NULL ? figures->leader != 0 : !balance_of(node)->active;
+    group.leader = fits && (is_measured || group.planned.count > 0) ? leader : 0;
+    group.splitting = directory_reserved_heir(&node->directory, group.number) != NULL;
+    group.bytes = figures != NULL ? figures->bytes : 0;
+    group.load = figures != NULL ? figures->load : 0;
+    cluster->groups[cluster->group_count++] = group;
+}
+
+/* One node cannot reconfigure a PBFT group, and other protocols have no leader to transfer. */
+static bool may_transfer(const struct directory_group *group)
+{
+    return strcmp(group->protocol, "raft") == 0 || strcmp(group->protocol, "paxos") == 0;
+}
+
+bool node_describe_cluster(const struct node *node, struct heap *heap, struct placement_cluster *out)
+{
+    const struct directory *directory = &node->directory;
+    const struct member *first = node->members[0];
+    uint32_t ids[BALANCE_NODES_MAX], count = balance_node_ids(node, ids);
+    *out = (struct placement_cluster){.nodes = heap_alloc(heap, count * sizeof *out->nodes),
+                                      .groups = heap_alloc(heap, (DIRECTORY_GROUPS_MAX + 1) * sizeof *out->groups)};
+    if (out->nodes == NULL || out->groups == NULL || count == 0)
+        return false;
+    for (; out->node_count < count; out->node_count++)
+        out->nodes[out->node_count] = describe_node(node, ids[out->node_count]);
+    describe_group(node, out,
+                   directory_is_sharded(directory)
+                       ? (struct placement_group){.kind = PLACEMENT_VOTERS}
+                       : (struct placement_group){.kind = PLACEMENT_UNSHARDED, .end_slot = SLOT_COUNT});
+    for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++)
+        if (at->shard.standing != SHARD_RESERVED && may_transfer(at))
+            describe_group(node, out,
+                           (struct placement_group){.number = at->number,
+                                                    .kind = directory_is_shard(at) ? PLACEMENT_SHARD : PLACEMENT_FIXED,
+                                                    .first_slot = at->shard.first_slot,
+                                                    .end_slot = at->shard.end_slot});
+    describe_goals(node, out);
+    return out->group_count > 0 &&
+           (first->spec->served_by != NULL || kv_groups_keyspace(first->service, first->service_self) != NULL);
+}
+
+bool node_figures_are_whole(const struct node *node)
+{
+    uint32_t ids[BALANCE_NODES_MAX], count = balance_node_ids(node, ids);
+    for (uint32_t i = 0; i < count; i++)
+        if (node_figures_of(node, ids[i]) == NULL)
+            return false;
+    return true;
+}

@@ -1,0 +1,110 @@
+/* The balancer places shards and their leaders. Private to balance/.
+ *
+ * Each node reports its figures to the leader of `default`. That node makes one table of the reports, and sends it to
+ * all nodes when it has changed. It also calls placement_next, and orders the leader of each group to take its step.
+ *
+ * The balancer keeps nothing that a successor needs. The goals are replicated state of `default`, and a reconfiguration
+ * or split that has begun goes on by itself. A lost order is given again. A cluster without shards and goals sends
+ * nothing, and arms no timer.
+ *
+ *     balance_part.c     the order within a turn, and the messages
+ *     balance_report.c   this node's figures
+ *     balance_table.c    the table, made of reports or received
+ *     balance_cluster.c  goals, table and rosters as the input of placement
+ *     balance_steps.c    having the steps taken, and deleting goals that are reached */
+#ifndef LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
+#define LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
+
+#include "base/time.h"
+#include "node/node_balance.h"
+#include "node/part.h"
+
+enum balance_message { BALANCE_REPORT = 48, BALANCE_TABLE, BALANCE_ORDER, BALANCE_MESSAGES_END };
+enum {
+    BALANCE_NODES_MAX = 256,
+    NODE_ROW_SIZE = 32 + ZONE_SIZE,
+    GROUP_ROW_SIZE = 32,
+    IDLE_REPORT_MS = 1000,
+    DOWN_MS = 4000, /* without a report, beside the time between two */
+};
+
+/* A report and a table have the same form: rows of nodes, then rows of groups. A report has one node, and the groups
+ * that it leads or reads. `digest` names the table that the sender has. */
+#define BALANCE_ROWS_FIELDS(FIELD, S) FIELD(S, U32, digest) FIELD(S, U32, node_count) FIELD(S, BYTES, rows)
+/* For the roster of that version. `members` has a u32 for each; none cancels the pending reconfiguration. */
+#define BALANCE_ORDER_FIELDS(FIELD, S)                                                                                 \
+    FIELD(S, U32, group) FIELD(S, U64, version) FIELD(S, NODE, leader) FIELD(S, BYTES, members)
+MESSAGE_STRUCT(balance_rows, BALANCE_ROWS_FIELDS)
+MESSAGE_STRUCT(balance_order, BALANCE_ORDER_FIELDS)
+
+/* What the leader of `default` has heard from one node. */
+struct reporter {
+    struct node_figures figures;
+    int64_t heard_ns;
+    bool heard;
+    uint32_t digest; /* of the table that it has */
+    struct buffer groups;
+};
+
+/* What that leader remembers of one group. */
+struct watch {
+    int64_t led_ns;   /* since when it has had its present leader */
+    int64_t quiet_ns; /* until then a step that was ordered counts as pending, */
+    uint64_t version; /* unless the roster or the range has changed from this */
+    struct placement_step step;
+};
+
+struct balance {
+    bool active, leads;
+    int64_t next_ns, ticked_ns, reported_ns, planned_ns;
+    uint32_t report_digest, reported_to;
+    uint64_t planned_for; /* a sum over the inputs of placement when it last found nothing to do */
+    uint64_t goals_end;   /* the number behind this node's last change of the goals */
+    /* The table, in ascending order. */
+    uint32_t digest, node_count, node_capacity, group_count, group_capacity;
+    struct node_figures *nodes;
+    struct group_figures *groups;
+    struct reporter *reporters;
+    uint32_t reporter_count, reporter_capacity;
+    struct watch *watches; /* by the number of the group */
+    uint32_t watch_count, watch_capacity;
+};
+
+/* The counters of a member at the last report. */
+struct counted {
+    bool known;
+    uint64_t index, reads;
+};
+
+static inline struct balance *balance_of(const struct node *node)
+{
+    return node->parts[PART_balance];
+}
+
+/* balance_part.c */
+void balance_send(struct node *node, uint32_t to, enum balance_message type, const void *body);
+/* The time between two rounds, which grows with the size of the table and the number of its receivers. */
+int64_t balance_period_ns(const struct node *node);
+
+/* balance_report.c */
+void balance_report(struct node *node);
+
+/* balance_table.c */
+bool node_row_append(struct buffer *out, const struct node_figures *row);
+bool group_row_append(struct buffer *out, const struct group_figures *row);
+void balance_hears_report(struct node *node, uint32_t from, const struct balance_rows *report);
+void balance_hears_table(struct node *node, const struct balance_rows *table);
+void balance_forget_reports(struct node *node);
+/* Makes the table, and sends it to those that lack it. False: some node has not had the time to report. */
+bool balance_make_table(struct node *node);
+/* NULL: the heap is full. */
+struct watch *balance_watch(struct node *node, uint32_t group);
+
+/* balance_cluster.c */
+uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MAX]);
+
+/* balance_steps.c */
+void balance_plan(struct node *node);
+void balance_hears_order(struct node *node, const struct balance_order *order);
+
+#endif

@@ -1,0 +1,98 @@
+/* Where the kernel calls the balancer (balance_internal.h). */
+#include "node/balance/balance_internal.h"
+#include "node/balance/balance_rules.h"
+
+enum { PERIOD_MS = 100, LOOK_MS = 50, ROW_NS = 20000 };
+
+static const struct field rows_fields[] = {MESSAGE_FIELDS(balance_rows, BALANCE_ROWS_FIELDS)};
+static const struct field order_fields[] = {MESSAGE_FIELDS(balance_order, BALANCE_ORDER_FIELDS)};
+static const struct message_type types[] = {MESSAGE_TYPE("REPORT", balance_rows, rows_fields),
+                                            MESSAGE_TYPE("TABLE", balance_rows, rows_fields),
+                                            MESSAGE_TYPE("ORDER", balance_order, order_fields)};
+
+static void take(struct node *node, uint32_t from, unsigned type, const void *body)
+{
+    if (type == BALANCE_REPORT && balance_of(node)->leads)
+        balance_hears_report(node, from, body);
+    if (type == BALANCE_TABLE && from == node->members[0]->orderer)
+        balance_hears_table(node, body);
+    /* A deposed leader of `default` may not know of the latest goals. */
+    if (type == BALANCE_ORDER &&
+        (from == node->members[0]->orderer || rule_is_off(node->members[0]->spec, SAFEGUARD_ORDERS_FROM_LEADER)))
+        balance_hears_order(node, body);
+}
+
+void balance_send(struct node *node, uint32_t to, enum balance_message type, const void *body)
+{
+    if (to == node->options->id)
+        take(node, to, type, body);
+    else
+        node_send_own(node, 0, to, (uint16_t)type, &types[type - BALANCE_REPORT], body);
+}
+
+static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
+{
+    union {
+        struct balance_rows rows;
+        struct balance_order order;
+    } said;
+    if (node_talk_decode(node, &types[header->type - BALANCE_REPORT], body, &said) && balance_of(node)->active)
+        take(node, from->id, header->type, &said);
+}
+
+int64_t balance_period_ns(const struct node *node)
+{
+    return PERIOD_MS * NS_PER_MS + (int64_t)balance_of(node)->node_count * balance_of(node)->group_count * ROW_NS;
+}
+
+static bool is_wanted(const struct node *node)
+{
+    const struct member *first = node->members[0];
+    return first->spec->served_by == NULL && !spec_proven(first->spec) && member_level(first) >= LEVEL_SHARDS &&
+           (directory_is_sharded(&node->directory) || node_goal_at(node, 0, &(struct goal_entry){0}));
+}
+
+/* While the balancer is not wanted it has no timer, and looks again in a turn that happens anyway. */
+static void turn(struct node *node)
+{
+    struct balance *balance = balance_of(node);
+    if (balance->next_ns > node->now_ns)
+        return;
+    balance->active = is_wanted(node);
+    balance->next_ns = node->now_ns + (balance->active ? balance_period_ns(node) : LOOK_MS * NS_PER_MS);
+    bool leads = balance->active && node->members[0]->orderer == node->options->id;
+    if (leads != balance->leads)
+        balance_forget_reports(node);
+    balance->leads = leads;
+    if (balance->active)
+        balance_report(node);
+    if (leads && balance_make_table(node))
+        balance_plan(node);
+    balance->ticked_ns = node->now_ns;
+}
+
+static int64_t next_ns(const struct node *node)
+{
+    return balance_of(node)->active ? balance_of(node)->next_ns : INT64_MAX;
+}
+
+static const char *check(struct node *node)
+{
+    const struct balance *balance = balance_of(node);
+    for (uint32_t i = 1; i < balance->group_count; i++)
+        if (balance->groups[i - 1].group >= balance->groups[i].group)
+            return "BALANCE-1 the table of figures is out of order, so leaders would not be found in it";
+    return NULL;
+}
+
+const struct node_part balance_part = {
+    .name = "balance",
+    .rules = RULE_LIST(BALANCE_RULES),
+    .check = check,
+    .node_state_size = sizeof(struct balance),
+    .member_state_size = sizeof(struct counted),
+    .on_node = {[TURN_RECEIVED] = turn},
+    .next_ns = next_ns,
+    .messages = MESSAGE_BIT(BALANCE_MESSAGES_END) - MESSAGE_BIT(BALANCE_REPORT),
+    .receive = receive,
+};

@@ -1,0 +1,157 @@
+/* Having the steps of placement taken, and deleting the goals that are reached or impossible. */
+#include "node/balance/balance_internal.h"
+
+enum {
+    ORDER_AGAIN_MS = 1500, /* if nothing has come of an order */
+    FRESH_MS = 700,        /* for which a new leader stays */
+    LOOK_AGAIN_MS = 2000,  /* although no input seems to have changed */
+};
+
+/* ---- at the leader of the group ---- */
+
+void balance_hears_order(struct node *node, const struct balance_order *order)
+{
+    struct member_plan plan = {.group = order->group, .k = PLAN_K_KEPT, .first = order->leader, .stay = true};
+    struct span rest = order->members;
+    struct roster roster;
+    char why[NODE_WHY_SIZE];
+    if (!node_hosts(node, order->group) || !node_roster(node, order->group, &roster) || roster.version != order->version)
+        return;
+    for (const uint8_t *id; plan.member_count < ROSTER_MEMBERS_MAX && (id = span_take(&rest, 4)) != NULL;)
+        plan.members[plan.member_count++] = load_u32(id);
+    if (plan.member_count > 0 && plan.member_count != roster_list(&roster, SEAT_MEMBER, NULL))
+        plan.k = (plan.member_count - 1) / 2;
+    plan.stay = order->group == 0;
+    (void)node_plan(node, &plan, NODE_COOKIE_OWN, why); /* after a refusal the balancer decides again */
+}
+
+/* ---- at the leader of `default` ---- */
+
+static uint64_t version_of(const struct node *node, const struct placement_group *group)
+{
+    return node_roster_version(node, group->number) + group->end_slot;
+}
+
+static void give_order(struct node *node, const struct placement_group *group, const struct placement_step *step)
+{
+    uint8_t members[4 * PLACEMENT_MEMBERS_MAX];
+    char why[NODE_WHY_SIZE];
+    uint32_t to = node_group_leader(node, group->number);
+    struct watch *watch = balance_watch(node, group->number);
+    if (watch == NULL || to == 0 || (watch->quiet_ns > node->now_ns && watch->version == version_of(node, group)))
+        return;
+    *watch = (struct watch){watch->led_ns, node->now_ns + ORDER_AGAIN_MS * NS_PER_MS, version_of(node, group), *step};
+    for (uint32_t i = 0; i < step->members.count; i++)
+        store_u32(members + (size_t)4 * i, step->members.nodes[i]);
+    if (step->action == PLACEMENT_SPLIT)
+        (void)node_shard_split(node, group->number, step->slot, NODE_COOKIE_OWN, why); /* else it is tried again */
+    else
+        balance_send(node, to, BALANCE_ORDER,
+                     &(struct balance_order){group->number, node_roster_version(node, group->number), step->leader,
+                                             span_of(members, (size_t)4 * step->members.count)});
+}
+
+/* A step that was ordered a moment ago does not show yet. Returns true if any group is busy or has to wait. */
+static bool add_recent_orders(struct node *node, struct placement_cluster *cluster)
+{
+    bool busy = false;
+    for (struct placement_group *group = cluster->groups; group < cluster->groups + cluster->group_count; group++) {
+        const struct watch *watch = balance_watch(node, group->number);
+        bool pending = watch != NULL && watch->quiet_ns > node->now_ns && watch->version == version_of(node, group);
+        group->fresh = watch != NULL && node->now_ns - watch->led_ns < FRESH_MS * NS_PER_MS;
+        if (pending && watch->step.action == PLACEMENT_SPLIT) {
+            group->splitting = true;
+        } else if (pending && watch->step.action != PLACEMENT_CANCEL) {
+            group->planned = watch->step.members;
+            group->leader = watch->step.leader;
+        }
+        for (uint32_t i = group->planned.count; i-- > 0;) /* a node may have left since the order */
+            if (placement_node_of(cluster, group->planned.nodes[i]) == NULL)
+                group->leader = group->planned.count = 0;
+        busy |= group->splitting || group->planned.count > 0 || group->fresh || group->leader == 0;
+    }
+    return busy;
+}
+
+static bool delete_goal(struct buffer *changes, enum goal_kind kind, uint32_t number)
+{
+    return goal_append(changes, (struct goal_entry){(uint8_t)kind, number, {0}});
+}
+
+static bool give_up(const struct placement_cluster *cluster, const struct placement_step *step, struct buffer *changes)
+{
+    const struct placement_group *group = placement_group_of(cluster, step->group);
+    char text[PLACEMENT_TEXT_SIZE];
+    bool good = goal_append(changes, (struct goal_entry){GOAL_FAILURE, group->number,
+                                                         span_string(placement_describe(group, step, text))});
+    if (step->action == PLACEMENT_REFUSE_MOVE)
+        return good && delete_goal(changes, GOAL_MOVE, group->number);
+    for (uint32_t slot = group->first_slot; slot < group->end_slot; slot++)
+        good &= !placement_is_cut(&cluster->goals.cuts, slot) || delete_goal(changes, GOAL_CUT, slot);
+    return good;
+}
+
+static bool delete_reached(const struct node *node, const struct placement_cluster *cluster, struct buffer *changes)
+{
+    uint8_t number[8];
+    bool good = true;
+    store_u64(number, node_cluster_number(node));
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
+        if (at->kind == PLACEMENT_SHARD && placement_is_cut(&cluster->goals.cuts, at->first_slot))
+            good &= delete_goal(changes, GOAL_CUT, at->first_slot);
+        if (at->planned.count == 0 && at->requested.count > 0 && placement_same(&at->requested, &at->members))
+            good &= delete_goal(changes, GOAL_MOVE, at->number) &&
+                    goal_append(changes, (struct goal_entry){GOAL_PIN, at->number, span_of(number, sizeof number)});
+    }
+    return good;
+}
+
+static void change_goals(struct node *node, struct span changes)
+{
+    struct lane *lane = &node->members[0]->lanes[0];
+    if (changes.size == 0 || !lane_has_passed(lane, balance_of(node)->goals_end) || !node_request_room(node, 0, false))
+        return;
+    if (goals_command(node_request_begin(node, 0, false), changes))
+        node_request_commit(node, 0, false, NODE_COOKIE_OWN);
+    else
+        node_request_abandon(node, 0, false);
+    balance_of(node)->goals_end = lane->next_number;
+}
+
+/* Returns true if nothing is left to do. */
+static bool take_steps(struct node *node, struct placement_cluster *cluster, struct placement_step *steps)
+{
+    struct buffer changes = {.heap = node->heap};
+    bool busy = add_recent_orders(node, cluster), good = delete_reached(node, cluster, &changes);
+    int count = placement_next(cluster, node->heap, steps);
+    for (int i = 0; i < count; i++) {
+        if (!placement_is_report(&steps[i]))
+            give_order(node, placement_group_of(cluster, steps[i].group), &steps[i]);
+        else if (steps[i].action != PLACEMENT_WAIT)
+            good &= give_up(cluster, &steps[i], &changes);
+        busy |= !placement_is_report(&steps[i]);
+    }
+    if (!busy && count >= 0 && cluster->goals.thorough)
+        good &= delete_goal(&changes, GOAL_SETTING, BALANCE_THOROUGH);
+    if (good)
+        change_goals(node, buffer_span(&changes));
+    busy |= changes.size > 0;
+    buffer_free(&changes);
+    return !busy;
+}
+
+void balance_plan(struct node *node)
+{
+    struct balance *balance = balance_of(node);
+    uint64_t inputs = balance->digest + node_group_changes(node) + node_roster_changes(node) + node->members[0]->state_index;
+    if (inputs == balance->planned_for && node->now_ns - balance->planned_ns < LOOK_AGAIN_MS * NS_PER_MS)
+        return;
+    struct placement_cluster cluster;
+    bool known = node_describe_cluster(node, node->heap, &cluster);
+    struct placement_step *steps = heap_alloc(node->heap, cluster.group_count * sizeof *steps);
+    balance->planned_for = known && steps != NULL && take_steps(node, &cluster, steps) ? inputs : 0;
+    balance->planned_ns = node->now_ns;
+    heap_free(node->heap, steps);
+    heap_free(node->heap, cluster.groups);
+    heap_free(node->heap, cluster.nodes);
+}

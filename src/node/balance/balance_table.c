@@ -1,0 +1,242 @@
+/* The table of figures: made of reports at the leader of `default`, and received from it at the other nodes. */
+#include <string.h>
+
+#include "base/array.h"
+#include "base/crc32c.h"
+#include "node/balance/balance_internal.h"
+
+enum { AVERAGE_MS = 8000 };
+
+/* ---- rows ---- */
+
+bool node_row_append(struct buffer *out, const struct node_figures *row)
+{
+    uint8_t bytes[NODE_ROW_SIZE];
+    store_u32(bytes, row->node);
+    store_u32(bytes + 4, row->health);
+    store_u64(bytes + 8, row->machine);
+    store_u64(bytes + 16, row->capacity_bytes);
+    store_u64(bytes + 24, row->used_bytes);
+    memcpy(bytes + 32, row->zone, ZONE_SIZE);
+    return buffer_append(out, bytes, sizeof bytes);
+}
+
+static struct node_figures node_row(const uint8_t *bytes)
+{
+    struct node_figures row = {load_u32(bytes),      load_u32(bytes + 4) % (PLACEMENT_DEAD + 1), load_u64(bytes + 8),
+                               load_u64(bytes + 16), load_u64(bytes + 24),                       ""};
+    memcpy(row.zone, bytes + 32, ZONE_SIZE - 1);
+    return row;
+}
+
+bool group_row_append(struct buffer *out, const struct group_figures *row)
+{
+    uint8_t bytes[GROUP_ROW_SIZE];
+    store_u32(bytes, row->group);
+    store_u32(bytes + 4, row->leader);
+    store_u64(bytes + 8, row->bytes);
+    store_u64(bytes + 16, row->keys);
+    store_u32(bytes + 24, row->ops);
+    store_u32(bytes + 28, row->load);
+    return buffer_append(out, bytes, sizeof bytes);
+}
+
+static struct group_figures group_row(const uint8_t *bytes)
+{
+    return (struct group_figures){load_u32(bytes),      load_u32(bytes + 4),  load_u64(bytes + 8),
+                                  load_u64(bytes + 16), load_u32(bytes + 24), load_u32(bytes + 28)};
+}
+
+/* ---- looking in ---- */
+
+static struct group_figures *find_group(struct group_figures *rows, uint32_t count, uint32_t group)
+{
+    uint32_t low = 0, high = count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (rows[middle].group < group)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < count && rows[low].group == group ? &rows[low] : NULL;
+}
+
+const struct group_figures *node_group_figures(const struct node *node, uint32_t group)
+{
+    return find_group(balance_of(node)->groups, balance_of(node)->group_count, group);
+}
+
+const struct node_figures *node_figures_of(const struct node *node, uint32_t id)
+{
+    const struct balance *balance = balance_of(node);
+    for (uint32_t i = 0; i < balance->node_count; i++)
+        if (balance->nodes[i].node == id)
+            return &balance->nodes[i];
+    return NULL;
+}
+
+uint32_t node_group_leader(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    const struct group_figures *figures = node_group_figures(node, group);
+    if (member != NULL && member->orderer != 0 && member->spec->served_by == NULL)
+        return member->orderer;
+    return figures != NULL ? figures->leader : 0;
+}
+
+/* ---- at every node ---- */
+
+void balance_hears_table(struct node *node, const struct balance_rows *table)
+{
+    struct balance *balance = balance_of(node);
+    struct span rest = table->rows;
+    const uint8_t *row = table->node_count <= BALANCE_NODES_MAX
+                             ? span_take(&rest, (size_t)table->node_count * NODE_ROW_SIZE)
+                             : NULL;
+    if (row == NULL || !array_reserve(node->heap, &balance->nodes, &balance->node_capacity, table->node_count) ||
+        !array_reserve(node->heap, &balance->groups, &balance->group_capacity, rest.size / GROUP_ROW_SIZE))
+        return;
+    for (balance->node_count = 0; balance->node_count < table->node_count; row += NODE_ROW_SIZE)
+        balance->nodes[balance->node_count++] = node_row(row);
+    for (balance->group_count = 0; (row = span_take(&rest, GROUP_ROW_SIZE)) != NULL;)
+        if (balance->group_count == 0 || balance->groups[balance->group_count - 1].group < load_u32(row))
+            balance->groups[balance->group_count++] = group_row(row);
+    balance->digest = table->digest;
+}
+
+/* ---- at the leader of `default` ---- */
+
+struct watch *balance_watch(struct node *node, uint32_t group)
+{
+    struct balance *balance = balance_of(node);
+    while (balance->watch_count <= group)
+        if (!array_append(node->heap, &balance->watches, &balance->watch_count, &balance->watch_capacity,
+                          (struct watch){0}))
+            return NULL;
+    return &balance->watches[group];
+}
+
+/* A node that has not reported yet is as the former leader's table has it. Its silence counts from now. */
+static struct reporter *reporter_of(struct node *node, uint32_t id)
+{
+    struct balance *balance = balance_of(node);
+    for (uint32_t i = 0; i < balance->reporter_count; i++)
+        if (balance->reporters[i].figures.node == id)
+            return &balance->reporters[i];
+    const struct node_figures *former = node_figures_of(node, id);
+    struct reporter *added =
+        array_push(node->heap, &balance->reporters, &balance->reporter_count, &balance->reporter_capacity);
+    if (added != NULL)
+        *added = (struct reporter){.figures = former != NULL ? *former : (struct node_figures){.node = id},
+                                   .heard_ns = node->now_ns,
+                                   .groups = {.heap = node->heap}};
+    return added;
+}
+
+void balance_forget_reports(struct node *node)
+{
+    struct balance *balance = balance_of(node);
+    while (balance->reporter_count > 0)
+        buffer_free(&balance->reporters[--balance->reporter_count].groups);
+    balance->watch_count = 0;
+    balance->reported_to = 0;
+}
+
+void balance_hears_report(struct node *node, uint32_t from, const struct balance_rows *report)
+{
+    struct span rest = report->rows;
+    const uint8_t *row = span_take(&rest, NODE_ROW_SIZE);
+    struct reporter *reporter = row != NULL && load_u32(row) == from ? reporter_of(node, from) : NULL;
+    if (reporter == NULL)
+        return;
+    *reporter = (struct reporter){node_row(row), node->now_ns, true, report->digest, reporter->groups};
+    buffer_clear(&reporter->groups);
+    if (rest.size > 0)
+        (void)buffer_append(&reporter->groups, rest.data, rest.size); /* without memory its groups seem leaderless */
+}
+
+/* Each reporter's row of a group is added to the table's. If two claim to lead it, the later report counts. */
+static void add_report(const struct node *node, const struct reporter *reporter, struct group_figures *rows,
+                       int64_t *claimed_ns, uint32_t count)
+{
+    struct span rest = buffer_span(&reporter->groups);
+    for (const uint8_t *bytes; (bytes = span_take(&rest, GROUP_ROW_SIZE)) != NULL;) {
+        struct group_figures said = group_row(bytes), *row = find_group(rows, count, said.group);
+        if (row == NULL)
+            continue;
+        row->ops += said.ops;
+        if (said.leader == 0 || (row->leader != 0 && claimed_ns[row - rows] > reporter->heard_ns - node->now_ns))
+            continue;
+        *row = (struct group_figures){said.group, said.leader, said.bytes, said.keys, row->ops, row->load};
+        claimed_ns[row - rows] = reporter->heard_ns - node->now_ns;
+    }
+}
+
+/* False if it has not had the time to report. */
+static bool judge_health(const struct node *node, struct reporter *reporter, int64_t dead_ns)
+{
+    int64_t silent_ns = node->now_ns - reporter->heard_ns;
+    int64_t down_ns = DOWN_MS * NS_PER_MS + 2 * balance_period_ns(node) + node_late_ns(node);
+    bool is_down = silent_ns > down_ns;
+    if (is_down && reporter->figures.health != PLACEMENT_DEAD)
+        reporter->figures.health = silent_ns > dead_ns ? PLACEMENT_DEAD : PLACEMENT_DOWN;
+    return reporter->heard || is_down;
+}
+
+static bool append_groups(struct node *node, struct group_figures *rows, uint32_t count, struct buffer *out)
+{
+    int64_t period_ms = balance_period_ns(node) / NS_PER_MS;
+    for (struct group_figures *row = rows; row < rows + count; row++) {
+        const struct group_figures *before = node_group_figures(node, row->group);
+        struct watch *watch = balance_watch(node, row->group);
+        row->load = (uint32_t)(((int64_t)row->load * AVERAGE_MS + row->ops * period_ms) / (AVERAGE_MS + period_ms));
+        if (watch == NULL || !group_row_append(out, row))
+            return false;
+        if (before == NULL || before->leader != row->leader)
+            watch->led_ns = node->now_ns;
+    }
+    return true;
+}
+
+static void send_table(struct node *node, const uint32_t *ids, uint32_t count, struct span rows)
+{
+    const struct balance_rows table = {crc32c(0, rows.data, rows.size), count, rows};
+    balance_hears_table(node, &table);
+    for (uint32_t i = 0; i < count; i++) {
+        struct reporter *reporter = reporter_of(node, ids[i]);
+        if (reporter->heard && reporter->figures.health == PLACEMENT_UP && reporter->digest != table.digest)
+            balance_send(node, ids[i], BALANCE_TABLE, &table);
+        reporter->digest = table.digest;
+    }
+}
+
+bool balance_make_table(struct node *node)
+{
+    uint32_t ids[BALANCE_NODES_MAX], node_count = balance_node_ids(node, ids), count = node->directory.count + 1;
+    struct group_figures *rows = heap_alloc_zero(node->heap, count * sizeof *rows);
+    int64_t *claimed_ns = heap_alloc_zero(node->heap, count * sizeof *claimed_ns);
+    int64_t dead_ns = (int64_t)node_balance_setting(node, BALANCE_DEAD_AFTER_MS) * NS_PER_MS;
+    struct buffer bytes = {.heap = node->heap};
+    bool good = rows != NULL && claimed_ns != NULL, all_heard = true;
+    for (uint32_t i = 0; good && i < count; i++) {
+        uint32_t group = i > 0 ? node->directory.groups[i - 1].number : 0;
+        const struct group_figures *before = node_group_figures(node, group);
+        rows[i] = before != NULL ? *before : (struct group_figures){.group = group};
+        rows[i].leader = rows[i].ops = 0;
+    }
+    for (uint32_t i = 0; good && i < node_count; i++) {
+        struct reporter *reporter = reporter_of(node, ids[i]);
+        all_heard &= reporter != NULL && judge_health(node, reporter, dead_ns);
+        good = reporter != NULL && node_row_append(&bytes, &reporter->figures);
+        if (good && reporter->figures.health == PLACEMENT_UP)
+            add_report(node, reporter, rows, claimed_ns, count);
+    }
+    good = good && append_groups(node, rows, count, &bytes);
+    if (good && all_heard)
+        send_table(node, ids, node_count, buffer_span(&bytes));
+    buffer_free(&bytes);
+    heap_free(node->heap, claimed_ns);
+    heap_free(node->heap, rows);
+    return good && all_heard;
+}

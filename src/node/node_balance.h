@@ -1,0 +1,68 @@
+/* The balancer, for fronts and hosts (how it works: balance/balance_internal.h). */
+#ifndef LOCKSTEP_NODE_NODE_BALANCE_H
+#define LOCKSTEP_NODE_NODE_BALANCE_H
+
+#include "node/node_shards.h"
+#include "placement/placement.h"
+#include "service/goals/kv_goals.h"
+
+/* ---- figures: every node has the same table, which is about a second old ---- */
+
+enum { ZONE_SIZE = 32 }; /* with its zero */
+
+struct group_figures {
+    uint32_t group, leader; /* 0: it has none */
+    uint64_t bytes, keys;
+    uint32_t ops, load; /* commands per second: now, and averaged over several seconds */
+};
+
+struct node_figures {
+    uint32_t node, health; /* enum placement_health */
+    uint64_t machine, capacity_bytes, used_bytes;
+    char zone[ZONE_SIZE];
+};
+
+/* NULL if nothing is known. Valid until the next turn. */
+const struct group_figures *node_group_figures(const struct node *node, uint32_t group);
+const struct node_figures *node_figures_of(const struct node *node, uint32_t id);
+/* The leader of any group: from this node's member if it has one that knows, or else from the table. 0: not known. */
+uint32_t node_group_leader(const struct node *node, uint32_t group);
+
+/* ---- goals (service/goals/kv_goals.h); their numbers stand in logs ---- */
+
+enum goal_kind {
+    GOAL_SETTING, /* of that enum balance_setting: u64 */
+    GOAL_CUT,     /* a shard is to begin at that slot: any byte */
+    GOAL_FAILURE, /* why the last request for that group was given up: text */
+    /* These name nodes, so they begin with the cluster's number, a u64. A restored cluster ignores them. */
+    GOAL_DRAIN, /* of that node */
+    GOAL_MOVE,  /* of that group: then a u32 for each member */
+    GOAL_PIN,   /* that group was moved on request */
+};
+
+enum balance_setting {
+    BALANCE_AUTOMATIC, /* 0 or 1; at first it is on exactly if the cluster is sharded */
+    BALANCE_THOROUGH,  /* 1 until a requested rebalancing is done */
+    BALANCE_COPIES,
+    BALANCE_MOVES,
+    BALANCE_SPLIT_BYTES,
+    BALANCE_SPLIT_OPS,
+    BALANCE_DEAD_AFTER_MS,
+    BALANCE_SETTINGS,
+};
+
+/* Gives this node's copy of the goals in their order. False behind the last. */
+bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out);
+uint64_t node_balance_setting(const struct node *node, enum balance_setting setting);
+/* Appends OP_GOALS_SET. False when the heap is full. */
+bool goals_command(struct buffer *out, struct span list);
+
+/* ---- the input of placement ---- */
+
+/* Describes the cluster as this node knows it, with room for all groups that it could have. False: the heap is full, or
+ * this node has no copy of `default` now. Either way the caller frees `nodes` and `groups`. */
+bool node_describe_cluster(const struct node *node, struct heap *heap, struct placement_cluster *out);
+/* Does the table have every node? */
+bool node_figures_are_whole(const struct node *node);
+
+#endif

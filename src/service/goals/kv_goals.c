@@ -1,0 +1,41 @@
+/* The goals as items of an own row (kv_goals.h). */
+#include "service/goals/kv_goals.h"
+
+#include "service/kv/kv_row.h"
+
+enum { HEAD_SIZE = 6 };
+static const char row[] = "goals";
+
+bool goal_append(struct buffer *list, struct goal_entry goal)
+{
+    uint8_t head[HEAD_SIZE] = {goal.kind, [5] = (uint8_t)goal.value.size};
+    store_u32(head + 1, goal.number);
+    return buffer_append(list, head, sizeof head) &&
+           (head[5] == 0 || buffer_append(list, goal.value.data, head[5]));
+}
+
+bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out)
+{
+    const struct items items = kv_has_own_rows(kv) ? kv_row_items(kv, row) : (struct items){0};
+    if (place >= items_count(&items))
+        return false;
+    struct item item = items_at(&items, place);
+    *out = (struct goal_entry){(uint8_t)item_key_number(item.key, 0, 1), (uint32_t)item_key_number(item.key, 1, 4),
+                               item.value};
+    return true;
+}
+
+void kv_goals_set(struct kv_call *call)
+{
+    struct span list = kv_call_next(call);
+    for (const uint8_t *head; (head = span_take(&list, HEAD_SIZE)) != NULL && span_take(&list, head[5]) != NULL;) {
+        struct item_key key = {0};
+        item_key_add(&key, head[0], 1);
+        item_key_add(&key, load_u32(head + 1), 4);
+        if (head[5] > 0)
+            kv_row_put(call->kv, row, key, span_of(head + HEAD_SIZE, head[5]));
+        else
+            (void)kv_row_remove(call->kv, row, key);
+    }
+    kv_call_ok(call);
+}

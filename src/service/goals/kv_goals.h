@@ -1,0 +1,27 @@
+/* What the operator wants of the balancer (node/node_balance.h), in the state of the group `default`.
+ *
+ * The service keeps a map from a kind and a number to a few bytes, and does not interpret them. So the rules of the
+ * balancer can change without changing what old entries of the log do.
+ *
+ *     goal = u8 kind, u32 number, u8 size, that many bytes
+ *     OP_GOALS_SET  a list of goals, which are stored in their order; one without bytes is deleted */
+#ifndef LOCKSTEP_SERVICE_GOALS_KV_GOALS_H
+#define LOCKSTEP_SERVICE_GOALS_KV_GOALS_H
+
+#include "base/buffer.h"
+#include "base/bytes.h"
+
+struct kv;
+
+struct goal_entry {
+    uint8_t kind;
+    uint32_t number;
+    struct span value; /* at most 255 bytes */
+};
+
+/* False when the heap is full. */
+bool goal_append(struct buffer *list, struct goal_entry goal);
+/* The place-th goal in the order of kinds and numbers, valid until the service's next step. False behind the last. */
+bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out);
+
+#endif
