@@ -1,0 +1,56 @@
+#!/usr/bin/python3
+"""`lockstep up --shards`, `lockstep shard` and `lockstep member drain` on real nodes."""
+import json
+import subprocess
+import tempfile
+
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import ask
+from support.waiting import until
+
+PORT = free_ports(4)
+
+
+def run(*words, status=0):
+    done = subprocess.run([PROGRAM, *map(str, words), "-p", str(PORT)], capture_output=True, text=True, check=False)
+    assert done.returncode == status, f"{words}: {done.stdout}{done.stderr}"
+    return done.stdout + done.stderr
+
+
+def shards():
+    return json.loads(run("shard", "list", "-o", "json"))
+
+
+def check():
+    assert [shard["first_slot"] for shard in shards()] == [0, 4096, 8192, 12288]
+    assert all(len(shard["members"]) == 3 for shard in shards())
+    until("each node leads one shard", lambda: sorted(shard["leader"] for shard in shards()) == [1, 2, 3, 4])
+    for key in range(20):
+        until("a write", lambda key=key: ask(PORT + 3, "SET", key, key) == "OK" or ask(PORT, "SET", key, key) == "OK")
+    until("the keys are counted", lambda: sum(shard["keys"] for shard in shards()) == 20)
+    assert "never merge" in run("shard", "split", "--into", 2, status=1)
+    assert "1000" in run("shard", "split", "--into", 1001, status=1)
+    run("shard", "pause")
+    run("member", "drain", 4)
+    assert all(shard["members"] == [1, 2, 3] for shard in shards())
+    assert "no other node" in run("member", "drain", 3, status=1)
+    run("member", "undrain", 4)
+    run("shard", "move", "shard-1", 2, 4)
+    assert shards()[0]["members"] == [1, 3, 4]
+    assert "move from" in run("shard", "rebalance", "--dry-run")
+    run("shard", "rebalance")
+    assert sum(4 in shard["members"] for shard in shards()) == 3
+    run("shard", "split", "shard-1")
+    assert len(shards()) == 5
+    until("no key is lost", lambda: sum(shard["keys"] for shard in shards()) == 20)
+
+
+with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
+        [PROGRAM, "up", "--nodes", "4", "--shards", "4", "--port", str(PORT), "--data", folder, "--no-http",
+         "--log-size", "16mb"], stdout=subprocess.PIPE, text=True) as up:
+    try:
+        assert any(line.startswith("ready") for line in up.stdout), "the cluster did not come up"
+        check()
+    finally:
+        up.terminate()
