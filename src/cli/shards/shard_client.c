@@ -20,7 +20,7 @@ static json_t *json_of(const struct resp_value *value)
         json_t *text = json_string(value->text);
         return text != NULL ? text : json_string("?");
     }
-    bool is_map = value->count > 1 && value->items[0].text != NULL && strchr(value->items[0].text, ' ') == NULL;
+    bool is_map = value->count > 1 && value->items[0].type == '$' && strchr(value->items[0].text, ' ') == NULL;
     json_t *all = is_map ? json_object() : json_array();
     for (size_t i = is_map; i < value->count; i += 1 + (size_t)is_map) {
         if (is_map)
