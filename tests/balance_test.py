@@ -27,7 +27,7 @@ def check():
     assert all(len(shard["members"]) == 3 for shard in shards())
     until("each node leads one shard", lambda: sorted(shard["leader"] for shard in shards()) == [1, 2, 3, 4])
     for key in range(20):
-        until("a write", lambda key=key: ask(PORT + 3, "SET", key, key) == "OK" or ask(PORT, "SET", key, key) == "OK")
+        until("a write", lambda key=key: any(ask(PORT + node, "SET", str(key), "1") == "OK" for node in range(4)))
     until("the keys are counted", lambda: sum(shard["keys"] for shard in shards()) == 20)
     assert "never merge" in run("shard", "split", "--into", 2, status=1)
     assert "1000" in run("shard", "split", "--into", 1001, status=1)
