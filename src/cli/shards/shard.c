@@ -43,7 +43,8 @@ static void print_list(const json_t *shards)
                number_of(shard, "last_slot"), number_of(shard, "leader"), number_of(shard, "keys"),
                (double)number_of(shard, "bytes") / (1 << 20), number_of(shard, "ops"));
         int width = print_nodes(json_object_get(shard, "members"));
-        printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"), json_array_size(moving) > 0 ? " to " : "");
+        printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"),
+               json_array_size(moving) > 0 ? " to " : "");
         print_nodes(moving);
         putchar('\n');
     }
@@ -66,9 +67,9 @@ static void print_status(const json_t *status)
     const json_t *nodes = json_object_get(status, "nodes");
     printf("automatic balancing is %s; steps pending: %lld\n", number_of(status, "automatic") != 0 ? "on" : "off",
            number_of(status, "pending"));
-    printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n", number_of(status, "copies"),
-           number_of(status, "moves"), number_of(status, "split-bytes"), number_of(status, "split-ops"),
-           number_of(status, "dead-after-ms"));
+    printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n",
+           number_of(status, "copies"), number_of(status, "moves"), number_of(status, "split-bytes"),
+           number_of(status, "split-ops"), number_of(status, "dead-after-ms"));
     print_lines("next: ", json_object_get(status, "next"));
     print_lines("waiting: ", json_object_get(status, "obstacles"));
     print_lines("given up: ", json_object_get(status, "failures"));
@@ -122,8 +123,9 @@ static bool carry_out(const struct wish *wish, const char *verb, char **argument
     else if (count == 2 && strcmp(verb, "set") == 0)
         command = "SHARD.SET";
     else
-        subcommand_refuse(&cli_shard, "it takes `list`, `status`, `split --into N`, `split NAME`, `move NAME [FROM] TO`, "
-                                      "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
+        subcommand_refuse(&cli_shard,
+                          "it takes `list`, `status`, `split --into N`, `split NAME`, `move NAME [FROM] TO`, "
+                          "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
     return shard_tell(&wish->client, (const char *const[]){command, first, second, NULL}) &&
            show(wish, "SHARD.STATUS", NULL, print_status);
 }

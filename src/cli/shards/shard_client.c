@@ -77,7 +77,8 @@ bool shard_await(const struct shard_client *client)
 {
     int64_t begun_ns = clock_monotone_ns(), told_ns = begun_ns;
     json_t *status;
-    for (int calm = 0; (status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL})) != NULL; usleep(LOOK_US)) {
+    for (int calm = 0; (status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL})) != NULL;
+         usleep(LOOK_US)) {
         long long pending = json_integer_value(json_object_get(status, "pending"));
         const char *next = json_string_value(json_array_get(json_object_get(status, "next"), 0));
         int64_t now_ns = clock_monotone_ns();

@@ -6,12 +6,10 @@
 #include "front/front_text.h"
 #include "front/shards/shards.h"
 
-const struct shard_setting shard_settings[] = {{"copies", BALANCE_COPIES, 1, PLACEMENT_COPIES_MAX},
-                                               {"moves", BALANCE_MOVES, 1, 64},
-                                               {"split-bytes", BALANCE_SPLIT_BYTES, 0, INT64_MAX},
-                                               {"split-ops", BALANCE_SPLIT_OPS, 0, INT32_MAX},
-                                               {"dead-after-ms", BALANCE_DEAD_AFTER_MS, 0, INT32_MAX},
-                                               {0}};
+const struct shard_setting shard_settings[] = {
+    {"copies", BALANCE_COPIES, 1, PLACEMENT_COPIES_MAX},    {"moves", BALANCE_MOVES, 1, 64},
+    {"split-bytes", BALANCE_SPLIT_BYTES, 0, INT64_MAX},     {"split-ops", BALANCE_SPLIT_OPS, 0, INT32_MAX},
+    {"dead-after-ms", BALANCE_DEAD_AFTER_MS, 0, INT32_MAX}, {0}};
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -57,7 +55,8 @@ static bool delete_all(struct request *request, enum goal_kind kind)
 
 static const struct placement_group *read_shard(struct request *request)
 {
-    const struct directory_group *listed = directory_find(node_directory(request->node), call_argument(request->call, 1));
+    const struct directory_group *listed = directory_find(node_directory(request->node),
+                                                          call_argument(request->call, 1));
     const struct placement_group *group = listed != NULL ? placement_group_of(&request->cluster, listed->number) : NULL;
     if (group != NULL && group->kind == PLACEMENT_SHARD)
         return group;
@@ -68,8 +67,9 @@ static const struct placement_group *read_shard(struct request *request)
 static struct placement_node *read_node(struct request *request, uint32_t place)
 {
     uint32_t id;
-    struct placement_node *node =
-        front_group_node(call_argument(request->call, place), &id) ? placement_node_of(&request->cluster, id) : NULL;
+    struct placement_node *node = front_group_node(call_argument(request->call, place), &id)
+                                      ? placement_node_of(&request->cluster, id)
+                                      : NULL;
     if (node == NULL)
         refuse(request, "ERR the cluster has no node of that number; `lockstep member list` shows them");
     return node;
@@ -86,16 +86,19 @@ static bool split(struct request *request)
         return refuse(request, "ERR syntax error; it is SHARD.SPLIT [name] [INTO count]");
     bool whole = words == 3 || (cluster->groups[0].kind == PLACEMENT_UNSHARDED &&
                                 span_equal(call_argument(call, 1), span_string("default")));
-    const struct placement_group *shard = whole ? &(struct placement_group){.end_slot = SLOT_COUNT} : read_shard(request);
+    const struct placement_group *shard = whole ? &(struct placement_group){.end_slot = SLOT_COUNT}
+                                                : read_shard(request);
     if (shard == NULL)
         return false;
     if (count == 0 || count > DIRECTORY_GROUPS_MAX)
         return refuse(request, "ERR a cluster has from 1 to %d shards", DIRECTORY_GROUPS_MAX);
     if (count > shard->end_slot - shard->first_slot)
-        return refuse(request, "ERR each shard needs a slot, and that one has only %u", shard->end_slot - shard->first_slot);
+        return refuse(request, "ERR each shard needs a slot, and that one has only %u",
+                      shard->end_slot - shard->first_slot);
     uint32_t before = placement_divide(cluster, shard->first_slot, shard->end_slot, (uint32_t)count);
     if (before > count)
-        return refuse(request, "ERR those slots are in %u shards already, or soon will be, and shards never merge", before);
+        return refuse(request, "ERR those slots are in %u shards already, or soon will be, and shards never merge",
+                      before);
     const struct directory *directory = node_directory(request->node);
     if (directory->count - directory->shard_count + placement_divide(cluster, 0, SLOT_COUNT, 0) > DIRECTORY_GROUPS_MAX)
         return refuse(request, "ERR a cluster has at most %d shards and other groups together", DIRECTORY_GROUPS_MAX);
@@ -119,7 +122,8 @@ static bool move(struct request *request)
     if (placement_has(&shard->members, to->id))
         return refuse(request, "ERR node %u has a copy of that shard already", to->id);
     if (from != NULL && !placement_has(&shard->members, from->id))
-        return refuse(request, "ERR node %u has no copy of that shard; `lockstep shard list` shows its members", from->id);
+        return refuse(request, "ERR node %u has no copy of that shard; `lockstep shard list` shows its members",
+                      from->id);
     if (to->health != PLACEMENT_UP || to->draining)
         return refuse(request, "ERR node %u is %s; name another", to->id, to->draining ? "being drained" : "down");
     struct placement_members members = shard->members;
@@ -135,7 +139,8 @@ static bool move(struct request *request)
     store_u64(value, node_cluster_number(request->node));
     for (size_t i = 0; i < members.count; i++)
         store_u32(value + 8 + 4 * i, members.nodes[i]);
-    return delete_all(request, GOAL_FAILURE) && put(request, GOAL_MOVE, shard->number, value, 8 + 4 * (size_t)members.count);
+    return delete_all(request, GOAL_FAILURE) &&
+           put(request, GOAL_MOVE, shard->number, value, 8 + 4 * (size_t)members.count);
 }
 
 /* It is tried on the model first, so that a drain which cannot succeed moves nothing. */
@@ -155,8 +160,10 @@ static bool drain(struct request *request)
         return refuse(request, no_memory);
     for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
         if (at->kind == PLACEMENT_SHARD && at->leader != 0 && placement_has(&at->members, node->id))
-            return refuse(request, "ERR no other node can take the copy of shard-%u from node %u; add a machine with "
-                                   "enough room first, or lower `copies` with `lockstep shard set`", at->number, node->id);
+            return refuse(request,
+                          "ERR no other node can take the copy of shard-%u from node %u; add a machine with "
+                          "enough room first, or lower `copies` with `lockstep shard set`",
+                          at->number, node->id);
     return delete_all(request, GOAL_FAILURE) &&
            put_number(request, GOAL_DRAIN, node->id, node_cluster_number(request->node));
 }
@@ -181,10 +188,13 @@ static bool may_change(struct request *request)
     if (route_is_gateway(&request->call->front->access) || !node_group_status(request->node, 0, &first))
         return refuse(request, "ERR a gateway places no shards; ask one of the nodes");
     if (spec_proven(first.spec))
-        return refuse(request, "ERR shards need Raft or Paxos, and this cluster agrees by %s", first.spec->protocol->name);
+        return refuse(request, "ERR shards need Raft or Paxos, and this cluster agrees by %s",
+                      first.spec->protocol->name);
     return first.level >= LEVEL_SHARDS ||
-           refuse(request, "ERR shards need level %d, and the cluster is at level %u; upgrade all nodes, and run "
-                           "`lockstep level raise` if one of them holds the level back", LEVEL_SHARDS, first.level);
+           refuse(request,
+                  "ERR shards need level %d, and the cluster is at level %u; upgrade all nodes, and run "
+                  "`lockstep level raise` if one of them holds the level back",
+                  LEVEL_SHARDS, first.level);
 }
 
 static bool make_goals(struct request *request)
@@ -212,7 +222,8 @@ static bool look(struct request *request)
     else if (op == OP_SHARD_REBALANCE &&
              (request->call->words.count > 2 || !front_same(call_argument(request->call, 1), "DRYRUN")))
         return refuse(request, "ERR syntax error; it is SHARD.REBALANCE [DRYRUN]");
-    else if (!(op == OP_SHARD_STATUS ? shard_reply_status : shard_reply_dry_run)(front, &request->cluster, &front->value))
+    else if (!(op == OP_SHARD_STATUS ? shard_reply_status : shard_reply_dry_run)(front, &request->cluster,
+                                                                                 &front->value))
         return refuse(request, no_memory);
     connection_answer_new(request->call->connection, buffer_span(&front->value));
     return true;

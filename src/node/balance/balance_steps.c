@@ -15,7 +15,8 @@ void balance_hears_order(struct node *node, const struct balance_order *order)
     struct span rest = order->members;
     struct roster roster;
     char why[NODE_WHY_SIZE];
-    if (!node_hosts(node, order->group) || !node_roster(node, order->group, &roster) || roster.version != order->version)
+    if (!node_hosts(node, order->group) || !node_roster(node, order->group, &roster) ||
+        roster.version != order->version)
         return;
     for (const uint8_t *id; plan.member_count < ROSTER_MEMBERS_MAX && (id = span_take(&rest, 4)) != NULL;)
         plan.members[plan.member_count++] = load_u32(id);
@@ -82,8 +83,8 @@ static bool give_up(const struct placement_cluster *cluster, const struct placem
 {
     const struct placement_group *group = placement_group_of(cluster, step->group);
     char text[PLACEMENT_TEXT_SIZE];
-    bool good = goal_append(changes, (struct goal_entry){GOAL_FAILURE, group->number,
-                                                         span_string(placement_describe(group, step, text))});
+    bool good = goal_append(
+        changes, (struct goal_entry){GOAL_FAILURE, group->number, span_string(placement_describe(group, step, text))});
     if (step->action == PLACEMENT_REFUSE_MOVE)
         return good && delete_goal(changes, GOAL_MOVE, group->number);
     for (uint32_t slot = group->first_slot; slot < group->end_slot; slot++)
@@ -143,7 +144,8 @@ static bool take_steps(struct node *node, struct placement_cluster *cluster, str
 void balance_plan(struct node *node)
 {
     struct balance *balance = balance_of(node);
-    uint64_t inputs = balance->digest + node_group_changes(node) + node_roster_changes(node) + node->members[0]->state_index;
+    uint64_t inputs = balance->digest + node_group_changes(node) + node_roster_changes(node) +
+                      node->members[0]->state_index;
     if (inputs == balance->planned_for && node->now_ns - balance->planned_ns < LOOK_AGAIN_MS * NS_PER_MS)
         return;
     struct placement_cluster cluster;

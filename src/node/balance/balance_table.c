@@ -23,8 +23,9 @@ bool node_row_append(struct buffer *out, const struct node_figures *row)
 
 static struct node_figures node_row(const uint8_t *bytes)
 {
-    struct node_figures row = {load_u32(bytes),      load_u32(bytes + 4) % (PLACEMENT_DEAD + 1), load_u64(bytes + 8),
-                               load_u64(bytes + 16), load_u64(bytes + 24),                       ""};
+    struct node_figures row = {load_u32(bytes),      load_u32(bytes + 4) % (PLACEMENT_DEAD + 1),
+                               load_u64(bytes + 8),  load_u64(bytes + 16),
+                               load_u64(bytes + 24), ""};
     memcpy(row.zone, bytes + 32, ZONE_SIZE - 1);
     return row;
 }
@@ -125,8 +126,8 @@ static struct reporter *reporter_of(struct node *node, uint32_t id)
         if (balance->reporters[i].figures.node == id)
             return &balance->reporters[i];
     const struct node_figures *former = node_figures_of(node, id);
-    struct reporter *added =
-        array_push(node->heap, &balance->reporters, &balance->reporter_count, &balance->reporter_capacity);
+    struct reporter *added = array_push(node->heap, &balance->reporters, &balance->reporter_count,
+                                        &balance->reporter_capacity);
     if (added != NULL)
         *added = (struct reporter){.figures = former != NULL ? *former : (struct node_figures){.node = id},
                                    .heard_ns = node->now_ns,

@@ -10,8 +10,7 @@ bool goal_append(struct buffer *list, struct goal_entry goal)
 {
     uint8_t head[HEAD_SIZE] = {goal.kind, [5] = (uint8_t)goal.value.size};
     store_u32(head + 1, goal.number);
-    return buffer_append(list, head, sizeof head) &&
-           (head[5] == 0 || buffer_append(list, goal.value.data, head[5]));
+    return buffer_append(list, head, sizeof head) && (head[5] == 0 || buffer_append(list, goal.value.data, head[5]));
 }
 
 bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out)
