@@ -79,7 +79,7 @@
 enum {
     FRONT_ARGUMENTS_MAX = 1 << 20,
     FRONT_PLACES_MAX = 1 << 20, /* connections, those that wait only for their last answers included */
-    FRONT_OPS_MAX = 1024,
+    FRONT_OPS_MAX = OP_END,
     PASSWORD_SIZE_MAX = 512,
     FRONT_GROUPS_MAX = DIRECTORY_GROUPS_MAX + 1,
     FRONT_IDLE_MAX = 64,
@@ -199,7 +199,7 @@ struct front {
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
-    uint64_t takes_long[FRONT_OPS_MAX / 64];        /* bits, by op */
+    uint64_t takes_long[FRONT_OPS_MAX / 64 + 1];    /* bits, by op */
     struct error_figure error_words[ERROR_WORDS_MAX];
     uint64_t errors;                    /* all of them */
     struct rate_mark marks[RATE_MARKS]; /* a ring; mark_place is the youngest */
