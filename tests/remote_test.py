@@ -172,6 +172,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, parser.parse_args().protocol) as cluster:
         first = connect(cluster.nodes[0])
         until("notifications are on", lambda: attempt(lambda: first.config_set("notify-keyspace-events", "KA")))
+        until("balancing is off", lambda: attempt(lambda: first.execute_command("SHARD.PAUSE")))
         until("the split begins", lambda: attempt(lambda: first.execute_command("GROUP.SPLIT", "default", 0)))
         until("all nodes host the shard", lambda: all(hosts(node) for node in cluster.nodes))
         until("the shard serves", lambda: all(attempt(lambda: connect(node).set("a", 1)) for node in cluster.nodes))

@@ -14,6 +14,7 @@
 #include "front/front.h"
 #include "node/node_shards.h"
 #include "node/backup/node_backup.h"
+#include "node/node_balance.h"
 #include "node/node_referrals.h"
 #include "node/node_tie.h"
 #include "node/node_topics.h"
@@ -463,6 +464,56 @@ bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, u
 {
     (void)node, (void)parent, (void)first_slot, (void)cookie;
     snprintf(why, NODE_WHY_SIZE, "ERR the fake node has no shards");
+    return false;
+}
+
+/* The fake node has no balancer. */
+bool node_describe_cluster(const struct node *node, struct heap *heap, struct placement_cluster *out)
+{
+    (void)node, (void)heap;
+    *out = (struct placement_cluster){0};
+    return false;
+}
+
+bool node_figures_are_whole(const struct node *node)
+{
+    (void)node;
+    return false;
+}
+
+const struct node_figures *node_figures_of(const struct node *node, uint32_t id)
+{
+    (void)node, (void)id;
+    return NULL;
+}
+
+const struct group_figures *node_group_figures(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return NULL;
+}
+
+uint32_t node_group_leader(const struct node *node, uint32_t group)
+{
+    struct node_group_status status;
+    return node_group_status(node, group, &status) ? status.member.orderer : 0;
+}
+
+bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out)
+{
+    (void)node, (void)place, (void)out;
+    return false;
+}
+
+uint64_t node_balance_setting(const struct node *node, enum balance_setting setting)
+{
+    (void)node, (void)setting;
+    return 0;
+}
+
+bool goals_command(struct buffer *out, struct span list)
+{
+    (void)out, (void)list;
     return false;
 }
 
