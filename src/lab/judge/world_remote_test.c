@@ -72,6 +72,8 @@ static void rings(void *context, struct world *world, uint64_t look)
             move_shard(node, look);
         process_wake(&world->processes[place], world_now_ns(world));
     }
+    if (world_is_healed(world)) /* the world knows for its first group alone which disk may stay full */
+        world_undo(world, PLAN_DISK_FULL, 0);
     world_alarm(world, world_now_ns(world) + LOOK_MS * NS_PER_MS, look + 1);
 }
 
