@@ -15,16 +15,19 @@
 #include "cli/reach_options.h"
 #include "cli/watch/can_stop.h"
 #include "cli/watch/quorums.h"
+#include "cli/watch/shard_rows.h"
 #include "cli/watch/survey.h"
 #include "host/real/clock.h"
 #include "lab/measure/table.h"
 
 enum { TIMEOUT_MS = 1000, AGAIN_US = 250000 };
 enum { ROWS_MAX = 17, TROUBLED_ROWS_MAX = 5 }; /* of a node; of one that has more groups than that */
+enum { SHARD_ROWS_MAX = 64 };
 
 struct cluster {
     struct node_view *nodes;
     size_t count;
+    json_t *shards; /* shard_rows.h */
 };
 
 /* "2,3" or "-": who suspects the node, or does not reach it. */
@@ -222,6 +225,15 @@ static json_t *groups_json(const struct node_view *node)
     return groups;
 }
 
+static json_t *shards_json(const struct cluster *cluster, uint32_t node)
+{
+    json_t *shards = json_array();
+    FOR_EACH (shard, cluster->shards)
+        if (ids_have(figure_at(shard, "members"), node))
+            json_array_append(shards, shard);
+    return shards;
+}
+
 /* The same sentences as print_troubles. */
 static json_t *troubles_json(const struct node_view *node)
 {
@@ -261,6 +273,8 @@ static void print_json(const struct cluster *cluster)
         } else {
             json_object_set_new(object, "why", json_string(node->why));
         }
+        if (json_array_size(cluster->shards) > 0)
+            json_object_set_new(object, "shards", shards_json(cluster, node->node));
         json_array_append_new(nodes, object);
     }
     json_dumpf(nodes, stdout, JSON_INDENT(2));
@@ -321,6 +335,9 @@ static bool keep_group(struct cluster *cluster, const char *name)
         node->group_count = kept;
         found |= kept > 0;
     }
+    for (size_t i = json_array_size(cluster->shards); i-- > 0;)
+        if (strcmp(figure_text(json_array_get(cluster->shards, i), "name"), name) != 0)
+            json_array_remove(cluster->shards, i);
     return found;
 }
 
@@ -340,7 +357,7 @@ static int complain(enum cluster_outcome outcome, const char *why)
     return CLI_FAILED;
 }
 
-/* The caller frees the nodes. */
+/* The caller frees the nodes and the shards. */
 static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_WHY_SIZE])
 {
     json_t *nodes;
@@ -353,6 +370,7 @@ static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_W
     out->nodes = calloc(out->count, sizeof *out->nodes);
     for (size_t i = 0; out->nodes != NULL && i < out->count; i++)
         node_view_read(&out->nodes[i], json_array_get(nodes, i));
+    out->shards = out->nodes != NULL ? shard_rows_of(nodes) : NULL;
     json_decref(nodes);
     snprintf(why, CLUSTER_WHY_SIZE, "there is no memory for the answers");
     return out->nodes != NULL ? CLUSTER_OK : CLUSTER_REFUSED;
@@ -361,6 +379,7 @@ static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_W
 static void print_cluster(const struct cluster *cluster)
 {
     print_table(cluster);
+    shard_rows_print(stdout, cluster->shards, SHARD_ROWS_MAX);
     print_builds(cluster);
     print_waits(cluster);
     print_troubles(cluster);
@@ -389,6 +408,7 @@ static int show(const struct wish *wish, bool last)
     else
         (wish->json ? print_json : print_cluster)(&cluster);
     free(cluster.nodes);
+    json_decref(cluster.shards);
     return result;
 }
 

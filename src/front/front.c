@@ -282,6 +282,7 @@ static void sweep(struct front *front)
 
 bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
 {
+    cluster_follow_leaders(front, front->now_ns);
     front->now_ns = now_ns;
     front->wall_ns = wall_ns;
     bool requested = front->access.handed_in;

@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "front/shards/shard_status.h"
 
 enum { ERROR_SIZE = 120 };
 
@@ -42,7 +43,7 @@ static void on_answer(const struct ask *ask, const struct answer *answer)
 static bool is_worth_reading(const struct front *front, uint32_t group)
 {
     struct node_group_status status;
-    if (!node_group_status(front->node, group, &status))
+    if (!node_group_status(front->node, group, &status) || shard_is_reserved(front, group))
         return false;
     if (status.spec->served_by != NULL)
         return group == 0;

@@ -5,6 +5,7 @@
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
+#include "front/shards/shard_status.h"
 #include "front/tx/tx.h"
 #include "node/node_members.h"
 
@@ -315,11 +316,14 @@ static void status_json(const struct front_call *call, struct buffer *out)
     struct node_group_status status;
     uint32_t group;
     for (uint32_t place = 0; node_group_number(front->node, place, &group); place++) {
+        if (shard_is_reserved(front, group))
+            continue;
         (void)node_group_status(front->node, group, &status);
         front_print(out, "%s", place > 0 ? "," : "");
         group_json(front, group, &status, out);
     }
     front_print(out, "]");
+    shard_print_status(front, out);
     tx_print_status(front, out);
     peers_json(call, out);
     node_counters_json(node_counters(front->node), out);

@@ -18,6 +18,7 @@
 #include "node/node_referrals.h"
 #include "node/node_tie.h"
 #include "node/node_topics.h"
+#include "node/shard/shard_leaders.h"
 #include "service/commands.h"
 
 enum { FAKE_KEYS_MAX = 64, FAKE_REQUESTS_MAX = 4096 };
@@ -497,6 +498,12 @@ uint32_t node_group_leader(const struct node *node, uint32_t group)
 {
     struct node_group_status status;
     return node_group_status(node, group, &status) ? status.member.orderer : 0;
+}
+
+int64_t node_shard_leader_changed_ns(const struct node *node)
+{
+    (void)node;
+    return 0;
 }
 
 bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out)

@@ -135,6 +135,26 @@ function groupTable(groups) {
   });
 }
 
+// A shard's size is drawn as a share of the largest one's.
+function shardTable(shards) {
+  const max = Math.max(1, ...shards.map((shard) => shard.bytes ?? 0));
+  const copy = (shard, node) => {
+    if (!shard.members.includes(node)) return pill("warning", `→ ${node}`, "a copy is moving here");
+    return node === shard.leader ? pill("leads", `${node}`, "the leader") : pill("", `${node}`);
+  };
+  const nodesOf = (shard) => [...new Set([...shard.members, ...shard.moving])];
+  const tones = { ok: "good", leaderless: "critical" };
+  return table(shards, "", {
+    name: (shard) => element("b", {}, shard.name),
+    slots: (shard) => `${shard.first_slot}–${shard.last_slot}`,
+    nodes: (shard) => element("span", {}, ...nodesOf(shard).flatMap((node) => [copy(shard, node), " "])),
+    keys: (shard) => count(shard.keys),
+    data: (shard) => element("span", {}, element("meter", { max, value: shard.bytes ?? 0 }), " ", bytes(shard.bytes)),
+    "commands per second": (shard) => count(shard.ops),
+    state: (shard) => pill(tones[shard.state] ?? "warning", shard.state),
+  });
+}
+
 function linkPill(link) {
   if (!link) return "";
   if (link.usual_us === undefined) return link.fault ? pill("critical", "cut", link.fault) : "–";
@@ -177,11 +197,13 @@ function showVerdict(tone, text) {
 }
 
 function show(overview) {
-  const { findings } = overview;
+  const { findings, shards = [] } = overview;
+  byId("shards").parentElement.hidden = shards.length === 0;
   const parts = {
     cluster: [new Text(overview.cluster)],
     findings: findings.map(findingCard),
     members: overview.members.map((member) => memberCard(member, overview)),
+    shards: shards.length === 0 ? [] : [shardTable(shards)],
     groups: [groupTable(overview.groups)],
     links: [linkTable(overview.links)],
     slow: [slowTable(overview.slow)],

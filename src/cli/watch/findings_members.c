@@ -145,11 +145,24 @@ static void add_intent(const struct exam *exam, const json_t *intent)
 
 /* ---- single groups and nodes ---- */
 
+/* A sharded cluster moves copies and leaders by itself all the time. That needs nobody's help unless a node is down. */
+static bool is_routine(const struct exam *exam, const json_t *group)
+{
+    bool sharded = false;
+    FOR_EACH (node, exam->nodes)
+        sharded |= figure_at(node, "shards") != NULL;
+    FOR_EACH (id, figure_at(group, "planned_ids"))
+        if (node_is_down(exam->nodes, id_in(id)))
+            return false;
+    return sharded;
+}
+
 static void look_at_plans(const struct exam *exam, const json_t *intent)
 {
     json_t *tally = json_object();
     FOR_EACH (group, exam->groups)
-        if (json_array_size(figure_at(group, "planned_ids")) > 0 && !remains(exam, intent, group))
+        if (json_array_size(figure_at(group, "planned_ids")) > 0 && !remains(exam, intent, group) &&
+            !is_routine(exam, group))
             tally_add(tally,
                       phrase_of("from the members %s to %s", tally_ids(figure_at(group, "member_ids"), ",").text,
                                 tally_ids(figure_at(group, "planned_ids"), ",").text)

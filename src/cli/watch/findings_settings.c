@@ -149,6 +149,8 @@ static void look_at_memory_used(const struct exam *exam, const json_t *node, uin
 static void look_at_memory_of_others(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double limit = figure(node, "info.maxmemory");
+    if (figure_at(node, "shards") != NULL) /* the nodes hold different data */
+        return;
     FOR_EACH (other, limit > 0 ? exam->nodes : NULL) {
         double others = figure(other, "info.maxmemory");
         if (!holds_data(other) || !(others == 0 || others > limit))

@@ -10,7 +10,7 @@
 #include "cli/watch/findings.h"
 
 enum { LABEL_SIZE = 1024 };
-enum scope { NODE, GROUP, PEER, FAMILY };
+enum scope { NODE, GROUP, SHARD, PEER, FAMILY };
 enum unit { PLAIN, MS, US, TRUTH, DURATIONS };
 
 /* One whose name ends in _total is a counter. One whose figure is missing is left out. */
@@ -37,6 +37,12 @@ static const struct metric {
     {"pending_reads", GROUP, PLAIN, "pending_reads", .help = "Reads not yet answered"},
     {"keys", GROUP, PLAIN, "items", .help = "Keys of the group"},
     {"data_bytes", GROUP, PLAIN, "bytes", .help = "Memory that the group's data takes"},
+
+    {"shard_first_slot", SHARD, PLAIN, "first_slot", .help = "First slot of a shard that this node leads"},
+    {"shard_last_slot", SHARD, PLAIN, "last_slot", .help = "Last slot of a shard that this node leads"},
+    {"shard_keys", SHARD, PLAIN, "keys", .help = "Keys of a shard that this node leads"},
+    {"shard_data_bytes", SHARD, PLAIN, "bytes", .help = "Memory that one copy of a shard takes, which this node leads"},
+    {"shard_commands_per_second", SHARD, PLAIN, "ops", .help = "Load of a shard that this node leads"},
 
     {"peer_connected", PEER, PLAIN, "connected", .help = "Whether there is a connection to the peer"},
     {"peer_suspected", PEER, PLAIN, "suspected", .help = "Whether the failure detector suspects the peer"},
@@ -167,6 +173,8 @@ static void write_family(FILE *out, const struct metric *metric, json_t *fields)
 
 static void write_metric(FILE *out, const struct metric *metric, const json_t *figures)
 {
+    if (metric->scope == SHARD && figure_at(figures, "shards") == NULL)
+        return;
     const char *type = strstr(metric->name, "_total") != NULL ? "counter" : "gauge";
     write_head(out, metric->name, metric->unit == DURATIONS ? "histogram" : type, metric->help);
     switch (metric->scope) {
@@ -177,6 +185,11 @@ static void write_metric(FILE *out, const struct metric *metric, const json_t *f
         FOR_EACH (group, figure_at(figures, "groups"))
             write_figure(out, metric, group, metric->path,
                          LABELS("group", figure_text(group, "name"), "protocol", figure_text(group, "protocol")));
+        break;
+    case SHARD: /* only at its leader, so that a sum over the nodes counts it once */
+        FOR_EACH (shard, figure_at(figures, "shards"))
+            if (figure(shard, "leader") == figure(figures, "node"))
+                write_figure(out, metric, shard, metric->path, LABELS("group", figure_text(shard, "name")));
         break;
     case PEER:
         FOR_EACH (peer, figure_at(figures, "peers")) {

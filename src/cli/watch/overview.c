@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/watch/findings.h"
+#include "cli/watch/shard_rows.h"
 #include "cli/watch/survey.h"
 
 enum { SLOW_MAX = 10 };
@@ -158,7 +159,7 @@ json_t *overview_of(const json_t *nodes)
             if (!figure_holds(peer, "gateway"))
                 add_link(links, node, peer);
     }
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster", printable(cluster, strlen(cluster)), "findings",
-                     findings_of(nodes), "members", members, "groups", groups, "links", links, "doubts", doubts, "slow",
-                     slow);
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster", printable(cluster, strlen(cluster)),
+                     "findings", findings_of(nodes), "members", members, "groups", groups, "links", links, "doubts",
+                     doubts, "slow", slow, "shards", shard_rows_of(nodes));
 }

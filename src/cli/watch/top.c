@@ -12,10 +12,11 @@
 #include "base/time.h"
 #include "cli/cli.h"
 #include "cli/watch/overview.h"
+#include "cli/watch/shard_rows.h"
 #include "cli/watch/terminal.h"
 #include "lab/measure/table.h"
 
-enum { COLUMNS_MAX = 10, CELL_SIZE_MAX = 1024 };
+enum { COLUMNS_MAX = 10, CELL_SIZE_MAX = 1024, ROWS_MAX = 32 };
 
 struct wish {
     struct terminal_wish target;
@@ -83,7 +84,6 @@ static void add_row(struct table *table, const struct column *columns, const jso
 /* The screen is short. */
 static void print_table(FILE *out, const struct column *columns, const json_t *rows)
 {
-    enum { ROWS_MAX = 32 };
     char alignment[COLUMNS_MAX] = "";
     struct table table = {.alignment = alignment, .head_style = terminal_has_styles() ? "1" : NULL};
     if (json_array_size(rows) == 0)
@@ -125,6 +125,7 @@ static void print_overview(FILE *out, const json_t *overview)
     FOR_EACH (finding, findings)
         terminal_finding(out, finding);
     print_table(out, members, figure_at(overview, "members"));
+    shard_rows_print(out, figure_at(overview, "shards"), ROWS_MAX);
     print_table(out, groups, figure_at(overview, "groups"));
     print_links(out, figure_at(overview, "links"));
     print_table(out, doubts, figure_at(overview, "doubts"));

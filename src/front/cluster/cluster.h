@@ -2,9 +2,11 @@
  *
  *     client_mode.c        a connection's mode, and the parts of INFO, HELLO, ROLE and CONFIG that depend on it
  *     slot_map.c           the map from slots to nodes, from which all replies about nodes are derived
+ *     slot_map_shards.c    that map in a sharded cluster
  *     cluster_describe.c   the subcommands of CLUSTER that describe the map
  *     cluster_keys.c       the commands that look for the keys of slots
  *     cluster_spare.c      what the spare master does differently (slot_map.h)
+ *     cluster_share.c      which keys a node of a sharded cluster reports
  *     cluster_hint.c       when a client is told to load the map again */
 #ifndef LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
 #define LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
@@ -50,8 +52,20 @@ bool cluster_shows_no_keys(const struct connection *connection);
 bool cluster_hides_keys(const struct front_call *call);
 front_plain cluster_reply_no_keys;
 
+/* ---- a node's share of the keys, in a sharded cluster ---- */
+
+/* For KEYS, SCAN, DBSIZE and RANDOMKEY in cluster mode: removes the groups whose keys another master reports. Returns
+ * how many are left; `default` always is. */
+uint32_t cluster_keep_share(const struct connection *connection, uint32_t *groups, uint32_t count);
+/* The first slot from `slot` on that the connection's present command must cover, or SLOT_COUNT. */
+uint32_t cluster_share_from(const struct connection *connection, uint32_t slot);
+/* INFO keyspace of that share. False: nothing was appended, because the connection sees all keys. */
+bool cluster_print_share(const struct connection *connection, struct buffer *out);
+
 /* ---- hints ---- */
 
+/* Sets LACKS_HINT on the connections in cluster mode, if another node has become a shard's leader since that time. */
+void cluster_follow_leaders(struct front *front, int64_t since_ns);
 /* These set LACKS_HINT where it is due: after a change of the connection's settings, and after a command that the node
  * has refused or given up. */
 void cluster_review(struct connection *connection);

@@ -84,6 +84,22 @@ static int64_t wall_ms(const struct front *front, int64_t monotone_ns)
     return (front->wall_ns - (front->now_ns - monotone_ns)) / NS_PER_MS;
 }
 
+static uint32_t count_ranges(const struct slot_map *map, uint32_t master)
+{
+    uint32_t count = 0;
+    for (const struct slot_range *range = map->ranges; range < map->ranges + map->range_count; range++)
+        count += range->master == master;
+    return count;
+}
+
+static uint32_t count_masters(const struct slot_map *map)
+{
+    uint32_t count = 0;
+    for (const struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        count += slot_map_range_of(map, node->id) != NULL;
+    return count;
+}
+
 /* ---- SLOTS and SHARDS ---- */
 
 /* The master first, then those of its replicas that are usable, or else listed. Returns how many they are. */
@@ -174,21 +190,33 @@ static void reply_shard_node(const struct front_call *call, const struct map_nod
     reply_text_pair(reply, "health", node->usable ? "online" : has_failed(node) ? "fail" : "loading");
 }
 
-/* Redis' form, without Valkey's third field: some clients refuse fields that they do not know. */
+static void reply_ranges(const struct slot_map *map, uint32_t master, struct buffer *reply)
+{
+    (void)reply_array(reply, 2 * (uint64_t)count_ranges(map, master));
+    for (const struct slot_range *range = map->ranges; range < map->ranges + map->range_count; range++) {
+        if (range->master != master)
+            continue;
+        (void)reply_integer(reply, range->first);
+        (void)reply_integer(reply, range->last);
+    }
+}
+
+/* Redis' form, without Valkey's third field: some clients refuse fields that they do not know. To Redis a shard is a
+ * master with all its ranges. */
 void cluster_shards(struct front_call *call, struct buffer *reply)
 {
     struct slot_map map;
     if (!read_routes(call, &map, reply))
         return;
-    (void)reply_array(reply, map.range_count);
+    (void)reply_array(reply, count_masters(&map));
     for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++) {
+        if (range != slot_map_range_of(&map, range->master))
+            continue;
         const struct map_node *nodes[SLOT_MAP_NODES_MAX];
         uint32_t count = shard_nodes(call, &map, range->master, false, nodes);
         (void)reply_map(reply, 2);
         reply_text(reply, "slots");
-        (void)reply_array(reply, 2);
-        (void)reply_integer(reply, range->first);
-        (void)reply_integer(reply, range->last);
+        reply_ranges(&map, range->master, reply);
         reply_text(reply, "nodes");
         (void)reply_array(reply, count);
         for (uint32_t i = 0; i < count; i++)
@@ -201,17 +229,18 @@ void cluster_shards(struct front_call *call, struct buffer *reply)
 /* The port on which it listens for other nodes; 0: it is not known. */
 static uint32_t bus_port(const struct front *front, uint32_t id)
 {
-    struct roster roster;
-    int place = node_roster(front->node, 0, &roster) ? roster_place(&roster, id) : -1;
+    struct cluster_node node;
     struct span host, port;
     uint64_t number;
-    front_split_address(span_string(place >= 0 ? roster.seats[place].address : ""), &host, &port);
+    front_split_address(span_string(node_cluster_node(front->node, id, &node) ? node.seat.address : ""), &host, &port);
     return front_number(port, &number) ? (uint32_t)number : 0;
 }
 
-/* Two masters must not have the same epoch, so the spare master has 0. */
+/* Two masters must not have the same epoch, so the spare master has 0, and the leaders of shards have their ids. */
 static unsigned long long epoch_of(const struct slot_map *map, const struct map_node *node)
 {
+    if (map->by_shards)
+        return node->master;
     return map->range_count > 0 && node->master == map->ranges[0].master ? map->epoch : 0;
 }
 
@@ -227,11 +256,12 @@ static void print_node(const struct front *front, const struct slot_map *map, co
                 is_master ? "master" : "slave", trouble, is_master ? "-" : master.text,
                 node->self ? 0 : (long long)wall_ms(front, node->heard_ns), epoch_of(map, node),
                 node->reached ? "connected" : "disconnected");
-    const struct slot_range *range = slot_map_range_of(map, node->id);
-    if (range != NULL)
-        front_print(out, " %u", range->first);
-    if (range != NULL && range->last > range->first)
-        front_print(out, "-%u", range->last);
+    for (const struct slot_range *range = map->ranges; range < map->ranges + map->range_count; range++) {
+        if (range->master == node->id)
+            front_print(out, " %u", range->first);
+        if (range->master == node->id && range->last > range->first)
+            front_print(out, "-%u", range->last);
+    }
 }
 
 void cluster_nodes(struct front_call *call, struct buffer *reply)
@@ -316,7 +346,7 @@ void cluster_info(struct front_call *call, struct buffer *reply)
                 "cluster_slots_fail:%u\r\ncluster_nodes_pfail:%u\r\ncluster_nodes_fail:%u\r\n",
                 map.serves ? "ok" : "fail", assigned, map.serves ? assigned : 0, map.serves ? 0 : assigned, suspected,
                 failed);
-    front_print(text, "cluster_known_nodes:%u\r\ncluster_size:%u\r\n", known, map.range_count);
+    front_print(text, "cluster_known_nodes:%u\r\ncluster_size:%u\r\n", known, count_masters(&map));
     front_print(text, "cluster_current_epoch:%llu\r\ncluster_my_epoch:%llu\r\n", (unsigned long long)map.epoch,
                 epoch_of(&map, &map.nodes[0]));
     const struct node_counters *counters = node_counters(call->front->node);

@@ -10,6 +10,7 @@
 #include "front/cluster/slot_map.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "service/directory/directory_shards.h"
 
 enum { ANY_SLOT = SLOT_COUNT, TAG_SIZE_MAX = 8 };
 #define NO_GROUP UINT32_MAX
@@ -50,13 +51,22 @@ static enum front_outcome answer(struct front_call *call)
 
 /* ---- walking ---- */
 
-/* The group with keys that has the lowest number from `number` on, or NO_GROUP. */
-static uint32_t key_group_from(const struct front *front, uint32_t number)
+static bool may_have_keys(const struct directory_group *group, uint32_t slot)
+{
+    if (!directory_is_shard(group))
+        return front_group_has_keys(group);
+    return directory_group_has_keys(group) &&
+           (slot == ANY_SLOT || (slot >= group->shard.first_slot && slot < group->shard.end_slot));
+}
+
+/* Of the groups that may have keys of the slot, the one with the lowest number from `number` on, or NO_GROUP. An heir
+ * has a higher number than its parent, so a walk comes to the keys that a split takes away from under it. */
+static uint32_t key_group_from(const struct front *front, uint32_t number, uint32_t slot)
 {
     const struct directory *directory = node_directory(front->node);
     uint32_t next = number == 0 ? 0 : NO_GROUP;
     for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count; group++)
-        if (group->number >= number && group->number < next && front_group_has_keys(group))
+        if (group->number >= number && group->number < next && may_have_keys(group, slot))
             next = group->number;
     return next;
 }
@@ -123,7 +133,7 @@ static bool take_step(struct front_call *call, struct span *keys)
     struct span rest = resp_elements(buffer_span(&call->connection->errand->parts[0].answer));
     if (!front_number(resp_content(resp_next(&rest)), &walk->cursor) || walk->cursor == 0) {
         walk->cursor = 0;
-        walk->group = key_group_from(call->front, walk->group + 1);
+        walk->group = key_group_from(call->front, walk->group + 1, walk->slot);
     }
     *keys = resp_elements(rest);
     return true;
@@ -187,13 +197,17 @@ static enum front_outcome slot_walked(struct front_call *call)
     return answer(call);
 }
 
-/* Tools take a master with keys in a slot for an owner of it. So the spare master tells only of its own slot. */
+/* Tools take a master with keys in a slot for an owner of it. So the spare master tells only of its own slot, and so
+ * does a leader of shards in cluster mode. */
 static enum front_outcome walk_slot(struct front_call *call, uint32_t slot, uint64_t wanted)
 {
     struct slot_map map;
     slot_map_of(call->connection, &map);
     const struct map_node *owner = slot_map_owner(&map, slot);
-    if (owner == NULL || owner->self || !cluster_shows_no_keys(call->connection))
+    bool only_own = map.by_shards
+                        ? cluster_mode_of(call->connection) == CLIENT_MODE_CLUSTER && map_node_is_master(&map.nodes[0])
+                        : cluster_shows_no_keys(call->connection);
+    if (owner == NULL || owner->self || !only_own)
         return begin(call, &(struct walk){.slot = slot, .wanted = wanted}, 0, slot_walked);
     connection_answer_new(call->connection,
                           span_string(call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT ? ":0\r\n" : "*0\r\n"));
@@ -252,9 +266,17 @@ static enum front_outcome stats_walked(struct front_call *call)
     }
     if (walk->group != NO_GROUP)
         return step(call, stats_walked);
-    uint32_t size = walk->last - walk->first + 1, told = size < walk->limit ? size : walk->limit;
-    for (uint32_t i = 0; i < size; i++)
-        counts[i] = (struct slot_count){(int64_t)counts[i].count * walk->order, counts[i].count, walk->first + i};
+    struct slot_map map;
+    slot_map_of(call->connection, &map);
+    uint32_t size = 0;
+    for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++) {
+        uint32_t slot = range->first > walk->first ? range->first : walk->first;
+        for (; range->master == map.nodes[0].master && slot <= range->last && slot <= walk->last; slot++) {
+            uint64_t count = counts[slot - walk->first].count;
+            counts[size++] = (struct slot_count){(int64_t)count * walk->order, count, slot};
+        }
+    }
+    uint32_t told = size < walk->limit ? size : walk->limit;
     qsort(counts, size, sizeof *counts, compare_counts);
     struct buffer *reply = &call->front->value;
     buffer_clear(reply);
@@ -304,7 +326,17 @@ static const char *read_order(const struct front_call *call, struct walk *walk)
     return NULL;
 }
 
-/* A node tells of the slots of its shard, so clients that ask all shards hear of each slot once. */
+static bool has_own_slot(const struct connection *connection, const struct walk *walk)
+{
+    struct slot_map map;
+    slot_map_of(connection, &map);
+    for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++)
+        if (range->master == map.nodes[0].master && range->first <= walk->last && range->last >= walk->first)
+            return true;
+    return false;
+}
+
+/* A node tells of its master's slots, so clients that ask all masters hear of each slot once. */
 enum front_outcome cluster_slot_stats(struct front_call *call)
 {
     if (is_refused(call))
@@ -318,15 +350,10 @@ enum front_outcome cluster_slot_stats(struct front_call *call)
     const char *error = by_range ? read_slots_range(call, &walk) : read_order(call, &walk);
     if (error != NULL)
         return front_refuse(call, error);
-    struct slot_map map;
-    slot_map_of(call->connection, &map);
-    const struct slot_range *own = slot_map_range_of(&map, map.nodes[0].master);
-    if (own == NULL || own->first > walk.last || own->last < walk.first) {
+    if (!has_own_slot(call->connection, &walk)) {
         (void)reply_array(&call->front->value, 0);
         return answer(call);
     }
-    walk.first = walk.first > own->first ? walk.first : own->first;
-    walk.last = walk.last < own->last ? walk.last : own->last;
     return begin(call, &walk, (walk.last - walk.first + 1) * sizeof(struct slot_count), stats_walked);
 }
 
@@ -419,7 +446,7 @@ enum front_outcome cluster_scan(struct front_call *call)
     const char *error = read_scan(call, &walk);
     if (error != NULL)
         return front_refuse(call, error);
-    uint32_t group = key_group_from(call->front, walk.group);
+    uint32_t group = key_group_from(call->front, walk.group, walk.slot);
     if (group == NO_GROUP) { /* the last group has been dropped */
         (void)reply_append(&call->front->value, span_string("*2\r\n$1\r\n0\r\n*0\r\n"));
         return answer(call);

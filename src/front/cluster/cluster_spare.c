@@ -3,6 +3,7 @@
 #include "front/cluster/cluster.h"
 #include "front/cluster/slot_map.h"
 #include "front/front_text.h"
+#include "service/directory/directory_shards.h"
 
 static bool is_spare(const struct slot_map *map)
 {
@@ -12,6 +13,7 @@ static bool is_spare(const struct slot_map *map)
 bool cluster_shows_no_keys(const struct connection *connection)
 {
     if (cluster_mode_of(connection) != CLIENT_MODE_CLUSTER ||
+        directory_is_sharded(node_directory(connection->front->node)) ||
         (connection->name != NULL && strcmp(connection->name, TOOL_CONNECTION_NAME) == 0))
         return false;
     struct slot_map map;
@@ -38,7 +40,7 @@ void cluster_reply_no_keys(struct front_call *call, struct buffer *reply)
 bool cluster_print_keyspace(const struct connection *connection, struct buffer *out)
 {
     if (!cluster_shows_no_keys(connection))
-        return false;
+        return cluster_print_share(connection, out);
     front_print(out, "# Keyspace\r\n");
     return true;
 }

@@ -4,7 +4,7 @@
 #include "base/time.h"
 #include "front/cluster/cluster.h"
 #include "front/front_text.h"
-#include "node/node_members.h"
+#include "node/node_shards.h"
 
 /* Every second, nodes ask each other for the time, and gateways ask for the users. A paused node stays connected, but
  * it does not answer. */
@@ -60,6 +60,12 @@ static struct map_node peer_node(const struct connection *asker, const struct no
     return node;
 }
 
+/* In a sharded cluster the followers of `default` serve clients as its members do. */
+static bool belongs_in_map(const struct front *front, const struct slot_map *map, uint32_t id)
+{
+    return route_is_member(&front->access, 0, id) || (map->by_shards && node_follows(front->node, id));
+}
+
 static void find_who_is_in_all_groups(const struct front *front, struct slot_map *map)
 {
     const struct directory *directory = node_directory(front->node);
@@ -101,7 +107,7 @@ static bool has_leader(const struct slot_map *map, const struct node_group_statu
  * left with a single address. If it is in a minority, the majority is among the nodes that it does not reach. */
 static void mark_usable(const struct front *front, struct slot_map *map, const struct node_group_status *status)
 {
-    map->nodes[0].usable = map->has_quorum && !status->adopting && route_is_member(&front->access, 0, map->nodes[0].id);
+    map->nodes[0].usable = map->has_quorum && !status->adopting && belongs_in_map(front, map, map->nodes[0].id);
     for (struct map_node *node = map->nodes + 1; node < map->nodes + map->node_count; node++)
         node->usable = node->port != 0 && node->reached == map->has_quorum;
 }
@@ -172,22 +178,29 @@ void slot_map_of(const struct connection *asker, struct slot_map *out)
     const struct front *front = asker->front;
     struct node_group_status status = {0};
     bool hosted = node_group_status(front->node, 0, &status), gateway = route_is_gateway(&front->access);
-    *out = (struct slot_map){.epoch = status.member.term, .node_count = 1, .nodes = {own_node(asker, &status)}};
+    memset(out, 0, offsetof(struct slot_map, nodes)); /* the arrays are large, and mostly unused */
+    out->epoch = status.member.term;
+    out->nodes[out->node_count++] = own_node(asker, &status);
     out->has_quorum = hosted && reaches_quorum(front, &status, gateway);
     if (gateway) { /* its clients must not trust a single member, so it names none */
         out->serves = out->nodes[0].usable = out->has_quorum;
         assign_slots(out, out->serves ? out->nodes[0].id : 0);
         return;
     }
+    out->by_shards = directory_is_sharded(node_directory(front->node));
     struct node_peer_status peer;
     for (uint32_t place = 0; out->node_count < SLOT_MAP_NODES_MAX && node_peer_status(front->node, place, &peer);
          place++)
-        if (!peer.client && route_is_member(&front->access, 0, peer.node))
+        if (!peer.client && belongs_in_map(front, out, peer.node))
             out->nodes[out->node_count++] = peer_node(asker, &peer);
     out->serves = out->has_quorum && has_leader(out, &status) && !status.adopting;
-    find_who_is_in_all_groups(front, out);
     mark_usable(front, out, &status);
     out->nodes[0].usable |= out->node_count == 1; /* the clients of a cluster of one can only wait for it */
+    if (out->by_shards) {
+        slot_map_assign_shards(front, out);
+        return;
+    }
+    find_who_is_in_all_groups(front, out);
     if (cluster_mode_of(asker) == CLIENT_MODE_CLUSTER)
         out->spare = choose_spare(out);
     assign_slots(out, choose_main(out, status.member.orderer));

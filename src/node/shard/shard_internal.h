@@ -48,6 +48,7 @@ struct splitting {
 };
 
 struct shards {
+    int64_t leader_changed_ns; /* shard_leaders.h */
     uint64_t changes_seen; /* node_group_changes */
 };
 

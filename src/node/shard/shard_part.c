@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "node/shard/shard_internal.h"
+#include "node/shard/shard_leaders.h"
 #include "node/shard/shard_rules.h"
 #include "service/commands.h"
 
@@ -45,6 +46,12 @@ void node_follow_heir(struct node *node, uint32_t heir)
 {
     if (heir != 0 && node_reach_group(node, heir))
         directory_follow_heir(&node->directory, heir);
+}
+
+int64_t node_shard_leader_changed_ns(const struct node *node)
+{
+    const struct shards *shards = node->parts[PART_shard];
+    return shards->leader_changed_ns;
 }
 
 /* ---- the node ---- */
@@ -137,6 +144,15 @@ static void look_again(struct member *member)
     splitting_of(member)->next_ns = 0;
 }
 
+static void view_changed(struct member *member)
+{
+    struct node *node = member->node;
+    struct shards *shards = node->parts[PART_shard];
+    if (member->spec->is_shard && !member->is_twin && member->orderer != 0 && member->orderer != node->options->id)
+        shards->leader_changed_ns = node->now_ns;
+    look_again(member);
+}
+
 /* The parent may wait for its heir's first entry. */
 static void wake_parent(const struct member *heir)
 {
@@ -195,7 +211,7 @@ const struct node_part shard_part = {
     .on_member = {[MEMBER_MADE] = made,
                   [MEMBER_PROPOSES] = proposes,
                   [MEMBER_STEPPED] = stepped,
-                  [MEMBER_VIEW_CHANGED] = look_again,
+                  [MEMBER_VIEW_CHANGED] = view_changed,
                   [MEMBER_LOADED] = look_again},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,

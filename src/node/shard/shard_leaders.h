@@ -1,0 +1,10 @@
+/* When the leaders of shards have changed, for a front that tells its clients where they are. */
+#ifndef LOCKSTEP_NODE_SHARD_SHARD_LEADERS_H
+#define LOCKSTEP_NODE_SHARD_SHARD_LEADERS_H
+
+#include "node/node.h"
+
+/* The last time that another node became the leader of a shard which this node hosts; 0: never. */
+int64_t node_shard_leader_changed_ns(const struct node *node);
+
+#endif
