@@ -182,6 +182,15 @@ static const struct offer *late_group(const struct offers *offers)
     return late;
 }
 
+/* A group that has given slots to a shard which the directory does not list yet, or NULL. */
+static const struct offer *splitting_group(const struct offers *offers)
+{
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
+        if (offer->slots_end != directory_slots_end(&offers->directory, offer->origin.group))
+            return offer;
+    return NULL;
+}
+
 /* Else one is asked for; after a round that was given up only once a second, since each delays the clients. */
 static bool has_point(struct saving *saving)
 {
@@ -190,6 +199,13 @@ static bool has_point(struct saving *saving)
     if (saving->round_min == 0 || saving->version != offers->directory.version)
         saving->round_min = first->round + 1;
     saving->version = offers->directory.version;
+    const struct offer *splitting = splitting_group(offers);
+    if (splitting != NULL) {
+        snprintf(saving->donors.why, sizeof saving->donors.why,
+                 "there is no point over all groups until the split of %s has ended. See `lockstep status`",
+                 splitting->origin.name);
+        return false;
+    }
     if (late == NULL && first->round >= saving->round_min)
         return true;
     uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
@@ -267,7 +283,8 @@ static bool pass(struct saving *saving, bool exact)
     if (!donors_look(&saving->donors, offers) || !prepare(saving))
         return false;
     bool timed = offers->count > 1 && offers->list[0].lacks_markers;
-    bool marked = offers->count > 1 && !timed && (exact || saving->writer.place.saved_ns == 0);
+    bool marked = directory_needs_markers(&offers->directory) && !timed &&
+                  (exact || saving->writer.place.saved_ns == 0);
     /* While it waits, the nodes are relieved of what they keep. */
     bool waits = timed ? !has_reached_cut(saving) : marked && !has_point(saving);
     int64_t now_ns = saving->writer.place.saved_ns;
@@ -321,6 +338,8 @@ static void watch_points(struct saving *saving)
 {
     const struct offers *offers = &saving->offers;
     const struct offer *late = offers->count > 1 && !offers->list[0].lacks_markers ? late_group(offers) : NULL;
+    if (late == NULL)
+        late = splitting_group(offers);
     if (late == NULL && saving->pointless >= POINTLESS_SAVES)
         fputs("lockstep backup: there are points again\n", stderr);
     saving->pointless = late != NULL ? saving->pointless + 1 : 0;

@@ -5,6 +5,7 @@
 #include <uv.h>
 
 #include "admin/node_view.h"
+#include "base/key_slot.h"
 #include "cli/moving/remote.h"
 #include "contract/level.h"
 #include "protocol/registry.h"
@@ -21,7 +22,8 @@ enum offer_field {
     AT_WHOLE_END,
     AT_CHANGES,
     AT_COUNT,
-    AT_LEVEL = AT_COUNT /* older builds do not send it */
+    AT_LEVEL = AT_COUNT, /* older builds do not send it, nor what follows */
+    AT_SLOTS_END
 };
 
 /* Answers to one question, by donor. */
@@ -197,6 +199,17 @@ static bool lacks_markers(const struct tally *tally, uint32_t witnesses)
     return able < witnesses;
 }
 
+static uint32_t slots_end(const struct tally *tally, uint32_t witnesses)
+{
+    uint64_t lowest = SLOT_COUNT;
+    if (witnesses > 1) /* where nodes may lie there are no shards */
+        return SLOT_COUNT;
+    for (EACH(i, tally->from))
+        if (tally->answers[i].count > AT_SLOTS_END && number_of(tally, i, AT_SLOTS_END) < lowest)
+            lowest = number_of(tally, i, AT_SLOTS_END);
+    return (uint32_t)lowest;
+}
+
 /* ---- looking ---- */
 
 /* A node that is known under two addresses counts once. */
@@ -227,6 +240,7 @@ static bool believe_offer(struct donors *donors, struct tally *tally, const char
     offer->now_ns = (int64_t)reached(tally, AT_TIME, offer->witnesses);
     offer->round = reached(tally, AT_ROUND, offer->witnesses);
     offer->whole_end = whole_end(tally, offer);
+    offer->slots_end = slots_end(tally, offer->witnesses);
     offer->lacks_markers = lacks_markers(tally, offer->witnesses);
     bool enough = count_of(tally->from) >= needed;
     if (enough && !origin_decode(bytes_of(&tally->answers[next_of(tally->from, 0)]), &offer->origin))
@@ -307,7 +321,7 @@ bool donors_look(struct donors *donors, struct offers *out)
     for (uint32_t i = 0; i < out->directory.count; i++) {
         const struct directory_group *group = &out->directory.groups[i];
         struct tally tally = {0};
-        if (!group_has_stream(group))
+        if (!group_is_in_points(group))
             continue;
         struct offer *offer = &out->list[out->count++];
         if (out->list[0].lacks_markers)

@@ -31,13 +31,14 @@ struct offer {
     uint32_t witnesses;
     uint64_t checkpoint, index, round;
     uint64_t whole_end; /* of that round; 0: it is not whole */
+    uint32_t slots_end; /* the lowest that a host has (directory_slots_end) */
     int64_t now_ns;
     bool lacks_markers; /* its level is too low for them */
 };
 
 struct offers {
     struct directory directory;
-    struct offer list[1 + DIRECTORY_GROUPS_MAX]; /* of the groups with a stream, the first one first */
+    struct offer list[1 + DIRECTORY_GROUPS_MAX]; /* of the groups that are in points, the first one first */
     uint32_t count;
 };
 

@@ -15,13 +15,15 @@
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "protocol/registry.h"
+#include "service/directory/directory_shards.h"
 #include "service/registry.h"
 
-enum { WHY_SIZE = 512 };
+enum { WHY_SIZE = 512, SHARD_COPIES_MIN = 3 };
 
 struct new_cluster {
     struct refounding refounding;
     uint32_t count, former_count;
+    uint32_t shards_seated;
     struct disk *disks[ROSTER_MEMBERS_MAX];
 };
 
@@ -118,10 +120,28 @@ static bool masks_lies(const struct protocol *protocol)
     return protocol != NULL && protocol->masks > MASKS_TIMING;
 }
 
+/* Shards run the first group's protocol, and are dealt out to the nodes in turn. */
+static void seat_shard(struct new_cluster *cluster, struct directory_group *shard)
+{
+    uint32_t copies = shard->member_count > SHARD_COPIES_MIN ? shard->member_count : SHARD_COPIES_MIN;
+    uint32_t first = cluster->shards_seated++ % cluster->count;
+    memset(shard->protocol, 0, sizeof shard->protocol);
+    snprintf(shard->protocol, sizeof shard->protocol, "%s", cluster->refounding.protocol->name);
+    shard->member_count = 0;
+    for (uint32_t place = 0; place < cluster->count; place++)
+        if ((place + cluster->count - first) % cluster->count < copies)
+            shard->members[shard->member_count++] = place + 1;
+    shard->k = (shard->member_count - 1) / 2;
+}
+
 /* A group of some of the nodes keeps them, if the new cluster has their numbers; any other gets all. */
-static void seat_group(const struct new_cluster *cluster, struct directory_group *group)
+static void seat_group(struct new_cluster *cluster, struct directory_group *group)
 {
     const struct protocol *first = cluster->refounding.protocol;
+    if (directory_is_shard(group)) {
+        seat_shard(cluster, group);
+        return;
+    }
     if (group_has_stream(group) && masks_lies(protocol_find(group->protocol)) && !masks_lies(first)) {
         memset(group->protocol, 0, sizeof group->protocol);
         snprintf(group->protocol, sizeof group->protocol, "%s", first->name);
@@ -146,6 +166,21 @@ static void seat_group(const struct new_cluster *cluster, struct directory_group
     group->k = spec.k;
 }
 
+/* The copies of a recovery end at different moments, and a split may lie between them. */
+static void require_listed_slots(const struct new_cluster *cluster, const struct revival *revival)
+{
+    struct revival_status status = revival_status(revival);
+    uint32_t listed = directory_slots_end(&cluster->refounding.directory, status.origin->group);
+    if (status.slots_end < listed)
+        moving_fail("group %s has given slots %" PRIu32 " to %" PRIu32 " to a shard that these copies lack; add the "
+                    "data directory of another node, or restore a backup",
+                    status.origin->name, status.slots_end, listed - 1);
+    if (status.slots_end > listed)
+        moving_fail("the copy of group %s is from before it gave slots %" PRIu32 " to %" PRIu32 " to another shard; "
+                    "add the data directory of another of its members, or restore a backup",
+                    status.origin->name, listed, status.slots_end - 1);
+}
+
 static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
 {
     struct roster roster;
@@ -156,6 +191,7 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
                    group->member_count);
         return;
     }
+    require_listed_slots(cluster, revival);
     revival_roster(revival, &roster);
     group->member_count = roster_list(&roster, SEAT_MEMBER, group->members);
     group->k = roster.k;
@@ -186,9 +222,17 @@ static void write_listed_groups(struct new_cluster *cluster, group_source *sourc
         struct revival *revival;
     } aside[DIRECTORY_GROUPS_MAX];
     uint32_t aside_count = 0;
-    for (uint32_t i = 0; i < directory->count; i++) {
+    for (uint32_t i = 0; i < directory->count;) {
         struct directory_group *group = &directory->groups[i];
         struct revival *revival = group_has_stream(group) ? source(context, group) : NULL;
+        if (group->shard.standing == SHARD_RESERVED) {
+            moving_say("the split that makes %s was under way, and is %s", group->name,
+                       revival != NULL ? "finished" : "undone");
+            directory_end_split(directory, group->number, revival != NULL);
+            if (revival == NULL)
+                continue; /* the next group has its place now */
+        }
+        i++;
         moving_require_memory(revival == NULL || revival_note_commits(revival, &cluster->refounding));
         if (revival == NULL || (cluster->refounding.at_one_point && !revival_awaits_younger_group(revival))) {
             write_group(cluster, group, revival);
@@ -211,7 +255,9 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     char why[WHY_SIZE], path[PATH_MAX];
     revival_roster(first, &former);
     cluster->former_count = former.seat_count;
-    cluster->count = wish->nodes != 0 ? wish->nodes : former.seat_count;
+    cluster->shards_seated = 0;
+    uint32_t all = former.seat_count + revival_follower_count(first);
+    cluster->count = wish->nodes != 0 ? wish->nodes : all < ROSTER_MEMBERS_MAX ? all : ROSTER_MEMBERS_MAX;
     cluster->refounding = (struct refounding){
         .cluster = host_draw_seed() | 1,
         .protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : status.origin->protocol,
@@ -222,6 +268,8 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
         .histories = {.clues.heap = moving_heap(), .periods.heap = moving_heap()}};
     directory_init(&cluster->refounding.directory, moving_heap());
     moving_require_memory(directory_copy(&cluster->refounding.directory, status.directory));
+    if (status.directory->shard_count > 0 && masks_lies(cluster->refounding.protocol))
+        moving_fail("--protocol %s: the cluster has shards, which need raft or paxos", wish->protocol);
     if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->count, false, why, sizeof why) != OK)
         moving_fail("%s; give more --nodes, or another --protocol", why);
     for (uint32_t node = 1; node <= cluster->count; node++) {

@@ -32,8 +32,8 @@ void new_cluster_begin(const struct new_cluster_wish *wish);
 void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number);
 struct disk *new_cluster_disk(const char *path);
 
-/* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. It is asked a second
- * time for a group whose state revival_put_aside has freed. */
+/* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty, or it is a reserved shard
+ * that has not taken its slots. It is asked a second time for a group whose state revival_put_aside has freed. */
 typedef struct revival *group_source(void *context, const struct directory_group *group);
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context);
 

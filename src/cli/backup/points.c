@@ -103,9 +103,11 @@ static struct candidate *add_candidate(struct candidates *all, uint64_t round, i
 
 static void list_groups(struct candidate *candidate, const struct directory *directory)
 {
-    for (uint32_t i = 0; i < directory->count; i++)
-        if (group_has_stream(&directory->groups[i]))
-            candidate->point.groups[candidate->point.count++].group = directory->groups[i].number;
+    candidate->point.groups[0].slots_end = directory_slots_end(directory, 0);
+    for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count; group++)
+        if (group_is_in_points(group))
+            candidate->point.groups[candidate->point.count++] =
+                (struct point_group){group->number, .slots_end = directory_slots_end(directory, group->number)};
     candidate->missing = candidate->point.count;
 }
 
@@ -162,8 +164,9 @@ static void note_first(struct candidates *all, const struct revival_status *stat
     }
 }
 
-/* Rounds ascend in every group, so `*at` only moves on. */
-static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, const struct marker *marker)
+/* Rounds ascend in every group, so `*at` only moves on. `slots_end` is that of the state at the marker. */
+static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, const struct marker *marker,
+                       uint32_t slots_end)
 {
     while (*at < all->count && all->list[*at].round < marker->round)
         ++*at;
@@ -171,7 +174,7 @@ static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, con
         return;
     struct candidate *candidate = &all->list[(*at)++];
     for (uint32_t i = 0; i < candidate->point.count; i++) {
-        if (candidate->point.groups[i].group != group)
+        if (candidate->point.groups[i].group != group || candidate->point.groups[i].slots_end != slots_end)
             continue;
         candidate->point.groups[i].index = marker->index;
         candidate->missing--;
@@ -201,11 +204,12 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
         note_timed(all, group, status.index, status.index > 0 ? time_ns : 0, group != 0 && status.index == base);
         if (!more || (delivery.time_ns > until_ns && status.marker.phase != MARKER_OPEN))
             return reading.revival;
+        const struct revival_status before = status;
         require(&reading, revival_apply(reading.revival, &delivery));
         status = revival_status(reading.revival);
         time_ns = delivery.time_ns;
-        if (marker_is_whole(&status.marker) && status.marker.index >= base)
-            note_whole(all, &at, group, &status.marker);
+        if (marker_is_whole(&status.marker) && status.marker.index >= base && !before.is_twin)
+            note_whole(all, &at, group, &status.marker, before.slots_end);
     }
 }
 

@@ -1,7 +1,8 @@
 /* The points of a backup: the states of all groups that it can restore. They are found by executing it.
  *
  * While the first group is alone, each of its deliveries ends in one; else each round of markers that is whole in all
- * groups (node/backup/marker_internal.h). The point for a time is the last that holds nothing later.
+ * groups (node/backup/marker_internal.h). Its shards must also cover each slot once, which they do not at the end of a
+ * split. The point for a time is the last that holds nothing later.
  *
  * Below LEVEL_OPERATED several groups have no markers, and no transactions that span them. There every time is a point,
  * at which each group has executed the deliveries up to that time. */
@@ -15,6 +16,7 @@ extern const struct revival_memory backup_memory;
 
 struct point_group {
     uint32_t group;
+    uint32_t slots_end; /* that the directory gives it */
     uint64_t index;
 };
 

@@ -21,6 +21,7 @@
 #include "host/real/host_internal.h"
 #include "node/node_members.h"
 #include "protocol/registry.h"
+#include "service/directory/directory_shards.h"
 #include "service/directory/kv_groups.h"
 
 struct wish {
@@ -199,8 +200,12 @@ static struct revival *salvage(void *context, const struct directory_group *grou
 {
     const struct recovery *recovery = context;
     struct revival *best = best_copy(recovery, group->number);
-    if (best != NULL)
+    if (best != NULL || group->shard.standing == SHARD_RESERVED)
         return best;
+    if (directory_is_shard(group))
+        moving_fail("these directories have nothing of %s, which has slots %" PRIu32 " to %" PRIu32 ". A shard cannot "
+                    "begin empty; add the data directory of one of its members, or restore a backup",
+                    group->name, group->shard.first_slot, group->shard.end_slot - 1);
     for (const char *at = recovery->wish.empty; at != NULL && *at != '\0'; at += strspn(at, ",")) {
         if (span_equal(span_of(at, strcspn(at, ",")), span_string(group->name)))
             return NULL;

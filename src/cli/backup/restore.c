@@ -44,6 +44,8 @@ static void choose(const struct backup_reader *reader, int64_t at_ns, struct cho
 static struct revival *revive(void *context, const struct directory_group *group)
 {
     struct chosen *chosen = context;
+    if (!group_is_in_points(group))
+        return NULL;
     for (uint32_t place = 1; place < chosen->survey.last.count; place++)
         if (chosen->survey.last.groups[place].group == group->number)
             return survey_revive(chosen->chapter, &chosen->survey, place);

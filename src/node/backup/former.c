@@ -3,12 +3,20 @@
 
 #include "node/backup/backup_rules.h"
 #include "node/backup/marker_internal.h"
+#include "service/directory/directory_shards.h"
 #include "service/kv/kv.h"
+#include "service/kv/shard/kv_shard_state.h"
 
 struct kv *member_keyspace(const struct member *member)
 {
     return member->service == &kv_service ? member->service_self
                                           : kv_groups_keyspace(member->service, member->service_self);
+}
+
+uint32_t member_slots_end(const struct member *member)
+{
+    const struct kv *kv = member_keyspace(member);
+    return kv != NULL && kv_shard_of(kv)->has_range ? kv_shard_of(kv)->end_slot : SLOT_COUNT;
 }
 
 /* Numbered calls can only go on where caller and callee have stopped at the same instant. Those of the key-value
@@ -17,7 +25,8 @@ static bool calls_go_on(const void *context, uint32_t caller)
 {
     const struct refounding *refounding = context;
     const struct directory_group *group = directory_find_number(&refounding->directory, caller);
-    return refounding->at_one_point && group != NULL && strcmp(group->service, kv_service.name) != 0;
+    return refounding->at_one_point && group != NULL && !directory_is_shard(group) &&
+           strcmp(group->service, kv_service.name) != 0;
 }
 
 struct tx_settled member_forget_former_cluster(struct member *member, const struct refounding *refounding)

@@ -12,6 +12,8 @@ struct member;
 
 /* Returns NULL if the group's service is not the key-value service. */
 struct kv *member_keyspace(const struct member *member);
+/* As directory_slots_end, but by the member's own state. */
+uint32_t member_slots_end(const struct member *member);
 /* The changes take the place of a delivery at the member's state_index. */
 struct tx_settled member_forget_former_cluster(struct member *member, const struct refounding *refounding);
 

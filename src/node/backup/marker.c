@@ -23,11 +23,17 @@ static uint64_t pack(const struct marker_word *word)
     return word->round << 16 | time << 2 | word->kind;
 }
 
+int member_marker_place(const struct member *member, uint32_t node)
+{
+    int place = spec_member_place(member->spec, node);
+    return place < 0 && followers_place(member->instance.followers, node) >= 0 ? MARKER_FOLLOWERS_PLACE : place;
+}
+
 static bool read_word(const struct member *member, uint32_t origin, uint32_t level, const struct command *command,
                       struct marker_word *out)
 {
     struct span rest = command->arguments, bytes;
-    if (command->op != OP_MARKER || (uint32_t)spec_member_place(member->spec, origin) >= MARKER_MEMBERS_MAX ||
+    if (command->op != OP_MARKER || (uint32_t)member_marker_place(member, origin) >= MARKER_MEMBERS_MAX ||
         !argument_next(&rest, &bytes) || bytes.size != WORD_SIZE)
         return false;
     uint64_t packed = load_u64(bytes.data);
@@ -151,7 +157,7 @@ static void note_ready(struct member *member, uint32_t origin, uint32_t number)
     while (ready->size <= at)
         if (!buffer_append(ready, &(uint64_t){0}, 8))
             return; /* as if the word were lost */
-    store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << spec_member_place(member->spec, origin));
+    store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << member_marker_place(member, origin));
 }
 
 /* A change of members, or a split, must take effect where it is delivered. */

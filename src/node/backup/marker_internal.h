@@ -19,6 +19,9 @@
  * group that is down delays the others once. Where lies are masked, k+1 members must say a word; but anybody may begin
  * a round in the first group, since the others end it.
  *
+ * A follower of the first group may lead another group, so its words count in the first group too. A shard that is only
+ * reserved is not awaited. If it has taken its slots already, the round is no point (directory_slots_end).
+ *
  * Between distant nodes a round takes several round trips. It is given that much more time, and the nodes' own rounds
  * come less often, so that clients are not held up for most of the time. */
 #ifndef LOCKSTEP_NODE_BACKUP_MARKER_INTERNAL_H
@@ -31,6 +34,8 @@
 #include "node/succession/succession.h"
 
 enum { MARKER_MEMBERS_MAX = 64 };
+/* All followers of the first group share this place. They exist only where nobody lies, so one witness is enough. */
+enum { MARKER_FOLLOWERS_PLACE = MARKER_MEMBERS_MAX - 1 };
 
 enum marker_kind { MARKER_BEGIN, MARKER_READY, MARKER_END, MARKER_NUDGE };
 
@@ -85,6 +90,8 @@ static inline int64_t marker_patience_ns(const struct marker *marker)
 }
 
 /* marker.c */
+/* The place under which that node's words count in the group, or -1 if they do not count. */
+int member_marker_place(const struct member *member, uint32_t node);
 /* OP_MARKER, in its place in the order. */
 void member_marker_execute(struct member *member, const struct delivery *delivery);
 /* Sees each update before it is executed, while a round is open. True: it is held. */

@@ -3,6 +3,7 @@
 #include "node/node_members.h"
 #include "node/backup/marker_internal.h"
 #include "protocol/registry.h"
+#include "service/directory/directory_shards.h"
 
 enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30 };
 
@@ -10,6 +11,19 @@ bool group_has_stream(const struct directory_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
     return protocol != NULL && protocol_is_consensus(protocol);
+}
+
+bool group_is_in_points(const struct directory_group *group)
+{
+    return group_has_stream(group) && group->shard.standing != SHARD_RESERVED;
+}
+
+uint32_t directory_slots_end(const struct directory *directory, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(directory, number);
+    if (number == 0)
+        return directory_is_sharded(directory) ? 0 : SLOT_COUNT;
+    return group != NULL && directory_is_shard(group) ? group->shard.end_slot : SLOT_COUNT;
 }
 
 bool directory_needs_markers(const struct directory *directory)
@@ -23,7 +37,8 @@ bool directory_needs_markers(const struct directory *directory)
 static bool takes_part(const struct member *member)
 {
     return member->orderer != 0 && member->adopting.phase == ADOPT_NONE && member_takes_words(member) &&
-           member_level_written(member) >= LEVEL_OPERATED && spec_member_place(member->spec, member->spec->self) >= 0;
+           !member->is_twin && member_level_written(member) >= LEVEL_OPERATED &&
+           member_marker_place(member, member->spec->self) >= 0;
 }
 
 int64_t marker_interval_ns(uint32_t groups)
@@ -73,7 +88,10 @@ static bool has_marked(const struct member *first, const struct directory_group 
 {
     const struct member *here = node_member_of(first->node, group->number);
     struct roster roster;
-    if ((here != NULL && marking_of(here)->last.round == marking_of(first)->last.round) || !group_has_stream(group))
+    if ((here != NULL && marking_of(here)->last.round == marking_of(first)->last.round) || !group_is_in_points(group))
+        return true;
+    /* This node need not know the members of a shard that it does not host. */
+    if (said_by != 0 && !spec_proven(first->spec) && (directory_is_shard(group) || said_by >> MARKER_FOLLOWERS_PLACE))
         return true;
     if (said_by == 0 || !node_roster(first->node, group->number, &roster))
         return false;

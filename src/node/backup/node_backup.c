@@ -1,13 +1,16 @@
 /* Serving a backup (node_backup.h), a bounded piece at a time. */
 #include <stdio.h>
 
+#include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
 #include "node/node_members.h"
 
 static struct member *whole_copy(const struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    return member != NULL && member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE ? member : NULL;
+    if (member == NULL || member->is_twin)
+        return NULL;
+    return member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE ? member : NULL;
 }
 
 int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out)
@@ -16,7 +19,7 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
     struct roster roster;
     if (member == NULL)
         return ERROR_NOT_FOUND;
-    if (!protocol_is_consensus(member->protocol) || !node_roster(node, group, &roster))
+    if (!protocol_is_consensus(member->protocol) || !node_roster(node, member->spec->is_shard ? 0 : group, &roster))
         return ERROR_INVALID;
     const struct group_spec *spec = member->spec;
     *out = (struct backup_offer){.origin = {.cluster = node->identity.cluster,
@@ -27,6 +30,8 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                             .group = group,
                                             .k = roster.founder_k,
                                             .founder_count = roster.founder_count,
+                                            .is_shard = spec->is_shard,
+                                            .first_slot = spec->first_slot,
                                             .protocol = spec->protocol,
                                             .service = spec->service},
                                  .liars = spec_proven(spec) ? spec->k : 0,
@@ -34,6 +39,7 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                  .checkpoint_index = member->checkpoint_index,
                                  .index = member->state_index,
                                  .now_ns = member_time_ns(member),
+                                 .slots_end = member_slots_end(member),
                                  .marker = marking_of(member)->last};
     memcpy(out->origin.founders, roster.founders, sizeof roster.founders);
     snprintf(out->origin.name, sizeof out->origin.name, "%s", spec->name);

@@ -29,7 +29,13 @@ static inline bool marker_is_whole(const struct marker *marker)
 
 /* Only such groups have markers, and are in backups. */
 bool group_has_stream(const struct directory_group *group);
-/* Has the first group any such beside it? */
+/* A point has a state of each such group, except for a shard that is only reserved. */
+bool group_is_in_points(const struct directory_group *group);
+/* The end of the slots that the directory gives to a group; SLOT_COUNT if its keys do not go by slots. A split lowers
+ * that end in the parent's state first, and later in the directory. A shard's first slot never changes. So states cover
+ * each slot once if all of them have the end that the directory says. */
+uint32_t directory_slots_end(const struct directory *directory, uint32_t group);
+/* Has the first group any group with a stream beside it? */
 bool directory_needs_markers(const struct directory *directory);
 
 /* Between rounds, with so many groups beside the first: each round wakes them all. */
@@ -42,7 +48,10 @@ bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms);
 struct group_origin {
     uint64_t cluster, tag, hash_key[2];
     uint64_t service_bytes_max;
+    /* A shard's stream begins with that of the first group, so it has that group's founders. */
     uint32_t birth_level, group, k, founder_count, founders[DIRECTORY_MEMBERS_MAX];
+    bool is_shard;
+    uint32_t first_slot;
     char name[DIRECTORY_TEXT_SIZE_MAX + 1];
     const struct protocol *protocol;
     const struct service *service;
@@ -62,6 +71,7 @@ struct backup_offer {
     uint64_t checkpoint_index; /* 0: the stream begins with the empty state */
     uint64_t index;            /* of the last delivery */
     int64_t now_ns;            /* the group's time */
+    uint32_t slots_end;        /* as directory_slots_end, but by the group's own state */
     struct marker marker;
 };
 /* 0; ERROR_NOT_FOUND: no whole copy is here; ERROR_INVALID: it has no stream. */

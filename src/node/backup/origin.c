@@ -1,6 +1,7 @@
 /* The bytes of a group's origin (node_backup.h). */
 #include <stdio.h>
 
+#include "base/key_slot.h"
 #include "node/backup/node_backup.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
@@ -19,7 +20,9 @@ struct span origin_encode(const struct group_origin *origin, uint8_t out[ORIGIN_
     store_u64(out + 32, origin->service_bytes_max);
     store_u32(out + 40, origin->birth_level);
     store_u32(out + 44, origin->group);
-    store_u32(out + 48, origin->k);
+    store_u16(out + 48, (uint16_t)origin->k);
+    /* Builds without shards read these bytes as part of k, and so refuse the origin of a shard. */
+    store_u16(out + 50, origin->is_shard ? (uint16_t)(origin->first_slot + 1) : 0);
     store_u32(out + 52, origin->founder_count);
     for (size_t i = 0; i < origin->founder_count; i++)
         store_u32(out + FOUNDERS_AT + 4 * i, origin->founders[i]);
@@ -37,7 +40,7 @@ static bool decode_texts(const char *texts, struct group_origin *out)
     out->protocol = protocol_find(texts + TEXT_SIZE);
     out->service = service_find(texts + 2 * TEXT_SIZE);
     return out->protocol != NULL && out->protocol->undelivered != NULL && out->service != NULL &&
-           (out->group != 0 || out->service == &kv_groups_service);
+           ((out->group != 0 && !out->is_shard) || out->service == &kv_groups_service);
 }
 
 bool origin_decode(struct span bytes, struct group_origin *out)
@@ -51,8 +54,12 @@ bool origin_decode(struct span bytes, struct group_origin *out)
                                  .service_bytes_max = load_u64(in + 32),
                                  .birth_level = load_u32(in + 40),
                                  .group = load_u32(in + 44),
-                                 .k = load_u32(in + 48),
+                                 .k = load_u16(in + 48),
+                                 .is_shard = load_u16(in + 50) > 0,
                                  .founder_count = load_u32(in + 52)};
+    out->first_slot = out->is_shard ? load_u16(in + 50) - 1u : 0;
+    if (out->first_slot >= SLOT_COUNT || (out->is_shard && out->group == 0))
+        return false;
     if (out->founder_count > DIRECTORY_MEMBERS_MAX || out->k >= out->founder_count || out->birth_level < LEVEL_OLDEST ||
         out->birth_level > LEVEL_NEWEST)
         return false;

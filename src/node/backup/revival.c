@@ -7,6 +7,7 @@
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
 #include "node/directory/directory.h"
+#include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
@@ -33,7 +34,9 @@ struct group_spec origin_spec(const struct group_origin *origin, uint32_t self)
                               .k = origin->k,
                               .protocol = origin->protocol,
                               .service = origin->service,
-                              .hash_key = {origin->hash_key[0], origin->hash_key[1]}};
+                              .hash_key = {origin->hash_key[0], origin->hash_key[1]},
+                              .is_shard = origin->is_shard,
+                              .first_slot = origin->first_slot};
     spec_defaults(&spec.tuning);
     spec.tuning.service_bytes_max = origin->service_bytes_max;
     spec.tuning.service_heap_bytes = DATA_SPACE;
@@ -111,6 +114,7 @@ const char *revival_load(struct revival *revival, struct span bytes)
     good = member_tables_read(member, buffer_span(&revival->tables)) &&
            member->service->restore_end(member->service_self);
     member->state_index = revival->base.index;
+    FOR_PARTS_WITH(is_twin, member->is_twin = part->is_twin(member));
     if (good)
         member_seat_by_state(member);
     return failure(member, good);
@@ -168,12 +172,19 @@ struct revival_status revival_status(const struct revival *revival)
     const struct member *member = revival->member;
     return (struct revival_status){&revival->base.origin,    kv_groups_directory(member->service, member->service_self),
                                    marking_of(member)->last, member->state_index,
-                                   member->state_time_ns,    member->sessions.level};
+                                   member->state_time_ns,    member->sessions.level,
+                                   member_slots_end(member), member->is_twin};
 }
 
 uint64_t revival_items(const struct revival *revival)
 {
     return revival->member->service->item_count(revival->member->service_self);
+}
+
+uint32_t revival_follower_count(const struct revival *revival)
+{
+    const struct followers *followers = revival->member->instance.followers;
+    return followers != NULL ? followers->count : 0;
 }
 
 void revival_roster(const struct revival *revival, struct roster *out)

@@ -42,9 +42,12 @@ struct revival_status {
     uint64_t index;
     int64_t time_ns; /* of the last delivery; 0: there was none */
     uint32_t level;
+    uint32_t slots_end; /* as directory_slots_end, but by this state */
+    bool is_twin;       /* it is a shard, and this is still the state of one of its ancestors */
 };
 struct revival_status revival_status(const struct revival *revival);
 uint64_t revival_items(const struct revival *revival);
+uint32_t revival_follower_count(const struct revival *revival);
 void revival_roster(const struct revival *revival, struct roster *out);
 
 /* ---- the new cluster ---- */

@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+# test: long
+"""A sharded cluster is saved while it splits and moves shards, and is then restored and recovered."""
+import subprocess
+import threading
+
+from backup_test import Site, moment, periods
+from gateway_cluster import refused, run
+from support.followers import add_followers
+from support.program import PROGRAM
+from support.resp import ask, talk
+from support.waiting import until
+
+CHAIN = ["b", "c", "d", "a"]  # in slots 3300, 7365, 11298 and 15495: one key in each quarter
+KEYS = {f"key:{number}": str(number) for number in range(60)}
+HOLD = ("--hold", "1s", "--patience", "2m")
+
+
+def put(port, key, value):
+    until(f"{key} is written", lambda: ask(port, "SET", key, str(value)) == "OK")
+
+
+def values(port, keys):
+    def once():
+        answers = talk(port, *(("GET", key) for key in keys))
+        return answers is not None and not any(str(each).startswith("-") for each in answers) and answers
+    return until("the keys are read", once)
+
+
+def split(port, parent, slot, heir):
+    until(f"{heir} is reserved", lambda: heir in (talk(port, f"GROUP.SPLIT {parent} {slot}", "GROUP.LIST") or [0, []])[1])
+
+
+def members(port, change, group):
+    command = [PROGRAM, "member", *change.split(), "--group", group, "--k", "0", "-p", str(port)]
+    until(f"member {change}", lambda: subprocess.run(command, check=False, timeout=120).returncode == 0)
+
+
+class Chain(threading.Thread):
+    """Writes a rising number to each key of CHAIN in turn, so a consistent cut never has a later key ahead."""
+
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.port, self.done, self.stop = port, 0, threading.Event()
+
+    def run(self):
+        while not self.stop.wait(0.02):
+            for key in CHAIN:
+                put(self.port, key, self.done + 1)
+            self.done += 1
+
+    def advance(self):
+        wanted = self.done + 2
+        until("the chain goes on", lambda: self.done >= wanted)
+        return self.done
+
+
+def check(port, at_least, at_most):
+    assert values(port, KEYS) == list(KEYS.values())
+    chain = [int(each) for each in values(port, CHAIN)]
+    assert chain == sorted(chain, reverse=True) and chain[0] - chain[-1] <= 1, chain
+    assert at_least <= chain[-1] <= at_most, (at_least, chain, at_most)
+    for key in CHAIN:
+        put(port, key, "new")
+
+
+def end(site):
+    for server in site.servers:
+        server.kill()
+
+
+def main():
+    with Site() as site:
+        cluster = site.cluster("raft")
+        port = cluster.ports[0]
+        for key, value in KEYS.items():
+            put(port, key, value)
+        until("the balancer is paused", lambda: ask(port, "SHARD.PAUSE") == "OK")
+        chain = Chain(port)
+        chain.start()
+        site.callback(chain.stop.set)
+        chain.advance()
+        site.save(port, *HOLD)
+
+        # The first shard's stream begins with an empty state, and the last one's with an ancestor's checkpoint.
+        split(port, "default", 0, "shard-1")
+        split(port, "shard-1", 8192, "shard-2")
+        early = chain.advance()
+        site.save(port, *HOLD)
+        then, late = moment(), chain.advance()
+        followers = add_followers(cluster, 1)
+        members(port, "add 4", "shard-2")
+        members(port, "remove 1 2 3", "shard-2")  # now a node that does not vote in default leads it
+        site.save(port, *HOLD)
+        until("a checkpoint is written", lambda: all(ask(node.port, "SAVE") == "OK" for node in cluster.processes))
+        split(port, "shard-1", 4096, "shard-3")
+        last = chain.advance()
+        site.save(port, *HOLD)
+        chain.stop.set()
+        chain.join()
+
+        assert any(begin <= then <= until_ for begin, until_ in periods(site.file))
+        check(site.restored(1, "--at", f"{then:.3f}"), early, late)
+        end(site)
+        restored = site.restored(4)
+        check(restored, last, chain.done)
+        split(restored, "shard-2", 12288, "shard-4")
+        site.file += ".second"
+        site.save(restored, *HOLD)
+        end(site)
+        assert values(site.restored(1), CHAIN) == ["new"] * len(CHAIN)
+        end(site)
+        assert "shards" in refused("restore", site.file, "--data", site.folder(), "--protocol", "pbft")
+
+        cluster.end()
+        recover = ("recover", "--former-nodes", "1,2,3,4", "--nodes", "1", *(node.data for node in cluster.nodes))
+        assert "nothing of shard-2" in refused(*recover, "--data", site.folder(), "--empty", "shard-2")
+        data = site.folder()
+        run(*recover, followers[0].data, "--data", data)
+        check(site.serve(data), chain.done, chain.done)
+
+
+if __name__ == "__main__":
+    main()
