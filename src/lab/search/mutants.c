@@ -155,15 +155,32 @@ void campaign_defaults(const struct protocol *protocol, struct world_options *ou
 
 /* ---- measuring ---- */
 
-static const char *why_not_needed(const struct protocol *protocol, const struct mutant *mutant)
+/* The campaigns here have neither shards nor followers of `default`. A row names a rule, or the owner of several. */
+static const struct exhibit_spare sharded_spares[] = {
+    {"state-not-kept", "takes a split; no test finds it yet"},
+    {"refusal-overtaken", "takes a split; no test finds it yet"},
+    {"waiters-not-handed-back", "takes a split; no test finds it yet"},
+    {"shard", "takes a split: world_shards_test.c finds it"},
+    {"remote", "takes a shard that a node does not host: world_remote_test.c finds it"},
+    {"presence", "takes followers of default: follower_source_test.c finds it"},
+    {"balance", "takes shards, and costs only a move that nobody wants any more"},
+    {0},
+};
+
+static const char *why_spared(const struct exhibit_spare *at, const struct mutant *mutant)
 {
-    if (mutant_is(mutant, ABLATION_OWN_CLOCK) && !protocol_is_consensus(protocol))
-        return "each member goes by its own clock";
-    const struct exhibit_spare *at = exhibit_find(protocol->name)->spares;
     for (; at != NULL && at->rule != NULL; at++)
         if (strcmp(at->rule, mutant->rule) == 0 || strcmp(at->rule, mutant->owner) == 0)
             return at->why;
     return NULL;
+}
+
+static const char *why_not_needed(const struct protocol *protocol, const struct mutant *mutant)
+{
+    if (mutant_is(mutant, ABLATION_OWN_CLOCK) && !protocol_is_consensus(protocol))
+        return "each member goes by its own clock";
+    const char *why = why_spared(exhibit_find(protocol->name)->spares, mutant);
+    return why != NULL ? why : why_spared(sharded_spares, mutant);
 }
 
 static void add_property(void *context, const struct campaign_result *result)
