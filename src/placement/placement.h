@@ -1,8 +1,8 @@
 /* Placement: which nodes should hold the copies of each shard, which of them should lead it, and when it should split.
  *
  * placement_next is a pure function from a description of a cluster to the next few steps. It keeps no state, reads no
- * clock and uses only integers. The balancer (node/balance/), `lockstep shard rebalance --dry-run`, `lockstep plan
- * shards` and the simulator all call it. In the order of their priority, its rules are:
+ * clock and uses only integers. The balancer (node/balance/) calls it, and so do the SHARD commands that check or
+ * predict its steps. In the order of their priority, its rules are:
  *
  *   1. A reconfiguration that waits for a node which is down is cancelled.
  *   2. What the operator has asked for is done: moves, drains and splits.
