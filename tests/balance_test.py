@@ -35,6 +35,9 @@ def check():
     run("member", "drain", 4)
     assert all(shard["members"] == [1, 2, 3] for shard in shards())
     assert "no other node" in run("member", "drain", 3, status=1)
+    assert "no node is removed" in run("member", "remove", 3, status=1)
+    run("member", "add", 4)
+    assert all(shard["members"] == [1, 2, 3] for shard in shards())
     run("member", "undrain", 4)
     run("shard", "move", "shard-1", 2, 4)
     assert shards()[0]["members"] == [1, 3, 4]

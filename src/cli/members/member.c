@@ -78,11 +78,12 @@ static bool takes_part(const struct listed_group *group, uint32_t node)
     return node_set_has(&group->members, node) || node_set_has(&group->planned, node);
 }
 
-/* Such a group grows with the cluster. */
+/* Such a group grows with the cluster. A shard does not: the balancer gives it its number of copies. */
 static bool is_on_all(const struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
 {
     struct node_set before = node_set_without(&census_group(&pursuit->census, 0)->members, &wish->come);
-    return before.count > 0 && node_set_without(&before, &group->members).count == 0 && listed_group_can_change(group);
+    return !group->shard && before.count > 0 && node_set_without(&before, &group->members).count == 0 &&
+           listed_group_can_change(group);
 }
 
 static struct node_set without_followers(const struct census *census, const struct node_set *nodes)
@@ -129,6 +130,51 @@ static void set_goals(struct pursuit *pursuit, const struct wish *wish)
 }
 
 /* ---- those that go ---- */
+
+static bool has_shards(const struct pursuit *pursuit)
+{
+    const struct member_view *view = census_directory(&pursuit->census);
+    for (uint32_t i = 0; i < view->group_count; i++)
+        if (view->groups[i].shard)
+            return true;
+    return false;
+}
+
+static bool keeps_no_shard(struct pursuit *pursuit, uint32_t node)
+{
+    const struct listed_group *group;
+    for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
+        if (group->shard && takes_part(group, node))
+            return false;
+    return true;
+}
+
+/* Without this their shards would be left with fewer copies. A node that has none is drained too, so that it gets none
+ * before it has gone. */
+static bool drain_leavers(struct pursuit *pursuit, const struct node_set *nodes)
+{
+    const struct shard_client client = {"member", addresses_of_process(), pursuit->timeout_ns};
+    struct census *census = &pursuit->census;
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        char number[16];
+        snprintf(number, sizeof number, "%u", nodes->nodes[i]);
+        if (member_view_node(census_witness(census, 0), nodes->nodes[i]) == NULL) /* it has been removed already */
+            continue;
+        if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", number, NULL}))
+            return pursuit_fail(pursuit, "node %s cannot be drained, so no node is removed", number);
+        printf("node %s is being drained; `lockstep member undrain %s` undoes that\n", number, number);
+    }
+    if (!shard_await(&client))
+        return false;
+    if (census_take(census) != ASKED_DONE)
+        return pursuit_fail(pursuit, "%s\nThe same command goes on from here.", census->why);
+    for (uint32_t i = 0; i < nodes->count; i++)
+        if (!keeps_no_shard(pursuit, nodes->nodes[i]))
+            return pursuit_fail(pursuit,
+                                "node %u still has shards, so no node is removed; `lockstep shard status` says why",
+                                nodes->nodes[i]);
+    return true;
+}
 
 /* A member leaves by being left out; one that never was one must be told to. */
 static bool dismiss(struct pursuit *pursuit, uint32_t node)
@@ -187,6 +233,8 @@ static void announce(struct pursuit *pursuit, const struct wish *wish)
 static bool change(struct pursuit *pursuit, const struct wish *wish)
 {
     bool all_groups = pursuit->group == NULL;
+    if (all_groups && wish->verb == REMOVE && has_shards(pursuit) && !drain_leavers(pursuit, &wish->go))
+        return false;
     set_goals(pursuit, wish);
     if (!pursuit_check(pursuit))
         return false;
@@ -237,8 +285,8 @@ const struct subcommand cli_member = {
         "HOST:PORT`; its log and `list` name its number.\n"
         "\n"
         "  list                shows nodes, groups and plans\n"
-        "  add NODE...         makes them members of `default`, and of each group that is on all nodes\n"
-        "  remove NODE...      takes them out of all their groups; each ends when its clients have gone\n"
+        "  add NODE...         makes them members of `default`, and of each group on all nodes, except shards\n"
+        "  remove NODE...      drains them and takes them out of all groups; each ends when its clients have gone\n"
         "  replace OLD NEW...  gives each NEW the place of its OLD in all groups, and removes that, dead or alive\n"
         "  cancel              gives up the plans that are under way\n"
         "  drain NODE          moves its shards to other nodes, and gives it no more until `undrain NODE`\n"

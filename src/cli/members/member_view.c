@@ -111,6 +111,7 @@ static void group_read(const json_t *object, struct listed_group *out)
                                  .planned = seats_of(object, "planned"),
                                  .filled = seats_of(object, "filled"),
                                  .leaving = seats_of(object, "leaves"),
+                                 .shard = json_is_true(json_object_get(object, "shard")),
                                  .leader = (uint32_t)number_of(object, "leader"),
                                  .stays_for = (uint32_t)number_of(object, "stays_for"),
                                  .voter = json_is_true(json_object_get(object, "voter"))};

@@ -29,6 +29,7 @@ struct listed_group {
     uint64_t version;
     char name[DIRECTORY_TEXT_SIZE_MAX + 1], protocol[DIRECTORY_TEXT_SIZE_MAX + 1];
     struct node_set seated, members, planned, filled, leaving;
+    bool shard;
     /* The rest is of the node that was asked, if it hosts the group. */
     uint32_t leader, stays_for;
     bool voter;

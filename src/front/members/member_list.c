@@ -73,6 +73,9 @@ static void put_group(const struct front *front, uint32_t group, const struct pr
     put_text(out, "name", front_name_of_group(front, group));
     put_text(out, "protocol", protocol != NULL ? protocol->name : "");
     put_text(out, "role", hosted ? status.member.role : "");
+    const struct directory_group *listed = directory_find_number(node_directory(front->node), group);
+    if (listed != NULL && directory_is_shard(listed))
+        front_print(out, ",\"shard\":true");
     front_print(out, ",\"version\":%llu,\"instance\":%u,\"k\":%u,\"planned_k\":%u,\"leader\":%u",
                 (unsigned long long)roster.version, roster.instance, roster.k, roster.planned_k, status.member.orderer);
     front_print(out, ",\"voter\":%s,\"stays_for\":%u,\"seats\":[", truth(status.member.voter),
