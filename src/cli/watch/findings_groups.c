@@ -3,16 +3,39 @@
 
 #include "cli/watch/quorums.h"
 #include "cli/watch/remedies.h"
+#include "cli/watch/shard_rows.h"
 #include "cli/watch/survey.h"
 #include "cli/watch/tally.h"
 
 enum { DROPS_MAX = 20, ELECTION_LONG_US = 10000000 };
+
+static bool lists_as_shard(const json_t *node, const json_t *group)
+{
+    return figure_find(figure_at(node, "shards"), "group", figure_id(group, "group")) != NULL;
+}
+
+static bool is_shard(const json_t *nodes, const json_t *group)
+{
+    FOR_EACH (node, nodes)
+        if (lists_as_shard(node, group))
+            return true;
+    return false;
+}
+
+/* The nodes are examined one after another, so some may have answered before a split ended. */
+static bool answered_before_split(const json_t *nodes, const json_t *node, const json_t *group)
+{
+    return survey_answered(node) && group_at(node, group) == NULL && !lists_as_shard(node, group) &&
+           is_shard(nodes, group) && !node_is_cut_off(nodes, node);
+}
 
 /* Why a member does not count towards its group's quorum; NULL if it does, or may. A node that the others hear is
  * presumed to work, even if it could not be examined. */
 static const char *absence(const json_t *nodes, const json_t *group, uint32_t id)
 {
     const json_t *node = figure_find(nodes, "node", id);
+    if (answered_before_split(nodes, node, group))
+        return NULL;
     if (survey_answered(node) || figure_at(node, "foreign") != NULL)
         return node_is_cut_off(nodes, node) ? "is cut off" : member_defect(node, group);
     FOR_EACH (other, nodes)
@@ -81,7 +104,10 @@ static void advise_on_loss(struct advice advice, const json_t *groups)
     remedy_start_down(advice, lost);
     if (fatal && json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
         remedy_recover(advice, when.text);
-    if (fatal && first != NULL && group_has_quorum(nodes, first)) {
+    bool droppable = true;
+    FOR_EACH (each, groups)
+        droppable &= !is_shard(nodes, each);
+    if (fatal && droppable && first != NULL && group_has_quorum(nodes, first)) {
         remedy_begin(advice, "%s, and you can do without the keys of %s", when.text, tally_groups(groups).text);
         for (size_t i = 0; i < json_array_size(groups) && i < DROPS_MAX; i++) {
             const char *name = figure_text(json_array_get(groups, i), "name");
@@ -91,12 +117,34 @@ static void advise_on_loss(struct advice advice, const json_t *groups)
     json_decref(lost);
 }
 
+/* The examined groups, and the shards of which no member answers. Only the directory knows of those. */
+static json_t *with_silent_shards(const struct exam *exam)
+{
+    json_t *groups = json_copy((json_t *)exam->groups), *shards = shard_rows_of(exam->nodes);
+    const char *protocol = figure_text(figure_find(exam->groups, "group", 0), "protocol");
+    FOR_EACH (shard, shards) {
+        json_t *members = figure_at(shard, "members");
+        bool silent = json_array_size(members) > 0;
+        FOR_EACH (id, members) {
+            const json_t *node = figure_find(exam->nodes, "node", id_in(id));
+            silent &= node != NULL && !survey_answered(node);
+        }
+        if (silent && figure_find(groups, "group", figure_id(shard, "group")) == NULL)
+            json_array_append_new(groups,
+                                  json_pack("{s:O, s:O, s:s, s:O, s:I}", "group", figure_at(shard, "group"), "name",
+                                            figure_at(shard, "name"), "protocol", protocol, "member_ids", members,
+                                            "members", (json_int_t)json_array_size(members)));
+    }
+    json_decref(shards);
+    return groups;
+}
+
 /* Groups with other members fail for other reasons, but once `default` has no quorum the cause is the same for all. */
 static void look_at_quorums(const struct exam *exam)
 {
-    json_t *tally = json_object();
+    json_t *tally = json_object(), *all = with_silent_shards(exam);
     struct phrase of_default = {""};
-    FOR_EACH (group, exam->groups) {
+    FOR_EACH (group, all) {
         struct phrase why = {""};
         if (!lacks_quorum(exam->nodes, group, &why))
             continue;
@@ -114,6 +162,7 @@ static void look_at_quorums(const struct exam *exam)
         advise_on_loss((struct advice){exam, finding}, groups);
     }
     json_decref(tally);
+    json_decref(all);
 }
 
 /* Does another finding explain why this member cannot serve? */

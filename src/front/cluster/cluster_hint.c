@@ -63,7 +63,8 @@ void cluster_follow_leaders(struct front *front, int64_t since_ns)
     int64_t changed_ns = node_shard_leader_changed_ns(front->node);
     for (uint32_t place = 0; changed_ns != 0 && changed_ns >= since_ns && place < front->place_count; place++) {
         struct connection *connection = front->places[place].connection;
-        if (connection != NULL && cluster_mode_of(connection) == CLIENT_MODE_CLUSTER)
+        if (connection != NULL && connection->created_ns <= changed_ns &&
+            cluster_mode_of(connection) == CLIENT_MODE_CLUSTER)
             connection->lacks |= LACKS_HINT;
     }
 }
