@@ -267,8 +267,9 @@ static bool make_shards(const struct up *up)
     json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
     bool enough = json_array_size(shards) >= up->shards;
     json_decref(shards);
-    return enough || (shards != NULL && shard_tell(&client, (const char *const[]){"SHARD.SPLIT", "INTO", count, NULL}) &&
-                      shard_await(&client));
+    return enough ||
+           (shards != NULL && shard_tell(&client, (const char *const[]){"SHARD.SPLIT", "INTO", count, NULL}) &&
+            shard_await(&client));
 }
 
 static int watch(struct up *up, const sigset_t *signals)
