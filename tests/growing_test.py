@@ -159,7 +159,8 @@ def grow_and_shrink(cluster, workers):
     cluster.wait_ready("after the third crash")
     until("the cluster finishes the drain", lambda: 6 not in hosts(cluster), PATIENCE_S)
     direct(workers, cluster.nodes)
-    run(cluster, "member", "remove", 4, 5, 6)
+    run(cluster, "member", "replace", 5, 4)
+    run(cluster, "member", "remove", 4, 6)
     assert [shard["members"] for shard in shards(cluster)] == [[1, 2, 3]] * SHARDS
     go_on(workers)
 

@@ -149,17 +149,24 @@ static bool keeps_no_shard(struct pursuit *pursuit, uint32_t node)
     return true;
 }
 
-/* Without this their shards would be left with fewer copies. A node that has none is drained too, so that it gets none
- * before it has gone. */
-static bool drain_leavers(struct pursuit *pursuit, const struct node_set *nodes)
+/* Without this their shards would be left with fewer copies. That holds for a replacement too, since the new node may
+ * have copies of them already. A node that has no shards is drained as well, so that it gets none before it has gone.
+ */
+static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
 {
     const struct shard_client client = {"member", addresses_of_process(), pursuit->timeout_ns};
+    const struct node_set *nodes = &wish->go;
     struct census *census = &pursuit->census;
+    for (uint32_t i = 0; i < wish->come.count; i++)
+        if (!census_is_up(census, wish->come.nodes[i]))
+            return pursuit_fail(pursuit, "node %u is not up; start it with `lockstep server --join` first",
+                                wish->come.nodes[i]);
     for (uint32_t i = 0; i < nodes->count; i++) {
         char number[16];
         snprintf(number, sizeof number, "%u", nodes->nodes[i]);
-        if (member_view_node(census_witness(census, 0), nodes->nodes[i]) == NULL) /* it has been removed already */
-            continue;
+        if (member_view_node(census_witness(census, 0), nodes->nodes[i]) == NULL ||
+            node_set_has(&census_group(census, 0)->leaving, nodes->nodes[i]))
+            continue; /* it has been removed already */
         if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", number, NULL}))
             return pursuit_fail(pursuit, "node %s cannot be drained, so no node is removed", number);
         printf("node %s is being drained; `lockstep member undrain %s` undoes that\n", number, number);
@@ -233,7 +240,7 @@ static void announce(struct pursuit *pursuit, const struct wish *wish)
 static bool change(struct pursuit *pursuit, const struct wish *wish)
 {
     bool all_groups = pursuit->group == NULL;
-    if (all_groups && wish->verb == REMOVE && has_shards(pursuit) && !drain_leavers(pursuit, &wish->go))
+    if (all_groups && wish->go.count > 0 && has_shards(pursuit) && !drain_leavers(pursuit, wish))
         return false;
     set_goals(pursuit, wish);
     if (!pursuit_check(pursuit))
