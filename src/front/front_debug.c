@@ -7,7 +7,7 @@
 
 static const char NO_COPY[] = "ERR this needs a copy of the data, at a node of a cluster that is wholly upgraded";
 
-static void reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE])
+void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE])
 {
     char text[2 * KV_DIGEST_SIZE + 1];
     for (size_t i = 0; i < KV_DIGEST_SIZE; i++)
@@ -41,7 +41,7 @@ static void digest_all(struct front_call *call, struct buffer *reply)
     while (done < count && digest_add(call, groups[done], 0, sum))
         done++;
     if (done == count)
-        reply_digest(reply, sum);
+        front_reply_digest(reply, sum);
     else
         (void)reply_error(reply, NO_COPY);
 }
@@ -50,11 +50,9 @@ static void digest_values(struct front_call *call, struct buffer *reply)
 {
     (void)reply_array(reply, call->words.count - 2);
     for (uint32_t place = 2; place < call->words.count; place++) {
-        const struct directory_group *owner = directory_owner(node_directory(call->front->node),
-                                                              call_argument(call, place));
         uint8_t digest[KV_DIGEST_SIZE] = {0};
-        if (digest_add(call, owner != NULL ? owner->number : 0, place, digest))
-            reply_digest(reply, digest);
+        if (digest_add(call, front_group_of_key(call->front, call_argument(call, place)), place, digest))
+            front_reply_digest(reply, digest);
         else
             (void)reply_error(reply, NO_COPY);
     }

@@ -2,6 +2,11 @@
 #include "front/front_errand.h"
 #include "node/node_shards.h"
 
+static struct errand_part part_for(struct heap *heap, uint32_t group)
+{
+    return (struct errand_part){.group = group, .answer.heap = heap, .kept.heap = heap, .command.heap = heap};
+}
+
 bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_t count)
 {
     struct heap *heap = connection->front->heap;
@@ -17,14 +22,31 @@ bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_
     buffer_init(&errand->command, heap);
     errand->count = count;
     errand->patience_ns = node_request_timeout_ns(connection->front->node);
+    errand->sharded = node_directory(connection->front->node)->shard_count > 0;
     errand->next_group = node_directory(connection->front->node)->next_number;
-    for (uint32_t i = 0; i < count; i++) {
-        errand->parts[i].group = groups[i];
-        buffer_init(&errand->parts[i].answer, heap);
-        buffer_init(&errand->parts[i].kept, heap);
-        buffer_init(&errand->parts[i].command, heap);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        errand->parts[i] = part_for(heap, groups[i]);
     return true;
+}
+
+struct errand_part *errand_add_part(struct connection *connection, uint32_t group)
+{
+    struct heap *heap = connection->front->heap;
+    struct errand *errand = connection->errand;
+    if ((errand = heap_resize(heap, errand, sizeof *errand + (errand->count + 1) * sizeof *errand->parts)) == NULL)
+        return NULL;
+    connection->errand = errand;
+    errand->parts[errand->count] = part_for(heap, group);
+    return &errand->parts[errand->count++];
+}
+
+void errand_remove_part(struct errand *errand, uint32_t place)
+{
+    struct errand_part *part = &errand->parts[place];
+    buffer_free(&part->answer);
+    buffer_free(&part->kept);
+    buffer_free(&part->command);
+    memmove(part, part + 1, (--errand->count - place) * sizeof *part);
 }
 
 void errand_free(struct connection *connection)
@@ -32,11 +54,8 @@ void errand_free(struct connection *connection)
     struct errand *errand = connection->errand;
     if (errand == NULL)
         return;
-    for (uint32_t i = 0; i < errand->count; i++) {
-        buffer_free(&errand->parts[i].answer);
-        buffer_free(&errand->parts[i].kept);
-        buffer_free(&errand->parts[i].command);
-    }
+    while (errand->count > 0)
+        errand_remove_part(errand, errand->count - 1);
     buffer_free(&errand->command);
     heap_free(connection->front->heap, errand);
     connection->errand = NULL;
@@ -96,6 +115,8 @@ enum front_outcome errand_go_on(struct front_call *call)
     if (errand->sent)
         return errand->then(call);
     for (struct errand_part *part = errand->parts; part < end; part++) {
+        if (part->settled)
+            continue;
         const char *error = node_reach_group(call->front->node, part->group)
                                 ? NULL
                                 : front_reach(connection, part->group, (struct span){0});
@@ -105,7 +126,7 @@ enum front_outcome errand_go_on(struct front_call *call)
             return FRONT_STALL;
     }
     for (struct errand_part *part = errand->parts; part < end; part++) {
-        if (!part_send(connection, part)) {
+        if (!part->settled && !part_send(connection, part)) {
             connection_break(connection);
             return FRONT_STALL;
         }

@@ -13,14 +13,19 @@ struct errand_part {
     struct buffer answer;  /* one RESP3 value */
     struct buffer kept;    /* by one step for the next */
     struct buffer command; /* in the place of the errand's, unless empty */
+    bool settled;          /* it keeps its answer, and is not asked again */
+    uint32_t first_slot, end_slot, heir; /* as a shard has answered (shards/all_shards.h) */
 };
 
 struct errand {
     uint64_t answer_bytes; /* of the large answers that its parts have got; they count in the reserve */
     struct buffer command;
     bool read, sent;
+    bool sharded; /* the node knew of shards when it began */
     front_control *then;
     front_control *afterwards; /* for `then` to know */
+    front_control *at_last;    /* the same, where all_shards_ask takes `afterwards` */
+    int64_t until_ns;          /* of waiting for the directory; 0: it has not had to */
     int64_t patience_ns;       /* for transactions that hold keys */
     uint32_t next_group;       /* the first number that the node did not know when it began */
     uint32_t count;
@@ -29,6 +34,9 @@ struct errand {
 
 /* Gives the connection an errand to these groups. False: it has stalled for its unanswered requests, or is broken. */
 bool errand_begin(struct connection *connection, const uint32_t *groups, uint32_t count);
+/* This moves the errand in memory. NULL when memory is lacking. */
+struct errand_part *errand_add_part(struct connection *connection, uint32_t group);
+void errand_remove_part(struct errand *errand, uint32_t place);
 /* Hands errand.command to the groups; `then` goes on with their answers. The errand ends when the command is done. */
 enum front_outcome errand_ask(struct front_call *call, bool read, front_control *then);
 /* The same with a read that has no arguments. */

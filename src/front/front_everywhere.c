@@ -2,13 +2,13 @@
  * copy of (settings, scripts, functions).
  *
  * Groups have no common order. So a change is first handed in when each has just answered a read, and then to all at
- * once. If one fails in between, the client is told so, and repeats it. What cannot be repeated (SWAPDB) or must
- * happen at one instant (a transaction) is refused. */
+ * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
+ * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated. Shards: shards/all_shards.h. */
 #include "base/hash.h"
 #include "base/number.h"
-#include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
+#include "front/shards/all_shards.h"
 
 bool front_group_has_keys(const struct directory_group *group)
 {
@@ -21,18 +21,24 @@ uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUP
     uint32_t count = 0;
     groups[count++] = 0;
     for (uint32_t i = 0; i < directory->count; i++)
-        if (front_group_has_keys(&directory->groups[i]) && node_hosts(front->node, directory->groups[i].number))
+        if ((front_group_has_keys(&directory->groups[i]) || directory->groups[i].shard.standing == SHARD_LISTED) &&
+            node_hosts(front->node, directory->groups[i].number))
             groups[count++] = directory->groups[i].number;
     return count;
 }
 
-bool front_keys_are_spread(const struct front *front)
+static bool has_prefix_groups(const struct front *front)
 {
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
         if (front_group_has_keys(&directory->groups[i]))
             return true;
     return false;
+}
+
+bool front_keys_are_spread(const struct front *front)
+{
+    return front_has_shards(front) || has_prefix_groups(front);
 }
 
 /* The first release promises that FLUSHALL leaves the other groups alone, and no upgrade may take that back. */
@@ -57,13 +63,19 @@ static struct resp_command words_for_groups(const struct front_call *call)
     return words;
 }
 
+/* The scope `default-group` leaves them out, but never the shards. */
+static bool covers_prefix_groups(const struct front_call *call)
+{
+    return scans_all_groups(call) || (call->spec->key_flags & KEYS_OF_ALL_GROUPS) == 0 ||
+           call->spec->op >= OP_TYPES_FIRST || front_covers_all_groups(call->front);
+}
+
 bool front_goes_everywhere(const struct front_call *call)
 {
     if (scans_all_groups(call))
         return true;
-    if ((call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0 && call->spec->op < OP_TYPES_FIRST &&
-        !front_covers_all_groups(call->front))
-        return false;
+    if (!covers_prefix_groups(call))
+        return front_has_shards(call->front);
     if ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0)
         return front_config_is_shared(call);
     /* A gateway hears of new groups late, so it asks before a change. */
@@ -89,7 +101,7 @@ static enum front_outcome ask_all(struct front_call *call, front_control *then)
         (void)front_config_encode(call, command);
     else
         (void)front_encode(command, call->spec->op, front_flags(call->connection), &words, 1);
-    return errand_ask(call, call->spec->kind == COMMAND_READ, then);
+    return all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
 }
 
 /* ---- changing ---- */
@@ -120,7 +132,9 @@ static enum front_outcome change(struct front_call *call)
     for (uint32_t i = 0; i < errand->count; i++)
         if (!errand->parts[i].reached)
             return front_refuse_with(call, buffer_span(&errand->parts[i].answer));
-    if (directory_next_number(resp_content(buffer_span(&errand->parts[0].answer))) > errand->next_group)
+    /* Once there are shards, the only new groups with keys are heirs, and the errand finds those by itself. */
+    if (!errand->sharded &&
+        directory_next_number(resp_content(buffer_span(&errand->parts[0].answer))) > errand->next_group)
         return front_refuse(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
     return ask_all(call, changed);
 }
@@ -230,15 +244,15 @@ static void choose_key(const struct errand *errand, uint64_t random, struct buff
     (void)reply_append(out, buffer_span(&errand->parts[chosen].answer));
 }
 
-/* Arrays of 0 and 1, as of SCRIPT EXISTS: 1 where all say so. */
-static void join_truths(const struct errand *errand, struct buffer *out)
+/* Arrays of 0 and 1, as of SCRIPT EXISTS: a place has the digit `prevailing` if any group says so. */
+static void join_truths(const struct errand *errand, uint8_t prevailing, struct buffer *out)
 {
     (void)reply_append(out, buffer_span(&errand->parts[0].answer));
     for (uint32_t i = 1; i < errand->count; i++) {
         const struct buffer *other = &errand->parts[i].answer;
         for (size_t at = 0; at < out->size && at < other->size; at++)
-            if (other->data[at] == '0')
-                out->data[at] = '0';
+            if (other->data[at] == prevailing)
+                out->data[at] = prevailing;
     }
 }
 
@@ -259,8 +273,8 @@ static enum front_outcome join(struct front_call *call)
         join_keys(errand, &front->text, &front->value);
     else if (op == OP_RANDOMKEY)
         choose_key(errand, hash_mix(front->options.seed, front->counters.commands), &front->value);
-    else
-        join_truths(errand, &front->value);
+    else /* a node of a sharded cluster fetches a script from whichever group has it */
+        join_truths(errand, errand->sharded && !route_is_gateway(&front->access) ? '1' : '0', &front->value);
     return answer(call, &front->value);
 }
 
@@ -272,7 +286,7 @@ static const struct directory_group *group_elsewhere(const struct connection *co
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
         if (front_group_has_keys(&directory->groups[i]) &&
-            (!node_hosts(front->node, directory->groups[i].number) ||
+            (!node_reach_group(front->node, directory->groups[i].number) ||
              route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
             return &directory->groups[i];
     return NULL;
@@ -281,10 +295,10 @@ static const struct directory_group *group_elsewhere(const struct connection *co
 enum front_outcome front_everywhere(struct front_call *call)
 {
     struct front *front = call->front;
-    if ((call->spec->op == OP_SWAPDB && front_keys_are_spread(front)) || front_multi_open(call->connection))
+    if ((call->spec->op == OP_SWAPDB && has_prefix_groups(front)) || front_multi_open(call->connection))
         return front_refuse(call, "CROSSGROUP this concerns several groups, which cannot act at one instant as SWAPDB "
                                   "and transactions must; nothing was executed");
-    const struct directory_group *missing = group_elsewhere(call->connection);
+    const struct directory_group *missing = covers_prefix_groups(call) ? group_elsewhere(call->connection) : NULL;
     if (missing != NULL && (call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0) {
         buffer_clear(&front->text);
         front_print(&front->text,
@@ -293,8 +307,7 @@ enum front_outcome front_everywhere(struct front_call *call)
                     missing->name);
         return front_refuse_with(call, buffer_span(&front->text));
     }
-    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
-    if (!errand_begin(call->connection, groups, count))
+    if (!all_shards_begin(call->connection, covers_prefix_groups(call)))
         return FRONT_STALL;
     if (call->spec->kind == COMMAND_READ)
         return ask_all(call, join);

@@ -12,6 +12,7 @@
 #include "front/front_wrapper.h"
 #include "front/members/membership.h"
 #include "front/sentinel/sentinel.h"
+#include "front/shards/all_shards.h"
 #include "front/topics/topics.h"
 #include "front/tx/tx.h"
 #include "service/kv/kv_futile.h"
@@ -293,12 +294,16 @@ static enum front_outcome front_dispatch(struct front_call *call)
         return front_execute_plain(call, cluster_reply_no_keys);
     if (front_goes_everywhere(call) && (!collects || front_keys_are_spread(front)))
         return front_everywhere(call);
+    if (shard_script_may_be_missing(call))
+        return shard_script_spread(call, front_dispatch);
     if (collects)
         return collect(call);
     if (call->spec->op == OP_CONFIG_GET && route_is_gateway(&front->access))
         return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
         return submit(call);
+    if (shard_figures_are_wanted(call))
+        return shard_figures(call);
     if (listen_would_overtake(call) || audit_would_overtake(call))
         return front_stall(call->connection, STALL_BARRIER);
     front_control *control = front->control_of(call->spec->op);

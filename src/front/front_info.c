@@ -266,17 +266,22 @@ static void section_cluster(struct front *front, struct buffer *out)
     front_print(out, "# Cluster\r\ncluster_enabled:%d\r\n", front->options.client_mode != CLIENT_MODE_STANDALONE);
 }
 
-static void section_keyspace(struct front *front, struct buffer *out)
+void front_print_keyspace(const struct service_figures *figures, struct buffer *out)
 {
-    struct service_figures figures;
-    (void)front_service_figures(front, &figures);
     front_print(out, "# Keyspace\r\n");
     for (uint32_t db = 0; db < KV_DATABASES; db++) {
-        const struct database_figures *database = &figures.databases[db];
+        const struct database_figures *database = &figures->databases[db];
         if (database->keys > 0)
             front_print(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%lld\r\n", db, (unsigned long long)database->keys,
                         (unsigned long long)database->expiring, (long long)database->left_ms);
     }
+}
+
+static void section_keyspace(struct front *front, struct buffer *out)
+{
+    struct service_figures figures;
+    (void)front_service_figures(front, &figures);
+    front_print_keyspace(&figures, out);
 }
 
 static void print_group(const struct node_group_status *status, uint32_t group, struct buffer *out)

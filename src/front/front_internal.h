@@ -343,6 +343,7 @@ struct front_rates {
 struct front_rates front_rates_now(const struct front *front);
 /* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. */
 bool front_service_figures(const struct front *front, struct service_figures *out);
+void front_database_add(struct database_figures *sum, const struct database_figures *part);
 /* The data of all groups here. */
 uint64_t front_data_bytes(const struct front *front);
 /* Sets `full` and `memory_flags`. */
@@ -398,9 +399,14 @@ const char *front_error_text(struct front *front);
 const char *front_crossing(struct front *front, uint32_t one, uint32_t other);
 const char *front_name_of_group(const struct front *front, uint32_t number);
 
+/* front_info.c, front_debug.c */
+void front_print_keyspace(const struct service_figures *figures, struct buffer *out);
+void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE]);
+
 /* front_everywhere.c */
+/* By a prefix; this is false of shards. */
 bool front_group_has_keys(const struct directory_group *group);
-/* The groups with keys that are served here, `default` first; returns how many. */
+/* The groups with keys that are hosted here, shards included and `default` first; returns how many. */
 uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
 /* Does any group but `default` own keys? */
 bool front_keys_are_spread(const struct front *front);

@@ -148,7 +148,7 @@ static uint64_t since(uint64_t now, uint64_t before)
     return now > before ? now - before : 0; /* a group that has gone takes its figures along */
 }
 
-static void database_add(struct database_figures *sum, const struct database_figures *part)
+void front_database_add(struct database_figures *sum, const struct database_figures *part)
 {
     sum->keys += part->keys;
     sum->expiring += part->expiring;
@@ -164,7 +164,9 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
     uint32_t group;
     for (uint32_t place = 0; node_group_number(front->node, place, &group); place++) {
         struct service_figures figures;
-        if (!node_service_figures(front->node, group, &figures))
+        const struct directory_group *listed = directory_find_number(node_directory(front->node), group);
+        bool copies_parent = listed != NULL && listed->shard.standing == SHARD_RESERVED;
+        if (copies_parent || !node_service_figures(front->node, group, &figures))
             continue;
         any = true;
         out->awaited += figures.awaited;
@@ -179,7 +181,7 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         out->expired += figures.expired;
         out->evicted += figures.evicted;
         for (uint32_t db = 0; db < KV_DATABASES; db++)
-            database_add(&out->databases[db], &figures.databases[db]);
+            front_database_add(&out->databases[db], &figures.databases[db]);
     }
     return any;
 }

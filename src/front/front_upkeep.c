@@ -142,6 +142,8 @@ void front_upkeep_turn(struct front *front)
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct known_group *known = known_group_of(&front->access, groups[i]);
+        if (groups[i] != 0 && directory_is_shard(directory_find_number(node_directory(front->node), groups[i])))
+            known->marks |= MARK_INHERITED; /* it has its parent's settings and functions */
         tell(front, known);
         untold += (known->marks & MARK_TELLING) == 0 && is_untold(known);
     }

@@ -84,7 +84,8 @@ void kv_contents(struct kv_call *call)
         struct table_cursor cursor;
         kv_table_seek(kv->databases[db]->table, 0, &cursor);
         for (struct entry *entry; (entry = kv_table_next(kv->databases[db]->table, &cursor)) != NULL;)
-            mix_key(sum, kv, kv_store_find(kv, db, entry_key(entry)), true);
+            if (!kv_shard_hides(&kv->shard, entry_key(entry)))
+                mix_key(sum, kv, kv_store_find(kv, db, entry_key(entry)), true);
     }
     kv_call_bulk(call, span_of(sum, sizeof sum));
 }

@@ -47,7 +47,7 @@ struct victim {
 static uint64_t worth_of(struct kv_call *call, const struct entry *entry)
 {
     const struct kv *kv = call->kv;
-    if (entry_deadline_ms(entry) <= kv->now_ms)
+    if (entry_deadline_ms(entry) <= kv->now_ms || kv_shard_hides(&kv->shard, entry_key(entry)))
         return 0;
     if (tx_holds_key(kv, entry_key(entry)))
         return UINT64_MAX;
@@ -101,7 +101,7 @@ static bool choose(struct kv_call *call, struct victim *out)
 static bool take(struct kv *kv, const struct victim *victim)
 {
     struct spot spot = kv_store_find(kv, victim->db, entry_key(victim->entry));
-    if (spot.entry != NULL) {
+    if (spot.entry != NULL && !kv_shard_hides(&kv->shard, spot.key)) {
         if (!tx_frees_key(kv, spot.key))
             return false;
         kv->figures.evicted++;

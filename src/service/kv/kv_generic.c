@@ -1,6 +1,7 @@
 /* Commands on keys whatever their value: delete, count, rename, move, copy; and on databases. */
 #include "service/kv/kv_call.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/shard/kv_shard.h"
 
 void kv_del(struct kv_call *call)
 {
@@ -42,7 +43,8 @@ void kv_type(struct kv_call *call)
 
 void kv_dbsize(struct kv_call *call)
 {
-    kv_call_count(call, (int64_t)call->kv->databases[call->db]->table->count);
+    if (!kv_shard_refuses_database(call))
+        kv_call_count(call, (int64_t)kv_shard_count_keys(call->kv, call->db).keys);
 }
 
 /* Moves the value and the deadline of one key to another, which differs from it. */
@@ -151,18 +153,22 @@ void kv_copy(struct kv_call *call)
 void kv_swapdb(struct kv_call *call)
 {
     uint32_t one, other;
-    if (!database_read(call, "ERR invalid first DB index", &one) ||
+    if (kv_shard_refuses_database(call) || !database_read(call, "ERR invalid first DB index", &one) ||
         !database_read(call, "ERR invalid second DB index", &other) || !database_exists(call, one) ||
         !database_exists(call, other))
         return;
     if (one != other)
         kv_database_swap(call->kv, one, other);
+    if (call->kv->shard.sheds)
+        kv_shard_shed_anew(call->kv);
     kv_call_ok(call);
 }
 
 /* ASYNC and SYNC are the same here: the keys are gone at once, their memory follows in pieces. */
 static void flush(struct kv_call *call, uint32_t first, uint32_t count)
 {
+    if (kv_shard_refuses_database(call))
+        return;
     struct span how = kv_call_next(call);
     if (call->argc > 1 || (call->argc == 1 && !kv_argument_is(how, "ASYNC") && !kv_argument_is(how, "SYNC"))) {
         kv_call_error(call, KV_ERROR_SYNTAX);

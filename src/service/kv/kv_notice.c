@@ -38,6 +38,12 @@ void kv_notice(struct kv *kv, enum notice_kind kind, unsigned flags, struct span
     append(kv, kind, flags, (struct span){0}, first, second);
 }
 
+/* A transaction's workspace has keys of other shards too, but never hidden ones. */
+static bool is_visible(const struct kv *kv, const struct spot *spot)
+{
+    return spot->db != KV_OWN && (!kv_shard_hides(&kv->shard, spot->key) || kv->tx.workspace != NULL);
+}
+
 /* ---- keyspace notifications ---- */
 
 static void publish(struct kv *kv, const char *space, uint32_t db, struct span name, struct span message)
@@ -52,7 +58,7 @@ static void publish(struct kv *kv, const char *space, uint32_t db, struct span n
 
 void kv_notice_event(struct kv *kv, const struct spot *spot, const char *event)
 {
-    if ((kv->telling.wanted & WANTS_MESSAGES) == 0 || spot->db == KV_OWN)
+    if ((kv->telling.wanted & WANTS_MESSAGES) == 0 || !is_visible(kv, spot))
         return;
     if ((kv->settings[KV_EVENTS] & NOTIFY_KEYSPACE) != 0)
         publish(kv, "__keyspace@", spot->db, spot->key, span_string(event));
@@ -67,7 +73,7 @@ void kv_notice_change(struct kv *kv, const struct spot *spot)
     enum notice_kind kind = kv->telling.phase == BEFORE_COMMAND                      ? NOTICE_OVERDUE
                             : kv->telling.phase == IN_COMMAND && spot->entry != NULL ? NOTICE_WRITTEN
                                                                                      : NOTICE_CHANGED;
-    if (spot->db != KV_OWN)
+    if (is_visible(kv, spot))
         kv_notice(kv, kind, 0, spot->key, (struct span){0});
 }
 

@@ -7,6 +7,7 @@
 #include "service/kv/kv_glob.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/set/kv_set.h"
+#include "service/kv/shard/kv_shard.h"
 
 enum {
     CURSOR_SHIFT = 11, /* of a 64-bit hash */
@@ -17,7 +18,7 @@ enum {
 
 static bool exists(const struct kv *kv, const struct entry *entry)
 {
-    return entry_deadline_ms(entry) > kv->now_ms;
+    return entry_deadline_ms(entry) > kv->now_ms && !kv_shard_hides(&kv->shard, entry_key(entry));
 }
 
 static bool matches(struct kv *kv, struct span pattern, struct span name)
@@ -37,6 +38,8 @@ static uint64_t answer_key(struct kv_call *call, const struct entry *entry, stru
 
 void kv_keys(struct kv_call *call)
 {
+    if (kv_shard_refuses_database(call))
+        return;
     struct span pattern = kv_call_next(call);
     size_t begin = kv_answer_position(call);
     uint64_t count = 0;
@@ -128,7 +131,7 @@ static void scan_end(struct kv_call *call, uint64_t next, uint64_t found)
 void kv_scan(struct kv_call *call)
 {
     struct scan scan;
-    if (!scan_begin(call, &scan) || !options_read(call, NULL, &scan))
+    if (kv_shard_refuses_database(call) || !scan_begin(call, &scan) || !options_read(call, NULL, &scan))
         return;
     uint64_t found = 0;
     uint64_t next = scan_walk(call, &scan, &found);
@@ -193,12 +196,14 @@ void kv_value_scan(struct kv_call *call, const struct kv_scanner *scanner)
 
 void kv_randomkey(struct kv_call *call)
 {
+    if (kv_shard_refuses_database(call))
+        return;
     const struct table *table = call->kv->databases[call->db]->table;
     const struct entry *choice[RANDOM_CHOICE];
     uint32_t count = 0;
     struct table_cursor cursor;
     kv_table_seek(table, call->typed ? kv_call_random(call, UINT64_MAX) : call->random, &cursor);
-    /* Once around the table at most, beginning at a place drawn at random; expired keys are passed over. */
+    /* Once around the table at most, beginning at a place drawn at random; expired and hidden keys are passed over. */
     for (uint64_t seen = 0; seen < table->count && count < RANDOM_CHOICE; seen++) {
         struct entry *entry = kv_table_next(table, &cursor);
         kv_work(call->kv, KV_STEPS_A_KEY);

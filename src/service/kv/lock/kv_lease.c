@@ -317,17 +317,36 @@ void kv_lock_bound(struct kv_call *call)
     kv_call_count(call, bound);
 }
 
+static void unbind(struct kv *kv, struct item listing)
+{
+    struct lock lock;
+    struct lease lease = listed_lease(kv, listing, &lock);
+    lease.node = 0;
+    kv_lease_store(&lock, &lease);
+}
+
+void kv_leases_unbind_all(struct kv *kv)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, LEASES, (struct item_key){0});
+    for (struct item listing; kv_row_next(&walk, &listing);)
+        if (listed_node(listing) != 0)
+            unbind(kv, listing);
+}
+
+void kv_leases_shed(struct kv *kv)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, LEASES, (struct item_key){0});
+    for (struct item listing; kv_row_next(&walk, &listing);)
+        if (!kv_shard_owns(&kv->shard, kv_key_name(listing.value, LISTING_HEAD_SIZE)))
+            end_listed(kv, listing);
+}
+
 void kv_lock_unbind(struct kv_call *call)
 {
     struct span node = kv_call_next(call);
     struct kv_row_walk walk = kv_row_walk(call->kv, LEASES, (struct item_key){0});
-    for (struct item listing; kv_row_next(&walk, &listing);) {
-        if (!is_bound(listing, node))
-            continue;
-        struct lock lock;
-        struct lease lease = listed_lease(call->kv, listing, &lock);
-        lease.node = 0;
-        kv_lease_store(&lock, &lease);
-    }
+    for (struct item listing; kv_row_next(&walk, &listing);)
+        if (is_bound(listing, node))
+            unbind(call->kv, listing);
     kv_call_ok(call);
 }

@@ -26,6 +26,10 @@ void kv_leases_expire(struct kv *kv);
 /* These look at all leases. The first ends those that are bound to a node outside a view. */
 void kv_leases_hear(struct kv *kv, const struct news *news);
 bool kv_leases_have_prefix(const struct kv *kv, struct span prefix);
+/* Until they are renewed, all leases end by their time alone. */
+void kv_leases_unbind_all(struct kv *kv);
+/* Drops the leases of names that belong to another shard. */
+void kv_leases_shed(struct kv *kv);
 
 /* Answers who can be answered in the lines of a name that was stirred. */
 void kv_lock_serve(struct kv *kv, const struct spot *name);

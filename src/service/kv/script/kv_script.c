@@ -178,6 +178,13 @@ void kv_script_exists(struct kv_call *call)
         kv_call_count(call, source_find(call->kv, kv_call_next(call), &source));
 }
 
+void kv_script_is_loaded(struct kv_call *call)
+{
+    uint8_t lower[SCRIPT_NAME_SIZE_MAX];
+    struct span source;
+    kv_call_count(call, script_row_get(call->kv, LOADED, script_lower(kv_call_next(call), lower), &source));
+}
+
 void kv_script_show(struct kv_call *call)
 {
     struct span source;

@@ -147,9 +147,13 @@ static const char *check_keys(const struct script *script, const struct command_
     if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
         return "CROSSGROUP this concerns all groups, and a script runs in one";
     struct command_keys keys = command_keys_of(spec, command);
-    for (struct span key; command_keys_next(&keys, &key);)
-        if ((owner_of(script, key) != shard->group || !kv_shard_owns(shard, key)) && !tx_is_guest(script->call->kv, key))
-            return "CROSSGROUP the script named a key of another group, which is not among its KEYS";
+    for (struct span key; command_keys_next(&keys, &key);) {
+        if ((owner_of(script, key) == shard->group && kv_shard_owns(shard, key)) || tx_is_guest(script->call->kv, key))
+            continue;
+        if (shard->has_range) /* the author cannot know where a split will fall, so the script is undone whole */
+            script_stop(SCRIPT_STRAYED);
+        return "CROSSGROUP the script named a key of another group, which is not among its KEYS";
+    }
     return NULL;
 }
 

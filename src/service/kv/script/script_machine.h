@@ -22,6 +22,7 @@ enum script_end {
     SCRIPT_OUT_OF_STEPS,
     SCRIPT_OUT_OF_MEMORY,
     SCRIPT_HINDERED, /* by a transaction's lock */
+    SCRIPT_STRAYED,  /* to a key of another shard */
     SCRIPT_STOPPED,  /* one of its commands was (kv_meter.h) */
 };
 

@@ -83,12 +83,15 @@ bool script_work(struct script *script)
     kv->meter.may_cut = kv->meter.on_trial;
     kv->meter.in_script = false;
     kv->pool.usage.work = work_before + steps_taken(script);
-    if (end == SCRIPT_HINDERED) {
+    if (end == SCRIPT_HINDERED || end == SCRIPT_STRAYED) {
+        static const char strayed[] = "CROSSGROUP the script named a key of another shard, which is not among its "
+                                      "KEYS; it was ended, and has changed nothing: declare the key";
         static const char hindered[] = "TRYAGAIN the script needs a key that it has not declared, and that a "
                                        "transaction holds; it was ended, and has changed nothing";
-        (void)kv_call_failed(script->call, hindered);
+        const char *error = end == SCRIPT_STRAYED ? strayed : hindered;
+        (void)kv_call_failed(script->call, error);
         if (script->joins)
-            kv_meter_stop(kv, hindered);
+            kv_meter_stop(kv, error);
     } else if (end == SCRIPT_STOPPED) {
         (void)kv_call_failed(script->call, kv->meter.error);
     } else if (end != SCRIPT_DONE) {

@@ -70,10 +70,9 @@ struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHAR
 {
     const struct kv_split *split = &kv->shard.split;
     uint32_t slot = slot_of_key(key);
-    bool born = split->phase == SPLIT_DIVIDED || split->phase == SPLIT_CONFIRMED;
     struct text text = text_begin(out, SHARD_REFUSAL_SIZE);
     text_add(&text, SHARD_REFUSAL);
-    text_add_u64(&text, born && slot >= split->first_slot && slot < split->end_slot ? split->heir : 0);
+    text_add_u64(&text, slot >= split->first_slot && slot < split->end_slot ? kv_shard_latest_heir(&kv->shard) : 0);
     return span_string(out);
 }
 

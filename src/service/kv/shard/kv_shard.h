@@ -14,9 +14,14 @@
  *   SPLIT_CONFIRM  heir: it has committed an entry
  *   SPLIT_SHED     0: drops some of the keys of other slots
  *
+ * A command without keys comes to every shard inside SHARD_READ or SHARD_UPDATE. Their answer is an array: the shard's
+ * first slot, its end slot, its latest heir or 0, and the answer of that command. SHARD_KEYSPACE answers three numbers
+ * for each database: its keys, those of them that expire, and their mean time to live.
+ *
  *     kv_shard.c   the state, and refusals
  *     kv_split.c   the commands of a split
- *     kv_shed.c    dropping the keys of other slots */
+ *     kv_shed.c    dropping the keys of other slots
+ *     kv_whole.c   commands without keys */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 
@@ -32,6 +37,15 @@ enum { SHARD_REFUSAL_SIZE = sizeof SHARD_REFUSAL + 10 };
 struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE]);
 /* If the command has a key that the shard does not own, this answers with a refusal and returns true. */
 bool kv_shard_refuses(struct kv_call *call, const struct command *command);
+
+/* The command inside a SHARD_READ or a SHARD_UPDATE. False: it is neither. */
+bool kv_shard_unwrap(const struct command *command, struct command *out);
+/* For a command over a whole database. True after an answered error: its node took `default` for the owner of all keys. */
+bool kv_shard_refuses_database(struct kv_call *call);
+/* Without the hidden keys. While there are any, this looks at all keys that SPLIT_SHED has not reached. */
+struct database_figures kv_shard_count_keys(struct kv *kv, uint32_t db);
+/* Makes SPLIT_SHED begin at the first database again, because keys have changed their database. */
+void kv_shard_shed_anew(struct kv *kv);
 
 /* May no new part of a transaction begin, because a split waits for the prepared ones? */
 static inline bool kv_shard_is_closed(const struct kv *kv)

@@ -61,6 +61,18 @@ static inline bool kv_shard_owns(const struct kv_shard *shard, struct span key)
     return !shard->has_range || kv_shard_owns_slot(shard, slot_of_key(key));
 }
 
+/* For a key that is stored: is it another shard's, and only waits to be dropped? No client may see it or hear of it. */
+static inline bool kv_shard_hides(const struct kv_shard *shard, struct span key)
+{
+    return shard->sheds && !kv_shard_owns(shard, key);
+}
+
+/* 0 if the latest split has not divided the shard. The directory lists all earlier heirs. */
+static inline uint32_t kv_shard_latest_heir(const struct kv_shard *shard)
+{
+    return shard->split.phase == SPLIT_DIVIDED || shard->split.phase == SPLIT_CONFIRMED ? shard->split.heir : 0;
+}
+
 static inline bool split_nodes_have(const struct split_nodes *set, uint32_t node)
 {
     for (uint32_t i = 0; i < set->count; i++)

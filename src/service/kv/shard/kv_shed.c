@@ -2,6 +2,7 @@
  *
  * Each SPLIT_SHED looks at a bounded number of keys, in the order of their hashes, which is the same at all members.
  * No client is told: the keys go on existing in the other shard. */
+#include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 
 enum { PIECE_KEYS = 1024 };
@@ -36,6 +37,13 @@ static bool shed_database(struct kv *kv, uint32_t *left)
     return entry == NULL;
 }
 
+void kv_shard_shed_anew(struct kv *kv)
+{
+    kv->shard.shed_db = 0;
+    kv->shard.shed_position = 0;
+    kv_shard_store(kv);
+}
+
 void kv_split_shed(struct kv_call *call)
 {
     struct kv *kv = call->kv;
@@ -50,6 +58,8 @@ void kv_split_shed(struct kv_call *call)
         }
         kv->telling.wanted = wanted;
         shard->sheds = shard->shed_db < KV_DATABASES;
+        if (!shard->sheds)
+            kv_leases_shed(kv);
         kv_shard_store(kv);
     }
     kv_call_ok(call);

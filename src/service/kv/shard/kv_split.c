@@ -1,4 +1,5 @@
 /* The commands of a split (kv_shard.h). */
+#include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx_settle.h"
@@ -121,6 +122,7 @@ static void become_heir(struct kv *kv)
 {
     struct kv_shard *shard = &kv->shard;
     (void)tx_settle(kv, (struct span){0});
+    kv_leases_unbind_all(kv); /* its view of the nodes begins empty, which would end the bound ones */
     shard->group = shard->split.heir;
     shard->first_slot = shard->split.first_slot;
     shard->end_slot = shard->split.end_slot;

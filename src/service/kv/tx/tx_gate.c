@@ -2,6 +2,7 @@
  * with its connection, so that it can be held (tx_detain.c). */
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
@@ -42,7 +43,7 @@ static bool reads_any_key(const struct command *command)
 
 static bool stops_one(struct kv *kv, struct command command)
 {
-    while (command_unwrap(&command, &command))
+    while (command_unwrap(&command, &command) || kv_shard_unwrap(&command, &command))
         ;
     const struct command_spec *spec = command_by_op(command.op);
     if (spec == NULL || spec->group == GROUP_LOCKS)

@@ -1,0 +1,167 @@
+/* An errand to all shards (all_shards.h). */
+#include "front/shards/all_shards.h"
+
+#include "base/time.h"
+#include "front/front_text.h"
+
+static const int64_t LOOK_AGAIN_NS = 5 * NS_PER_MS;
+
+bool all_shards_begin(struct connection *connection, bool with_prefix_groups)
+{
+    struct node *node = connection->front->node;
+    const struct directory *directory = node_directory(node);
+    uint32_t groups[FRONT_GROUPS_MAX], count = 0;
+    groups[count++] = 0;
+    for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++)
+        if (at->shard.standing == SHARD_LISTED ||
+            (with_prefix_groups && front_group_has_keys(at) && node_reach_group(node, at->number)))
+            groups[count++] = at->number;
+    return errand_begin(connection, groups, count);
+}
+
+static bool may_own_slots(const struct front *front, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(node_directory(front->node), number);
+    return number == 0 || (group != NULL && directory_is_shard(group));
+}
+
+/* False when memory is lacking. */
+static bool wrap(const struct errand *errand, struct errand_part *part)
+{
+    struct span inner = buffer_span(&errand->command);
+    struct command command = {0};
+    (void)command_open(inner, &command);
+    buffer_clear(&part->command);
+    size_t at = command_begin(&part->command, errand->read ? OP_SHARD_READ : OP_SHARD_UPDATE, command.flags, 1);
+    if (at == SIZE_MAX || !command_argument(&part->command, inner))
+        return false;
+    command_end(&part->command, at);
+    return true;
+}
+
+static uint32_t take_number(struct span *values)
+{
+    uint64_t number;
+    return front_number(resp_content(resp_next(values)), &number) ? (uint32_t)number : 0;
+}
+
+/* Leaves the answer of the inner command in the part. False: the group has not said which slots it has. */
+static bool unwrap(struct errand_part *part)
+{
+    if (part->answer.data[0] != '*')
+        return false;
+    struct span rest = resp_elements(buffer_span(&part->answer));
+    part->first_slot = take_number(&rest);
+    part->end_slot = take_number(&rest);
+    part->heir = take_number(&rest);
+    memmove(part->answer.data, rest.data, rest.size);
+    part->answer.size = rest.size;
+    return true;
+}
+
+static const struct errand_part *part_from_slot(const struct errand *errand, uint32_t slot)
+{
+    for (const struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++)
+        if (part->first_slot == slot && part->end_slot > slot)
+            return part;
+    return NULL;
+}
+
+/* The first slot that no answer covers, or SLOT_COUNT. `*heir` is the latest heir of the shard that ends there. */
+static uint32_t first_gap(const struct errand *errand, uint32_t *heir)
+{
+    uint32_t slot = 0;
+    *heir = errand->parts[0].heir;
+    for (const struct errand_part *part; (part = part_from_slot(errand, slot)) != NULL; slot = part->end_slot)
+        *heir = part->heir;
+    return slot;
+}
+
+/* A READONLY connection may have read a copy of a parent from before its split. That answer has the heir's keys too. */
+static bool is_covered_by_ancestor(const struct errand *errand, const struct errand_part *part)
+{
+    for (const struct errand_part *other = errand->parts; other < part && part->end_slot > 0; other++)
+        if (other->first_slot <= part->first_slot && part->first_slot < other->end_slot)
+            return true;
+    return false;
+}
+
+static enum front_outcome finish(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    for (uint32_t i = errand->count; i-- > 0;) {
+        buffer_clear(&errand->parts[i].command);
+        errand->parts[i].settled = false;
+        if (is_covered_by_ancestor(errand, &errand->parts[i]))
+            errand_remove_part(errand, i);
+    }
+    errand->then = errand->afterwards;
+    return errand->then(call);
+}
+
+/* The shard that begins at that slot, if this node has learnt of it and it has not been asked. Otherwise 0. */
+static uint32_t shard_from_slot(const struct front *front, const struct errand *errand, uint32_t slot)
+{
+    const struct directory *directory = node_directory(front->node);
+    const struct directory_group *group = directory_find_number(directory, directory_slot_owner(directory, slot));
+    if (group == NULL || group->shard.first_slot != slot || !node_reach_group(front->node, group->number))
+        return 0;
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (errand->parts[i].group == group->number)
+            return 0;
+    return group->number;
+}
+
+static enum front_outcome await_directory(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    int64_t now_ns = front_clock_ns(call->front, call->front->now_ns);
+    if (errand->until_ns == 0)
+        errand->until_ns = now_ns + errand->patience_ns;
+    if (now_ns < errand->until_ns)
+        return front_postpone(call->connection, now_ns + LOOK_AGAIN_NS);
+    return front_refuse(call, errand->read ? "TRYAGAIN this node has not learnt of a new shard in time; send it again"
+                                           : "INDETERMINATE this node has not learnt of a new shard in time, so only "
+                                             "the other shards have executed it");
+}
+
+static enum front_outcome answered(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    struct errand *errand = connection->errand;
+    bool failed = false;
+    for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
+        failed |= !part->settled && part->command.size > 0 && !unwrap(part);
+        part->settled = true;
+    }
+    uint32_t heir, slot = first_gap(errand, &heir);
+    if (failed || slot == SLOT_COUNT)
+        return finish(call);
+    node_follow_heir(call->front->node, heir);
+    uint32_t group = shard_from_slot(call->front, errand, slot);
+    if (group == 0)
+        return await_directory(call);
+    struct errand_part *part = errand_add_part(connection, group);
+    if (part == NULL || !wrap(connection->errand, part)) {
+        connection_break(connection);
+        return FRONT_STALL;
+    }
+    return errand_ask(call, connection->errand->read, answered);
+}
+
+enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then)
+{
+    struct errand *errand = call->connection->errand;
+    if (errand->command.size == 0 || !errand->sharded)
+        return errand_ask(call, read, then);
+    if (errand->command.size + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE > call->front->access.command_bytes_max)
+        return front_refuse(call, "ERR command larger than the limit command_bytes_max");
+    errand->read = read;
+    errand->afterwards = then;
+    for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
+        part->first_slot = part->end_slot = part->heir = 0;
+        if (may_own_slots(call->front, part->group) && !wrap(errand, part))
+            return front_refuse(call, "OOM no memory left to hold the request");
+    }
+    return errand_ask(call, read, answered);
+}

@@ -1,0 +1,35 @@
+/* Commands without keys in a sharded cluster.
+ *
+ * A node's directory may lack the newest shards. So each shard says with its answer which slots it had at that moment,
+ * and the errand goes on to the heirs until every slot has been covered exactly once.
+ *
+ *     all_shards.c       that errand
+ *     shard_figures.c    INFO keyspace and DEBUG DIGEST
+ *     shard_scripts.c    EVALSHA of a script that only another shard has seen */
+#ifndef LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
+#define LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
+
+#include "front/front_errand.h"
+#include "node/node_shards.h"
+
+/* This is true from the moment at which the first split is reserved, since `default` may lose its keys at any time. */
+static inline bool front_has_shards(const struct front *front)
+{
+    return node_directory(front->node)->shard_count > 0;
+}
+
+/* Like errand_begin, to `default` and all listed shards, and on request to the prefix groups that can be reached. */
+bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
+/* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
+enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
+
+/* Is it an INFO keyspace or a DEBUG DIGEST that this node cannot answer from its own copies? */
+bool shard_figures_are_wanted(const struct front_call *call);
+front_control shard_figures;
+
+/* Is it an EVALSHA whose shard may lack the script? */
+bool shard_script_may_be_missing(const struct front_call *call);
+/* Loads the script into all groups if any has it, and goes on with `then`. */
+enum front_outcome shard_script_spread(struct front_call *call, front_control *then);
+
+#endif

@@ -1,0 +1,57 @@
+/* EVALSHA of a script that only another shard has seen (all_shards.h).
+ *
+ * EVAL leaves its script in the shard that ran it. The first EVALSHA for another shard finds it there, and loads it into
+ * all groups. Every node has a copy of `default`, so from then on it sees without asking that the script is loaded. */
+#include "front/shards/all_shards.h"
+
+static bool has_here(struct front *front, uint32_t group, uint16_t op, const struct span *words, uint32_t count,
+                     const char *yes)
+{
+    buffer_clear(&front->other);
+    buffer_clear(&front->text);
+    return access_compose(&front->other, op, words, count) &&
+           node_read_local(front->node, group, buffer_span(&front->other), &front->text) &&
+           span_equal(buffer_span(&front->text), span_string(yes));
+}
+
+bool shard_script_may_be_missing(const struct front_call *call)
+{
+    struct front *front = call->front;
+    if ((call->spec->op != OP_EVALSHA && call->spec->op != OP_EVALSHA_RO) || !front_has_shards(front) ||
+        route_is_gateway(&front->access) || call->connection->errand != NULL)
+        return false;
+    struct span words[] = {span_string("exists"), call_argument(call, 1)};
+    uint32_t group = front_owner(node_directory(front->node), call->spec, &call->words).group;
+    return !has_here(front, 0, OP_SCRIPT_IS_LOADED, &words[1], 1, ":1\r\n") &&
+           !(node_hosts(front->node, group) && has_here(front, group, OP_SCRIPT_EXISTS, words, 2, "*1\r\n:1\r\n"));
+}
+
+/* Whatever has failed, the command itself gets its answer from its shard. */
+static enum front_outcome go_on(struct front_call *call)
+{
+    return call->connection->errand->at_last(call);
+}
+
+static enum front_outcome shown(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    for (uint32_t i = 0; i < errand->count; i++) {
+        if (errand->parts[i].answer.data[0] != '$')
+            continue;
+        struct span words[] = {span_string("load"), resp_content(buffer_span(&errand->parts[i].answer))};
+        buffer_clear(&errand->command);
+        (void)access_compose(&errand->command, OP_SCRIPT_LOAD, words, 2);
+        return all_shards_ask(call, false, go_on);
+    }
+    return go_on(call);
+}
+
+enum front_outcome shard_script_spread(struct front_call *call, front_control *then)
+{
+    struct span words[] = {span_string("show"), call_argument(call, 1)};
+    if (!all_shards_begin(call->connection, true))
+        return FRONT_STALL;
+    call->connection->errand->at_last = then;
+    (void)access_compose(&call->connection->errand->command, OP_SCRIPT_SHOW, words, 2);
+    return all_shards_ask(call, true, shown);
+}

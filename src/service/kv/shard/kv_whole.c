@@ -1,0 +1,83 @@
+/* Commands without keys in a shard (kv_shard.h). */
+#include "service/kv/kv_answer.h"
+#include "service/kv/shard/kv_shard.h"
+
+bool kv_shard_unwrap(const struct command *command, struct command *out)
+{
+    struct span rest = command->arguments, bytes;
+    return (command->op == OP_SHARD_READ || command->op == OP_SHARD_UPDATE) && argument_next(&rest, &bytes) &&
+           command_open(bytes, out);
+}
+
+static bool is_for_all_shards(uint16_t op)
+{
+    const struct command_spec *spec = command_of_service(op);
+    return spec != NULL && ((spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0 || op == OP_CONFIGURE ||
+                            op == OP_CONTENTS || op == OP_SHARD_KEYSPACE || op == OP_SCRIPT_SHOW);
+}
+
+void kv_shard_read(struct kv_call *call)
+{
+    const struct kv_shard *shard = &call->kv->shard;
+    struct command command;
+    if (call->nested || !kv_shard_unwrap(call->command, &command) || !is_for_all_shards(command.op) ||
+        (call->spec->kind == COMMAND_READ && command_of_service(command.op)->kind != COMMAND_READ)) {
+        kv_call_error(call, "ERR a malformed command for all shards");
+        return;
+    }
+    kv_call_array(call, 4);
+    kv_call_count(call, shard->first_slot);
+    kv_call_count(call, shard->has_range ? shard->end_slot : SLOT_COUNT);
+    kv_call_count(call, kv_shard_latest_heir(shard));
+    struct kv_call inner = *call;
+    inner.nested = true;
+    inner.room_end = SIZE_MAX; /* the answer is judged as a whole */
+    kv_execute(&inner, &command);
+}
+
+void kv_shard_update(struct kv_call *call)
+{
+    kv_shard_read(call);
+}
+
+bool kv_shard_refuses_database(struct kv_call *call)
+{
+    const struct kv_shard *shard = &call->kv->shard;
+    return !call->nested && shard->has_range && shard->first_slot == shard->end_slot &&
+           kv_call_failed(call, "TRYAGAIN the keys have moved to shards, which this node has not learnt yet; nothing "
+                                "was executed, send it again");
+}
+
+struct database_figures kv_shard_count_keys(struct kv *kv, uint32_t db)
+{
+    const struct kv_shard *shard = &kv->shard;
+    const struct database *database = kv->databases[db];
+    int64_t mean_ms = kv_deadlines_mean(&database->deadlines);
+    struct database_figures figures = {.keys = database->table->count,
+                                       .expiring = database->deadlines.count,
+                                       .left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0};
+    if (!shard->sheds || db < shard->shed_db)
+        return figures;
+    if (shard->first_slot == shard->end_slot)
+        return (struct database_figures){0};
+    struct table_cursor cursor;
+    kv_table_seek(database->table, db == shard->shed_db ? shard->shed_position : 0, &cursor);
+    for (const struct entry *entry; (entry = kv_table_next(database->table, &cursor)) != NULL;) {
+        if (kv_shard_owns(shard, entry_key(entry)))
+            continue;
+        figures.keys--;
+        figures.expiring -= entry_deadline_ms(entry) != KV_NEVER;
+    }
+    return figures;
+}
+
+void kv_shard_keyspace(struct kv_call *call)
+{
+    kv_call_array(call, 3 * (uint64_t)KV_DATABASES);
+    for (uint32_t db = 0; db < KV_DATABASES; db++) {
+        struct database_figures figures = kv_shard_count_keys(call->kv, db);
+        kv_call_count(call, (int64_t)figures.keys);
+        kv_call_count(call, (int64_t)figures.expiring);
+        kv_call_count(call, figures.left_ms);
+    }
+}
