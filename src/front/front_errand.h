@@ -9,11 +9,11 @@
 
 struct errand_part {
     uint32_t group, sequence;
-    bool reached;          /* the service itself has answered */
-    struct buffer answer;  /* one RESP3 value */
-    struct buffer kept;    /* by one step for the next */
-    struct buffer command; /* in the place of the errand's, unless empty */
-    bool settled;          /* it keeps its answer, and is not asked again */
+    bool reached;                        /* the service itself has answered */
+    struct buffer answer;                /* one RESP3 value */
+    struct buffer kept;                  /* by one step for the next */
+    struct buffer command;               /* in the place of the errand's, unless empty */
+    bool settled;                        /* it keeps its answer, and is not asked again */
     uint32_t first_slot, end_slot, heir; /* as a shard has answered (shards/all_shards.h) */
 };
 

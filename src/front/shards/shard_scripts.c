@@ -1,7 +1,8 @@
 /* EVALSHA of a script that only another shard has seen (all_shards.h).
  *
- * EVAL leaves its script in the shard that ran it. The first EVALSHA for another shard finds it there, and loads it into
- * all groups. Every node has a copy of `default`, so from then on it sees without asking that the script is loaded. */
+ * EVAL leaves its script in the shard that ran it. The first EVALSHA for another shard finds it there, and loads it
+ * into all groups. Every node has a copy of `default`, so from then on it sees without asking that the script is
+ * loaded. */
 #include "front/shards/all_shards.h"
 
 static bool has_here(struct front *front, uint32_t group, uint16_t op, const struct span *words, uint32_t count,

@@ -40,7 +40,8 @@ bool kv_shard_refuses(struct kv_call *call, const struct command *command);
 
 /* The command inside a SHARD_READ or a SHARD_UPDATE. False: it is neither. */
 bool kv_shard_unwrap(const struct command *command, struct command *out);
-/* For a command over a whole database. True after an answered error: its node took `default` for the owner of all keys. */
+/* For a command over a whole database. True after an answered error: its node took `default` for the owner of all keys.
+ */
 bool kv_shard_refuses_database(struct kv_call *call);
 /* Without the hidden keys. While there are any, this looks at all keys that SPLIT_SHED has not reached. */
 struct database_figures kv_shard_count_keys(struct kv *kv, uint32_t db);
