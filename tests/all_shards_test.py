@@ -89,6 +89,7 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
     assert settled(client, "FLUSHALL") == "OK"
     assert settled(client, "MSET", *(word for key in KEYS for word in (key, key))) == "OK"
     digest = settled(client, "DEBUG", "DIGEST")
+    assert settled(client, "SHARD.PAUSE") == "OK"  # so that the follower gets no shard
     (follower,) = add_followers(cluster, 1)
     readers = [Reader(second.port), Reader(follower.port)]
     for reader in readers:

@@ -81,7 +81,9 @@ static bool is_scan_option(const struct front_call *call, uint32_t place)
 static enum front_outcome step(struct front_call *call, front_control *then)
 {
     struct errand *errand = call->connection->errand;
-    const struct walk *walk = walk_of(call);
+    struct walk *walk = walk_of(call);
+    if (walk->group == 0 && directory_is_sharded(node_directory(call->front->node))) /* `default` has no keys */
+        walk->group = key_group_from(call->front, 1, walk->slot);
     bool own_options = call->spec->op == OP_CLUSTERSCAN;
     uint32_t count = own_options ? 1 : 3;
     for (uint32_t place = 2; own_options && place < call->words.count; place += 2)

@@ -1,6 +1,7 @@
 /* INFO keyspace and DEBUG DIGEST over all shards (all_shards.h).
  *
  * Any other INFO is answered from the node's own copies, so that it also works without a quorum. */
+#include "front/cluster/cluster.h"
 #include "front/front_text.h"
 #include "front/shards/all_shards.h"
 
@@ -20,7 +21,7 @@ bool shard_figures_are_wanted(const struct front_call *call)
     if (call->spec->op == OP_DEBUG_DIGEST)
         return !hosts_all_shards(call->front);
     return call->spec->op == OP_INFO && call->words.count == 2 && front_same(call_argument(call, 1), "keyspace") &&
-           call->front->options.client_mode == CLIENT_MODE_STANDALONE;
+           cluster_mode_of(call->connection) != CLIENT_MODE_CLUSTER;
 }
 
 static uint64_t take_number(struct span *values)
