@@ -431,6 +431,8 @@ void connection_break(struct connection *connection)
         return;
     connection->broken = true;
     connection->ending = true;
+    if (connection->span_wait != NULL)
+        connection->front->span_waits.due_ns = 0;
     front_untie(connection);
     buffer_free(&connection->output);
     connection->output_sent = connection->share.owed = 0;
@@ -456,6 +458,8 @@ void connection_break_slow(struct connection *connection)
 void connection_end(struct connection *connection)
 {
     connection->ending = true;
+    if (connection->span_wait != NULL)
+        connection->front->span_waits.due_ns = 0;
     if (connection->held || connection->blocks)
         front_untie(connection);
     if (connection_unanswered(connection) == 0)

@@ -220,8 +220,9 @@ struct connection {
     struct transaction *transaction;
     struct coordinator *coordinator; /* tx/coordinator.h */
     struct wait *wait;
-    struct listener *listener; /* listen/listening.h */
-    struct input_order *order; /* NULL until it is needed */
+    struct span_wait *span_wait; /* block/span_wait.h */
+    struct listener *listener;   /* listen/listening.h */
+    struct input_order *order;   /* NULL until it is needed */
     struct errand *errand;
     struct audit_entry *audited; /* its changes whose outcome is not known yet (log/audit.h) */
     uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */

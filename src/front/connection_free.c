@@ -1,6 +1,7 @@
 /* Freeing a connection (connection.h). Each feature may hold something of it, and they all use connection.c; so this is
  * a file of its own. */
 #include "base/panic.h"
+#include "front/block/span_wait.h"
 #include "front/front_errand.h"
 #include "front/tx/tx.h"
 
@@ -25,6 +26,7 @@ void connection_free(struct connection *connection)
     heap_free(front->heap, connection->asked_group);
     buffer_free(&connection->blocking);
     front_wait_free(connection);
+    span_wait_free(connection);
     resp_parser_free(&connection->parser);
     buffer_free(&connection->output);
     heap_free(front->heap, connection->slots);

@@ -5,6 +5,7 @@
  * can go on is in one of two lists, which front_turn works off: RUNNABLE, whose own answers have come, and ROOM, in the
  * order in which they found the window full. Nothing here waits, and nothing looks at all connections but the commands
  * that list them; the sweep that finds idle ones looks at a few a turn. */
+#include "front/block/span_wait.h"
 #include "front/front.h"
 
 #include <stdio.h>
@@ -304,6 +305,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     trials_turn(front);
     reserve_turn(front, resume_with_memory);
     ask_turn(&front->access);
+    span_wait_turn(front);
     defer_turn(front);
     tx_turn(front, requested || front->access.handed_in);
     outside_turn(front);
@@ -330,6 +332,10 @@ int64_t front_next_timer_ns(const struct front *front)
         next = ask_next_ns(&front->access);
     if (defer_next_ns(front) < next)
         next = defer_next_ns(front);
+    if (span_wait_next_ns(front) < next)
+        next = span_wait_next_ns(front);
+    if (front->listening.flow_until_ns > 0 && front->listening.flow_until_ns < next)
+        next = front->listening.flow_until_ns;
     if (reserve_next_ns(front) < next)
         next = reserve_next_ns(front);
     if (tx_next_ns(front) < next)

@@ -2,6 +2,8 @@
  *
  * Where that is not possible they go as any other, and the service answers at once. */
 #include "base/number.h"
+#include "base/time.h"
+#include "front/block/span_wait.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "service/kv/kv_room.h"
@@ -116,6 +118,12 @@ enum front_outcome front_client_unblock(struct front_call *call)
     if (!number_parse_i64(call_argument(call, 2), &id))
         return front_group_error(call, "ERR value is not an integer or out of range");
     struct connection *waiter = client_of(call->front, (uint64_t)id);
+    if (waiter != NULL && waiter->span_wait != NULL) {
+        if (!span_wait_unblock(waiter, error))
+            return front_postpone(call->connection, call->front->now_ns + NS_PER_MS);
+        connection_answer_new(call->connection, span_string(":1\r\n"));
+        return FRONT_DONE;
+    }
     if (waiter != NULL && waiter->blocks && waiter->caller.updates > 0)
         return submit_unblock(call, waiter, how);
     bool waited = waiter != NULL && front_wait_unblock(waiter, error);

@@ -36,6 +36,7 @@
  *     front_acl.c          ACL, with rights/
  *     log/                 what the host's log is told of clients, and its settings
  *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
+ *     block/               the same for keys of several shards
  *     front_route.c        which group owns a command's keys
  *     front_referral.c     what the machines of clients have asked any node
  *     front_everywhere.c   commands for all groups
@@ -161,6 +162,12 @@ struct coordinators {
     uint64_t count; /* of all that were begun */
 };
 
+/* Blocking commands over several shards, the oldest first (block/span_wait.h). */
+struct span_waits {
+    struct span_wait *first, *last;
+    int64_t due_ns; /* none of them has anything to do before then */
+};
+
 /* What became of a command. */
 enum front_outcome {
     FRONT_DONE,  /* it has its answer or its slot */
@@ -222,6 +229,7 @@ struct front {
     struct sentinel *sentinel; /* sentinel/sentinel.h; NULL until a client of the cluster has used Sentinel */
     int64_t sentinel_ns;       /* when it looks at the cluster next */
     struct coordinators coordinators;
+    struct span_waits span_waits;
     struct outside *outside; /* tx/outside.c; NULL: there are no participants */
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */

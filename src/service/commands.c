@@ -39,11 +39,14 @@ enum { NAME_SIZE_MAX = 24 };
                    .complexity = (complexity_text),                                                                    \
                    .summary = (summary_text)},
 
+/* For an internal command whose first argument is a key that it reads. */
+#define INTERNAL_KEY(has) .first_key = (has), .last_key = (has), .key_step = (has), .key_flags = (has) ? KEY_RO : 0
+
 static const struct command_spec specs[OP_END] = {
 #define COMMAND(id, lower, op, ...) SPEC(#lower, op, 0, __VA_ARGS__)
 #define SUBCOMMAND(container, id, text, op, ...) SPEC(text, op, OP_##container, __VA_ARGS__)
 #define DOTTED(id, upper, lower, op, ...) SPEC(lower, op, 0, __VA_ARGS__)
-#define INTERNAL(id, lower, number, kind_name, arity_count) [number] = {.name = #lower, .op = (number), .kind = COMMAND_##kind_name, .arity = (arity_count)},
+#define INTERNAL(id, lower, number, kind_name, arity_count) [number] = {.name = #lower, .op = (number), .kind = COMMAND_##kind_name, .arity = (arity_count), INTERNAL_KEY((number) == OP_KEY_READY)},
 #include "service/commands.def"
 #undef COMMAND
 #undef SUBCOMMAND

@@ -78,7 +78,8 @@ void listen_invalidate_all(struct front *front)
 {
     struct audience_walk walk = audience_from(&front->listening.audiences[AUDIENCE_TRACKERS], 0);
     for (struct audience_entry entry; audience_next(&walk, &entry);)
-        invalidate(front->places[entry.place].connection, NULL);
+        if (listener_tracking(front->places[entry.place].connection).flags != 0) /* else it has yet to begin */
+            invalidate(front->places[entry.place].connection, NULL);
     audience_clear(&front->listening.keys);
 }
 

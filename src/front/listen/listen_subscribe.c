@@ -102,6 +102,9 @@ bool front_may_subscribe(const struct front_call *call)
         return false;
     }
     listen_order_expect(call);
+    if (connection_unanswered(connection) == 0 && !listener_subscribes(connection) &&
+        listen_flow_holds(connection, AUDIENCE_SUBSCRIBERS))
+        return false;
     if (connection_unanswered(connection) == 0 || listen_may_follow(connection, call->spec))
         return front_may_submit(connection, 0, false);
     front_stall(connection, STALL_BARRIER);

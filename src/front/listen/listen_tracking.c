@@ -149,7 +149,12 @@ enum front_outcome front_client_tracking(struct front_call *call)
 {
     if (connection_unanswered(call->connection) > 0)
         return front_stall(call->connection, STALL_BARRIER);
-    return front_execute_plain(call, choose_mode);
+    if (front_same(call_argument(call, 2), "on") && listen_flow_holds(call->connection, AUDIENCE_TRACKERS))
+        return FRONT_STALL;
+    enum front_outcome outcome = front_execute_plain(call, choose_mode);
+    if (listener_tracking(call->connection).flags == 0)
+        listener_leave_all(call->connection, AUDIENCE_TRACKERS);
+    return outcome;
 }
 
 static const char *check_caching(unsigned flags, struct span word)

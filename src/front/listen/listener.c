@@ -46,6 +46,8 @@ void listening_turn(struct front *front)
     struct listening *listening = &front->listening;
     if (listening->pool.garbage != NULL)
         items_collect(&listening->pool, COLLECT_BYTES);
+    if (listening->flow_until_ns != 0)
+        listen_flow_turn(front);
     listen_order_turn(front);
     if (front->door.notices_wanted == 0)
         return;

@@ -4,6 +4,7 @@
  *     listen_notice.c      the notices of a delivery (contract/notice.h), to the three below
  *     listen_subscribe.c   subscriptions and messages
  *     listen_order.c       no PUBLISH overtakes a SUBSCRIBE that had arrived before it
+ *     listen_flow.c        a new listener waits until the shards at other nodes send their notices
  *     listen_invalidate.c  tracked keys and their invalidations; listen_tracking.c has the commands
  *     listen_monitor.c     MONITOR
  *
@@ -86,6 +87,7 @@ struct listening {
     struct push_limit limits[LIMIT_CLASSES];
     struct publish_order order;
     struct connection *reader; /* while its read is executed on this node's own state */
+    int64_t flow_until_ns;     /* new listeners wait for remote shards until then at most; 0: nobody waits */
     struct buffer push;        /* in the making */
 };
 
@@ -150,6 +152,12 @@ const char *listen_limits_set(struct front *front, struct span text, bool commit
 /* Closes a connection that has stayed above the soft limit of the class normal for too long. It is called regularly
  * while that limit is set. */
 void listen_limits_check_normal(struct connection *connection);
+
+/* ---- listen_flow.c ---- */
+
+/* Before a connection begins to listen, in that audience. True: it has to wait, and `stall` is set. */
+bool listen_flow_holds(struct connection *connection, enum audience_kind kind);
+void listen_flow_turn(struct front *front);
 
 /* ---- listen_notice.c ---- */
 

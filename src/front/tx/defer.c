@@ -9,6 +9,7 @@
  *
  * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
  * together are those of one group. */
+#include "front/block/span_wait.h"
 #include "front/tx/tx.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_room.h"
@@ -64,6 +65,8 @@ static bool has_overtaken(struct connection *connection, uint32_t sequence)
 
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
+    if (connection->span_wait != NULL)
+        return span_wait_hears(connection, answer);
     if (connection->stretch > 0 && !connection->gathers && !connection->broken) {
         stretch_hear(connection, answer);
         return true;
@@ -82,6 +85,11 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     if (!deferred || connection->broken) {
         forget_command(connection, slot);
         return false;
+    }
+    if (shard_is_refusal(answer->bytes) && connection->blocks && connection_unanswered(connection) == 1) {
+        forget_command(connection, slot); /* connection->blocking has it too */
+        if (span_wait_adopt(connection, answer->bytes))
+            return true;
     }
     const char *lost = shard_is_refusal(answer->bytes)
                            ? await_refused(&connection->front->access, answer->bytes, &connection->patience)

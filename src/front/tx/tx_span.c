@@ -2,6 +2,7 @@
  *
  * The transaction is planned from the encoded command, and keeps a copy of it. If a split aborts the transaction, the
  * coordinator plans the copy again as a new one, and the client notices nothing. */
+#include "front/block/span_wait.h"
 #include "front/front_group.h"
 #include "front/front_wrapper.h"
 #include "front/tx/coordinator.h"
@@ -35,8 +36,11 @@ const char *span_begin(struct connection *connection, uint32_t sequence, struct 
     struct coordinator *coordinator = coordinator_create(connection);
     struct command command = {0};
     const char *error = no_memory;
-    if (coordinator != NULL && buffer_append(&coordinator->whole, encoded.data, encoded.size) &&
-        command_open(encoded, &command) && (command.op != OP_ONCE || take_token(&coordinator->once, &command)))
+    bool kept = coordinator != NULL && buffer_append(&coordinator->whole, encoded.data, encoded.size);
+    if (kept) /* the bits of a refused command's room could be taken for TRANSACTION_LOCAL */
+        front_set_room(coordinator->whole.data, 0);
+    if (kept && command_open(buffer_span(&coordinator->whole), &command) &&
+        (command.op != OP_ONCE || take_token(&coordinator->once, &command)))
         error = command.op == OP_EXEC ? plan_exec(coordinator, command.arguments)
                                       : plan_commands(coordinator, command.whole, (struct span){0});
     if (error != NULL)
@@ -59,7 +63,7 @@ bool tx_spans(const struct front_call *call)
     struct front_call inner = *call;
     if (call->spec->op == OP_ONCE)
         (void)front_unwrap(&inner.spec, &inner.words);
-    return front_crosses(&inner) && ((call->spec->flags & CMD_BLOCKING) == 0 || !front_may_block(call, 0));
+    return front_crosses(&inner);
 }
 
 enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
@@ -94,6 +98,8 @@ enum front_outcome tx_span_call(struct front_call *call)
         return FRONT_STALL;
     if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)
         return front_group_error(call, "ERR command larger than the limit command_bytes_max");
+    if ((call->spec->flags & CMD_BLOCKING) != 0 && front_may_block(call, 0))
+        return span_wait_call(call);
     enum front_outcome outcome = front_encode_call(&command, call) ? tx_span_encoded(call, buffer_span(&command))
                                                                    : front_group_error(call, no_memory);
     buffer_free(&command);

@@ -9,7 +9,7 @@ enum { WATCH_HEAD_SIZE = 12 };
 static bool find_among_keys(struct command command, key_test *test, void *context, struct span *out)
 {
     do {
-        const struct command_spec *spec = command_by_op(command.op);
+        const struct command_spec *spec = command_of_service(command.op);
         if (spec == NULL)
             return false;
         struct command_keys keys = command_keys_of(spec, &command);

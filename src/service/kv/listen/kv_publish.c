@@ -34,7 +34,8 @@ static void publish(struct kv_call *call, enum topic_kind kind, struct span chan
 {
     if ((call->kv->telling.wanted & WANTS_MESSAGES) != 0)
         kv_notice(call->kv, NOTICE_MESSAGE, kind, channel, kv_call_next(call));
-    kv_call_count(call, (int64_t)count);
+    /* A shard has only the subscriptions that `default` had at the first split. */
+    kv_call_count(call, call->kv->shard.has_range && call->kv->shard.group != 0 ? 0 : (int64_t)count);
 }
 
 /* Through the log it would be in no order with the topic's other messages. */

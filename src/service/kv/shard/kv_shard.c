@@ -76,9 +76,18 @@ struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHAR
     return span_string(out);
 }
 
+struct span shard_refusal_command(struct span answer)
+{
+    size_t word = sizeof SHARD_REFUSAL - 1;
+    const uint8_t *blank = shard_is_refusal(answer) ? memchr(answer.data + word, ' ', answer.size - word) : NULL;
+    return blank != NULL ? span_of(blank + 1, answer.size - (size_t)(blank + 1 - answer.data)) : (struct span){0};
+}
+
 uint32_t shard_refusal_heir(struct span answer)
 {
     int64_t heir;
+    size_t command_size = shard_refusal_command(answer).size;
+    answer.size -= command_size > 0 ? command_size + 1 : 0;
     bool named = shard_is_refusal(answer) && span_take(&answer, sizeof SHARD_REFUSAL - 1) != NULL &&
                  number_parse_i64(answer, &heir);
     return named ? (uint32_t)heir : 0;

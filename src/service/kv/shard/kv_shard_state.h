@@ -95,6 +95,9 @@ static inline bool shard_is_refusal(struct span answer)
 
 /* The heir that a refusal names, or 0. */
 uint32_t shard_refusal_heir(struct span answer);
+/* The refusal of an XREAD that was waiting goes on with a blank and that command, with the ids that "$" meant when it
+ * began. This returns the command, or nothing. */
+struct span shard_refusal_command(struct span answer);
 
 /* ---- commands ---- */
 

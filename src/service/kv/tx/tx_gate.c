@@ -45,7 +45,7 @@ static bool stops_one(struct kv *kv, struct command command)
 {
     while (command_unwrap(&command, &command) || kv_shard_unwrap(&command, &command))
         ;
-    const struct command_spec *spec = command_by_op(command.op);
+    const struct command_spec *spec = command_of_service(command.op);
     if (spec == NULL || spec->group == GROUP_LOCKS)
         return false;
     bool whole = (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0;

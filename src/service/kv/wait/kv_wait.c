@@ -3,6 +3,7 @@
  * Keys that change while somebody waits for them are *stirred*, and served in that order when the delivery is over. A
  * waiter that is served may stir others, as BLMOVE does. What one stirs that goes on waiting is forgotten, so each
  * round of that takes a waiter away, and it ends. */
+#include "base/panic.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
@@ -226,9 +227,24 @@ void kv_wait_serve(struct kv *kv)
     kv->memory.work += kv->pool.usage.work - kv->waiting.work_before;
 }
 
+static void hand_back(struct kv *kv, const struct waiter *waiter, struct span key)
+{
+    char text[SHARD_REFUSAL_SIZE];
+    struct span refusal = kv_shard_refusal(kv, key, text);
+    struct buffer longer = {.heap = kv->heap};
+    struct command command;
+    if (command_open(waiter->command, &command) && command.op == OP_XREAD) {
+        invariant(buffer_append(&longer, refusal.data, refusal.size) && buffer_append(&longer, " ", 1) &&
+                      buffer_append(&longer, waiter->command.data, waiter->command.size),
+                  "KV-WAIT room for a waiter was seen to");
+        refusal = buffer_span(&longer);
+    }
+    release(kv, waiter, refusal);
+    buffer_free(&longer);
+}
+
 void kv_wait_hand_back(struct kv *kv)
 {
-    char refusal[SHARD_REFUSAL_SIZE];
     for (uint64_t rank = kv->waiting.count; rank-- > 0;) {
         struct waiter waiter = kv_waiter_at(kv, rank);
         struct span rest = waiter.keys, key;
@@ -236,7 +252,7 @@ void kv_wait_hand_back(struct kv *kv)
         while (owned && argument_next(&rest, &key))
             owned = kv_shard_owns(&kv->shard, key);
         if (!owned)
-            release(kv, &waiter, kv_shard_refusal(kv, key, refusal));
+            hand_back(kv, &waiter, key);
     }
 }
 

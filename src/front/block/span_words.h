@@ -1,0 +1,41 @@
+/* The arguments of a blocking command on lists, sorted sets or streams (span_wait.h). Only the service reports what is
+ * wrong with them. */
+#ifndef LOCKSTEP_FRONT_BLOCK_SPAN_WORDS_H
+#define LOCKSTEP_FRONT_BLOCK_SPAN_WORDS_H
+
+#include "access/await.h"
+#include "base/buffer.h"
+#include "service/kv/wait/kv_ready.h"
+
+struct awaited_key {
+    struct span name, id;
+    char newest[READY_ID_SIZE_MAX]; /* what "$" meant; `id` then points here */
+    bool ready;
+    struct patience patience; /* of the waiter that watches it */
+};
+
+struct span_words {
+    struct buffer bytes; /* the command, which all spans point into */
+    uint16_t op, flags;
+    const char *kind;            /* READY_KIND_… */
+    struct span before, after;   /* the arguments around the keys, without their number and their ids */
+    struct span group, consumer; /* of XREADGROUP */
+    int64_t timeout_ns;          /* INT64_MAX: for ever */
+    bool counts_keys, reads_streams, claims;
+    bool malformed; /* only the whole command can say what is wrong */
+    uint32_t key_count;
+    struct awaited_key *keys;
+};
+
+/* False: the heap is full. The words must be freed in either case. */
+bool span_words_read(struct span_words *words, struct heap *heap, struct span command);
+void span_words_free(struct span_words *words);
+/* Appends the command with all its keys, or with those that are ready. False: the heap is full. */
+bool span_words_encode(const struct span_words *words, bool all, struct buffer *out);
+/* Appends the KEY_READY for one key. False: the heap is full. */
+bool span_words_ask(const struct span_words *words, const struct awaited_key *key, struct span timeout,
+                    struct buffer *out);
+/* Takes the time that a command on a lock has waited off its option WAIT. */
+void span_words_shorten_lock(struct buffer *encoded, int64_t waited_ns);
+
+#endif

@@ -1,0 +1,49 @@
+/* KEY_READY (kv_ready.h). */
+#include "service/kv/wait/kv_ready.h"
+
+#include "service/kv/stream/kv_stream_call.h"
+
+static bool has_entry_after(const struct items *stream, struct stream_id id)
+{
+    return stream_id_raise(&id) && kv_stream_entries(stream, id, STREAM_ID_MAX).count > 0;
+}
+
+static bool is_ready_for_reader(const struct items *stream, struct span id)
+{
+    struct stream_id last = STREAM_ID_MIN;
+    return (!kv_argument_is(id, "+") && !kv_stream_id_parse(id, 0, &last)) || has_entry_after(stream, last);
+}
+
+/* A missing group is an error to report, and a missing consumer is to be created. */
+static bool is_ready_for_consumer(const struct items *stream, struct span id, struct span name, struct span consumer)
+{
+    struct stream_group group;
+    return !kv_argument_is(id, ">") || !kv_stream_group_find(stream, name, &group) ||
+           !kv_stream_consumer_find(stream, group.number, consumer, &(struct stream_consumer){0}) ||
+           has_entry_after(stream, group.delivered);
+}
+
+void kv_key_ready(struct kv_call *call)
+{
+    struct kv_wait wait = {.keys = call->rest, .count = 1};
+    struct span key = kv_call_next(call), kind = kv_call_next(call), timeout = kv_call_next(call);
+    struct span id = kv_call_next(call), group = kv_call_next(call), consumer = kv_call_next(call);
+    wait.needs_key = span_equal(kind, span_string(READY_KIND_GROUP));
+    wait.type = span_equal(kind, span_string(READY_KIND_LIST))   ? TYPE_LIST
+                : span_equal(kind, span_string(READY_KIND_ZSET)) ? TYPE_ZSET
+                                                                 : TYPE_STREAM;
+    struct spot spot = kv_store_find(call->kv, call->db, key);
+    bool exists = spot.entry != NULL && spot.entry->type == wait.type, is_other = spot.entry != NULL && !exists;
+    bool ready = is_other ? wait.needs_key : exists;
+    if (wait.type == TYPE_STREAM && !is_other) {
+        struct kv_value stream = kv_value_at(call->kv, &spot, TYPE_STREAM);
+        if (!wait.needs_key && kv_argument_is(id, "$")) {
+            kv_stream_answer_id(call, kv_stream_head(&stream.items).last);
+            return;
+        }
+        ready = wait.needs_key ? !exists || is_ready_for_consumer(&stream.items, id, group, consumer)
+                               : is_ready_for_reader(&stream.items, id);
+    }
+    if (ready || timeout.size == 0 || (kv_wait_milliseconds(call, timeout, &wait.timeout_ms) && !kv_wait(call, &wait)))
+        (void)reply_append(call->reply, span_string(ready ? READY_YES : is_other ? READY_OTHER_TYPE : READY_NO));
+}
