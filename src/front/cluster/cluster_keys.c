@@ -10,7 +10,7 @@
 #include "front/cluster/slot_map.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
-#include "service/directory/directory_shards.h"
+#include "front/shards/all_shards.h"
 
 enum { ANY_SLOT = SLOT_COUNT, TAG_SIZE_MAX = 8 };
 #define NO_GROUP UINT32_MAX
@@ -24,6 +24,7 @@ struct walk {
     uint32_t group;
     uint64_t cursor;
     uint32_t slot;               /* whose keys are wanted, or ANY_SLOT */
+    uint32_t owner;              /* of that slot, when the walk began */
     uint64_t found, wanted;      /* keys */
     uint32_t first, last, limit; /* SLOT-STATS: which slots it tells of, and of how many at most */
     int order;                   /* SLOT-STATS: 1 or -1 for rising or falling counts, 0 by slot */
@@ -81,9 +82,7 @@ static bool is_scan_option(const struct front_call *call, uint32_t place)
 static enum front_outcome step(struct front_call *call, front_control *then)
 {
     struct errand *errand = call->connection->errand;
-    struct walk *walk = walk_of(call);
-    if (walk->group == 0 && directory_is_sharded(node_directory(call->front->node))) /* `default` has no keys */
-        walk->group = key_group_from(call->front, 1, walk->slot);
+    const struct walk *walk = walk_of(call);
     bool own_options = call->spec->op == OP_CLUSTERSCAN;
     uint32_t count = own_options ? 1 : 3;
     for (uint32_t place = 2; own_options && place < call->words.count; place += 2)
@@ -107,7 +106,7 @@ static enum front_outcome step(struct front_call *call, front_control *then)
     }
     command_end(command, at);
     errand->parts[0].group = walk->group;
-    return errand_ask(call, true, then);
+    return one_shard_read(call, then);
 }
 
 /* `room` bytes of zeros follow the walk. */
@@ -188,7 +187,12 @@ static enum front_outcome slot_walked(struct front_call *call)
     if (!take_step(call, &keys))
         return FRONT_DONE;
     pick_keys(call, keys);
-    const struct walk *walk = walk_of(call);
+    struct walk *walk = walk_of(call);
+    uint32_t owner = directory_slot_owner(node_directory(call->front->node), walk->slot);
+    if (owner != walk->owner) { /* the heir has the keys that were found in its parent too, so the walk begins again */
+        *walk = (struct walk){.slot = walk->slot, .owner = owner, .wanted = walk->wanted};
+        kept_of(call)->size = sizeof *walk;
+    }
     if (walk->group != NO_GROUP && walk->found < walk->wanted)
         return step(call, slot_walked);
     buffer_clear(&call->front->value);
@@ -209,8 +213,10 @@ static enum front_outcome walk_slot(struct front_call *call, uint32_t slot, uint
     bool only_own = map.by_shards
                         ? cluster_mode_of(call->connection) == CLIENT_MODE_CLUSTER && map_node_is_master(&map.nodes[0])
                         : cluster_shows_no_keys(call->connection);
+    const struct walk walk = {
+        .slot = slot, .owner = directory_slot_owner(node_directory(call->front->node), slot), .wanted = wanted};
     if (owner == NULL || owner->self || !only_own)
-        return begin(call, &(struct walk){.slot = slot, .wanted = wanted}, 0, slot_walked);
+        return begin(call, &walk, 0, slot_walked);
     connection_answer_new(call->connection,
                           span_string(call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT ? ":0\r\n" : "*0\r\n"));
     return FRONT_DONE;

@@ -4,7 +4,6 @@
 #include "contract/tool_name.h"
 #include "front/cluster/cluster.h"
 #include "front/cluster/slot_map.h"
-#include "front/front_text.h"
 #include "service/directory/directory_shards.h"
 
 /* False: the connection sees all keys. */
@@ -62,26 +61,16 @@ bool cluster_print_share(const struct connection *connection, struct buffer *out
         return false;
     const struct node *node = connection->front->node;
     const struct directory *directory = node_directory(node);
-    struct {
-        unsigned long long keys, expiring;
-        double left_ms;
-    } sums[SERVICE_DATABASES_MAX] = {0};
+    struct service_figures sum = {0};
     for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count;
          group++) {
         struct service_figures figures;
         if (!directory_group_has_keys(group) || !is_in_share(&map, group) ||
             !node_service_figures(node, group->number, &figures))
             continue;
-        for (uint32_t db = 0; db < SERVICE_DATABASES_MAX; db++) {
-            sums[db].keys += figures.databases[db].keys;
-            sums[db].expiring += figures.databases[db].expiring;
-            sums[db].left_ms += (double)figures.databases[db].left_ms * (double)figures.databases[db].expiring;
-        }
+        for (uint32_t db = 0; db < SERVICE_DATABASES_MAX; db++)
+            front_database_add(&sum.databases[db], &figures.databases[db]);
     }
-    front_print(out, "# Keyspace\r\n");
-    for (uint32_t db = 0; db < SERVICE_DATABASES_MAX; db++)
-        if (sums[db].keys > 0)
-            front_print(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%.0f\r\n", db, sums[db].keys, sums[db].expiring,
-                        sums[db].expiring > 0 ? sums[db].left_ms / (double)sums[db].expiring : 0);
+    front_print_keyspace(&sum, out);
     return true;
 }

@@ -2,6 +2,7 @@
 #include "front/shards/all_shards.h"
 
 #include "base/time.h"
+#include "front/cluster/cluster.h"
 #include "front/front_text.h"
 
 static const int64_t LOOK_AGAIN_NS = 5 * NS_PER_MS;
@@ -16,7 +17,7 @@ bool all_shards_begin(struct connection *connection, bool with_prefix_groups)
         if (at->shard.standing == SHARD_LISTED ||
             (with_prefix_groups && front_group_has_keys(at) && node_reach_group(node, at->number)))
             groups[count++] = at->number;
-    return errand_begin(connection, groups, count);
+    return errand_begin(connection, groups, cluster_keep_share(connection, groups, count));
 }
 
 static bool may_own_slots(const struct front *front, uint32_t number)
@@ -67,14 +68,18 @@ static const struct errand_part *part_from_slot(const struct errand *errand, uin
     return NULL;
 }
 
-/* The first slot that no answer covers, or SLOT_COUNT. `*heir` is the latest heir of the shard that ends there. */
-static uint32_t first_gap(const struct errand *errand, uint32_t *heir)
+/* The first slot that no answer covers although it should, or SLOT_COUNT. `*heir` is the latest heir of the shard that
+ * ends there. */
+static uint32_t first_gap(const struct connection *connection, uint32_t *heir)
 {
-    uint32_t slot = 0;
+    const struct errand *errand = connection->errand;
     *heir = errand->parts[0].heir;
-    for (const struct errand_part *part; (part = part_from_slot(errand, slot)) != NULL; slot = part->end_slot)
-        *heir = part->heir;
-    return slot;
+    for (uint32_t slot = 0, wanted;; slot = wanted) {
+        for (const struct errand_part *part; (part = part_from_slot(errand, slot)) != NULL; slot = part->end_slot)
+            *heir = part->heir;
+        if ((wanted = cluster_share_from(connection, slot)) == slot)
+            return slot;
+    }
 }
 
 /* A READONLY connection may have read a copy of a parent from before its split. That answer has the heir's keys too. */
@@ -134,7 +139,7 @@ static enum front_outcome answered(struct front_call *call)
         failed |= !part->settled && part->command.size > 0 && !unwrap(part);
         part->settled = true;
     }
-    uint32_t heir, slot = first_gap(errand, &heir);
+    uint32_t heir, slot = first_gap(connection, &heir);
     if (failed || slot == SLOT_COUNT)
         return finish(call);
     node_follow_heir(call->front->node, heir);
@@ -164,4 +169,40 @@ enum front_outcome all_shards_ask(struct front_call *call, bool read, front_cont
             return front_refuse(call, "OOM no memory left to hold the request");
     }
     return errand_ask(call, read, answered);
+}
+
+/* ---- one group at a time ---- */
+
+/* Where the group's slots end according to this node's directory. */
+static uint32_t listed_end_slot(const struct directory *directory, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(directory, number);
+    if (group != NULL)
+        return group->shard.end_slot;
+    return directory_is_sharded(directory) && directory_reserved_heir(directory, 0) == NULL ? 0 : SLOT_COUNT;
+}
+
+static enum front_outcome one_answered(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct errand_part *part = &errand->parts[0];
+    if (!part->settled && !unwrap(part))
+        return finish(call);
+    part->settled = true;
+    if (part->end_slot < listed_end_slot(node_directory(call->front->node), part->group))
+        return await_directory(call);
+    errand->until_ns = 0;
+    return finish(call);
+}
+
+enum front_outcome one_shard_read(struct front_call *call, front_control *then)
+{
+    struct errand *errand = call->connection->errand;
+    if (!front_has_shards(call->front) || !may_own_slots(call->front, errand->parts[0].group))
+        return errand_ask(call, true, then);
+    errand->read = true;
+    errand->afterwards = then;
+    if (!wrap(errand, &errand->parts[0]))
+        return front_refuse(call, "OOM no memory left to hold the request");
+    return errand_ask(call, true, one_answered);
 }

@@ -18,10 +18,14 @@ static inline bool front_has_shards(const struct front *front)
     return node_directory(front->node)->shard_count > 0;
 }
 
-/* Like errand_begin, to `default` and all listed shards, and on request to the prefix groups that can be reached. */
+/* Like errand_begin, to `default` and all listed shards, and on request to the prefix groups that can be reached. In
+ * cluster mode some commands cover only the node's share of the slots (cluster_keep_share). */
 bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
 /* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
+/* Like errand_ask, for a read in an errand of one part. If that group has given slots to an heir, `then` is not called
+ * until this node's directory lists the heir. */
+enum front_outcome one_shard_read(struct front_call *call, front_control *then);
 
 /* Is it an INFO keyspace or a DEBUG DIGEST that this node cannot answer from its own copies? */
 bool shard_figures_are_wanted(const struct front_call *call);
