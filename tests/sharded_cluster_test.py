@@ -84,7 +84,8 @@ def check(cluster):
     until("all maps name the leaders", lambda: maps_name_leaders(nodes))
     until("each key counts once", lambda: each_key_counts_once(port), despite=PASSING)
     until("CLUSTERSCAN finds each key", lambda: clusterscan(nodes[3].port) == sorted(KEYS))
-    until("redis-cli accepts the cluster", lambda: run("redis-cli", "--cluster", "check", f"127.0.0.1:{port}").returncode == 0)
+    until("redis-cli accepts the cluster",
+          lambda: run("redis-cli", "--cluster", "check", f"127.0.0.1:{port}").returncode == 0)
     check_monitoring(port)
     check_redirection(nodes)
     nodes.pop().kill()
