@@ -48,6 +48,9 @@ void directory_end_split(struct directory *directory, uint32_t heir, bool born);
  * own copy: it changes neither the version nor the bytes, and the next directory_copy undoes it. */
 void directory_follow_heir(struct directory *directory, uint32_t heir);
 
+/* NULL, or the error that says why a cluster with shards cannot do without that group. */
+const char *directory_shards_need(const struct directory *directory, const struct directory_group *group);
+
 /* Removes all groups but those with a prefix, and all clients. That is what a shard keeps of the directory. */
 void directory_keep_prefixes(struct directory *directory);
 

@@ -209,8 +209,9 @@ static void drop_group(struct kv_groups *self, const struct command *command, st
 {
     struct span rest = command->arguments, name;
     const struct directory_group *group = argument_next(&rest, &name) ? directory_find(&self->directory, name) : NULL;
-    if (group != NULL && directory_is_shard(group))
-        (void)reply_error(reply, "ERR a shard cannot be dropped, since its slots would have no owner");
+    const char *needed = group != NULL ? directory_shards_need(&self->directory, group) : NULL;
+    if (needed != NULL)
+        (void)reply_error(reply, needed);
     else if (group == NULL || !directory_remove(&self->directory, name))
         (void)reply_error(reply, "ERR there is no group of that name; GROUP.LIST names those that there are");
     else
