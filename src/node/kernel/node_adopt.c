@@ -15,6 +15,7 @@
 
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
+enum { LOCAL_PIECE_INTERVAL_MS = 4 };
 enum { WINDOW_ROUND_TRIP_MS = 10 };    /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
 enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole, and is opened at retry_at_ns */
 
@@ -93,9 +94,16 @@ static void serve(struct member *member, struct peer *peer, const struct chunk_r
 
 /* ---- fetching ---- */
 
+static bool pauses(const struct member *member)
+{
+    return member->adopting.phase != ADOPT_NONE && member->adopting.pause_until_ns > member->node->now_ns;
+}
+
 bool member_adopt_busy(const struct member *member)
 {
     const struct adopting *state = &member->adopting;
+    if (pauses(member))
+        return false;
     if (state->phase == ADOPT_LOAD) return true;
     if (state->phase == ADOPT_LEAVE) return !checkpoint_busy(state->writer);
     if (state->phase == ADOPT_FETCH) return state->staged.size > 0 ? checkpoint_ready(state->writer) : state->is_local;
@@ -116,6 +124,8 @@ static bool awaits_chunk(const struct adopting *state)
 int64_t member_adopt_next_ns(const struct member *member)
 {
     const struct adopting *state = &member->adopting;
+    if (pauses(member))
+        return state->pause_until_ns;
     bool awaits_descriptor = state->phase == ADOPT_SEAL && state->sealed == SEALED_AWAITS_DESCRIPTOR;
     return awaits_chunk(state) || awaits_descriptor || state->phase == ADOPT_REST ? state->retry_at_ns : INT64_MAX;
 }
@@ -490,6 +500,10 @@ static void load(struct member *member)
 void member_adopt_drive(struct member *member)
 {
     struct adopting *state = &member->adopting;
+    if (pauses(member))
+        return;
+    if (state->is_local)
+        state->pause_until_ns = member->node->now_ns + LOCAL_PIECE_INTERVAL_MS * NS_PER_MS;
     switch (state->phase) {
     case ADOPT_NONE: return;
     case ADOPT_FETCH:

@@ -44,7 +44,8 @@ struct splitting {
 
     /* Of a twin. */
     bool caught_up;  /* it has had all that the parent's member had, at some time in this start */
-    int64_t copy_ns; /* no checkpoint of the parent is copied before this */
+    int64_t piece_ns;      /* it catches up by another piece no earlier */
+    uint64_t parent_index; /* of the parent's state in the last turn */
 };
 
 struct shards {
@@ -60,8 +61,8 @@ static inline struct splitting *splitting_of(const struct member *member)
 /* twin.c */
 /* Gives the twin the next piece of its parent's state. */
 void twin_turn(struct member *twin);
-/* Is there such a piece? */
-bool twin_is_behind(const struct member *twin);
+/* When it needs its next turn. */
+int64_t twin_next_ns(const struct member *twin);
 /* At the end of a batch in which the service has executed SPLIT_NOW. */
 void member_divide(struct member *member, int64_t time_ns);
 

@@ -180,7 +180,7 @@ static int64_t member_deadline_ns(const struct member *member)
 {
     int64_t now_ns = member->node->now_ns, next_ns = splitting_of(member)->next_ns;
     if (member->is_twin)
-        return now_ns + member->spec->tuning.heartbeat_ns;
+        return twin_next_ns(member);
     return !member_splits(member) ? INT64_MAX : next_ns > now_ns ? next_ns : now_ns;
 }
 
@@ -215,7 +215,7 @@ const struct node_part shard_part = {
                   [MEMBER_LOADED] = look_again},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
-    .busy = {[NEEDS_TURN_NOW] = twin_is_behind, [NEEDS_EVERY_TURN] = needs_every_turn},
+    .busy = {[NEEDS_EVERY_TURN] = needs_every_turn},
     .after_bundle = after_bundle,
     .is_twin = is_twin,
     .forbids_checkpoint = forbids_checkpoint,
