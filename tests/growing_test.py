@@ -161,7 +161,7 @@ def grow_and_shrink(cluster, workers):
     direct(workers, cluster.nodes)
     run(cluster, "member", "replace", 5, 4)
     run(cluster, "member", "remove", 4, 6)
-    assert [shard["members"] for shard in shards(cluster)] == [[1, 2, 3]] * SHARDS
+    until("all shards are back", lambda: [shard["members"] for shard in shards(cluster)] == [[1, 2, 3]] * SHARDS)
     go_on(workers)
 
 
