@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include <stdio.h>
+
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/number.h"
@@ -522,6 +524,12 @@ bool goals_command(struct buffer *out, struct span list)
 {
     (void)out, (void)list;
     return false;
+}
+
+bool node_notices_flow(const struct node *node)
+{
+    (void)node;
+    return true;
 }
 
 bool node_reaches_remotely(const struct node *node, uint32_t group)
