@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # test: long
 """A sharded cluster is saved while it splits and moves shards, and is then restored and recovered."""
+import pathlib
 import subprocess
 import threading
 
@@ -8,7 +9,7 @@ from backup_test import Site, moment, periods
 from gateway_cluster import refused, run
 from support.followers import add_followers
 from support.program import PROGRAM
-from support.resp import ask, talk
+from support.resp import ask, encoded, talk
 from support.waiting import until
 
 CHAIN = ["b", "c", "d", "a"]  # in slots 3300, 7365, 11298 and 15495: one key in each quarter
@@ -64,6 +65,22 @@ def check(port, at_least, at_most):
         put(port, key, "new")
 
 
+def check_export_and_import(site, port):
+    library = "#!lua name=kept\nredis.register_function('seven', function() return 7 end)"
+    until("a library is loaded", lambda: ask(port, "FUNCTION", "LOAD", "REPLACE", library) == "kept")
+    until("a key gets a deadline", lambda: ask(port, "EXPIREAT", "a", "4102444800") == 1)
+    dump, count = site.root + "/dump.rdb", ask(port, "DBSIZE")
+    assert count > len(KEYS) and f"keys: {count}" in run("export", dump, "-p", str(port))
+    assert "not empty" in refused("import", dump, "-p", str(port))
+    put(port, "b", "replaced by the import")
+    run("import", dump, "--replace", "-p", str(port))
+    assert values(port, [*KEYS, "b"]) == [*KEYS.values(), "new"]
+    assert talk(port, "EXPIRETIME a", *(f"FCALL seven 1 {key}" for key in CHAIN)) == [4102444800, 7, 7, 7, 7]
+    commands = pathlib.Path(site.root, "commands.aof")
+    commands.write_bytes(encoded("SET a 1") + encoded("SWAPDB 0 1"))
+    assert "cluster with shards" in refused("import", str(commands), "--replace", "-p", str(port))
+
+
 def end(site):
     for server in site.servers:
         server.kill()
@@ -108,15 +125,19 @@ def main():
         site.file += ".second"
         site.save(restored, *HOLD)
         end(site)
-        assert values(site.restored(1), CHAIN) == ["new"] * len(CHAIN)
+        alone = site.restored(1)
+        assert values(alone, CHAIN) == ["new"] * len(CHAIN)
+        check_export_and_import(site, alone)
         end(site)
         assert "shards" in refused("restore", site.file, "--data", site.folder(), "--protocol", "pbft")
 
+        followers[0].kill()
+        split(port, "shard-2", 12288, "shard-4")  # it stays reserved, since the parent's only member is gone
         cluster.end()
         recover = ("recover", "--former-nodes", "1,2,3,4", "--nodes", "1", *(node.data for node in cluster.nodes))
         assert "nothing of shard-2" in refused(*recover, "--data", site.folder(), "--empty", "shard-2")
         data = site.folder()
-        run(*recover, followers[0].data, "--data", data)
+        assert "shard-4 was under way, and is undone" in run(*recover, followers[0].data, "--data", data)
         check(site.serve(data), chain.done, chain.done)
 
 

@@ -24,6 +24,7 @@ void batch_open(struct batch *batch, struct remote *remote)
 {
     remote_refuse_prefixes(remote, "an import needs all in `default`"); /* no transaction reaches over several */
     *batch = (struct batch){.remote = remote, .number = watch_mark(remote), .word_size_max = INT64_MAX};
+    batch->sharded = remote_has_shards(remote);
     requests_add(&remote->requests, "CONFIG GET proto-max-bulk-len");
     struct resp_value answers = remote_ask(remote);
     (void)number_parse_i64(answer_text(answer_at(answer_at(&answers, 0), 1)), &batch->word_size_max);

@@ -260,6 +260,10 @@ static void repeat_write(struct shard *shard, struct request_words *words)
     struct import *import = shard->import;
     struct batch *batch = &import->batch;
     struct rewriting rewriting;
+    if (batch->sharded && IS_ONE_OF(words, "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION"))
+        moving_fail("the source has executed %s, which an import cannot repeat in a cluster with shards. Import a "
+                    "newer snapshot, or import into a cluster without shards and split that afterwards",
+                    moving_quoted(words->at[0]));
     rewrite_command(words, &rewriting);
     import->keys_held |= rewriting.key_held;
     import->fields_held |= rewriting.fields_held;

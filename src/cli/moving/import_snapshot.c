@@ -30,6 +30,20 @@ void import_begin_writing(struct import *import)
     batch_begin(&import->batch, import->replace);
 }
 
+/* Every shard of a Redis Cluster has a copy. A sharded cluster takes it only outside of a transaction. */
+static void copy_library(struct shard *shard, struct span code)
+{
+    struct batch *batch = &shard->import->batch;
+    if (batch->sharded) {
+        requests_add(&batch->remote->requests, "FUNCTION LOAD REPLACE %b", code);
+        struct resp_value answers = remote_ask(batch->remote);
+        resp_value_free(&answers);
+        return;
+    }
+    batch_select(batch, 0);
+    requests_add(&batch->writes, shard->alone ? "FUNCTION LOAD %b" : "FUNCTION LOAD REPLACE %b", code);
+}
+
 void import_copy_snapshot(struct shard *shard, struct rdb_file *file)
 {
     struct import *import = shard->import;
@@ -38,9 +52,8 @@ void import_copy_snapshot(struct shard *shard, struct rdb_file *file)
     for (struct rdb_record record; rdb_file_next(file, &record); batch_divide(batch)) {
         if (record.unsupported[0] != '\0')
             continue;
-        if (rdb_record_is_library(&record)) { /* every shard of a Redis Cluster has a copy */
-            batch_select(batch, 0);
-            requests_add(&batch->writes, shard->alone ? "FUNCTION LOAD %b" : "FUNCTION LOAD REPLACE %b", record.name);
+        if (rdb_record_is_library(&record)) {
+            copy_library(shard, record.name);
             continue;
         }
         import_value(import, &record);

@@ -179,23 +179,44 @@ const struct resp_value *remote_scan(struct remote *remote, struct remote_scan *
     }
 }
 
-static void refuse_prefix(struct remote *remote, struct span group, const char *why)
+/* A field of GROUP.INFO's answer; empty if there is none. */
+static struct span card_field(const struct resp_value *card, const char *name)
 {
-    requests_add(&remote->requests, "GROUP.INFO %b", group);
-    struct resp_value answers = remote_ask(remote);
-    const struct resp_value *card = answer_at(&answers, 0);
     for (size_t i = 0; i + 1 < card->count; i += 2)
-        if (span_equal(answer_text(&card->items[i]), span_string("prefix")) && card->items[i + 1].size > 0)
-            moving_fail("the group %s has keys of its own, and %s", moving_quoted(group), why);
-    resp_value_free(&answers);
+        if (span_equal(answer_text(&card->items[i]), span_string(name)))
+            return answer_text(&card->items[i + 1]);
+    return (struct span){0};
 }
 
-void remote_refuse_prefixes(struct remote *remote, const char *why)
+/* The answers of GROUP.INFO for all groups, `default` first. The caller frees them. */
+static struct resp_value ask_cards(struct remote *remote)
 {
     requests_add(&remote->requests, "GROUP.LIST");
     struct resp_value answers = remote_ask(remote);
     const struct resp_value *groups = answer_at(&answers, 0);
     for (size_t i = 0; i < groups->count; i++)
-        refuse_prefix(remote, answer_text(&groups->items[i]), why);
+        requests_add(&remote->requests, "GROUP.INFO %b", answer_text(&groups->items[i]));
     resp_value_free(&answers);
+    return remote_ask(remote);
+}
+
+void remote_refuse_prefixes(struct remote *remote, const char *why)
+{
+    struct resp_value cards = ask_cards(remote);
+    for (size_t i = 0; i < cards.count; i++)
+        if (card_field(&cards.items[i], "prefix").size > 0)
+            moving_fail("the group %s has keys of its own, and %s", moving_quoted(card_field(&cards.items[i], "name")),
+                        why);
+    resp_value_free(&cards);
+}
+
+/* Only shards have the service of `default`. */
+bool remote_has_shards(struct remote *remote)
+{
+    struct resp_value cards = ask_cards(remote);
+    bool found = false;
+    for (size_t i = 1; i < cards.count && !found; i++)
+        found = span_equal(card_field(&cards.items[i], "service"), span_string("kv+groups"));
+    resp_value_free(&cards);
+    return found;
 }

@@ -46,8 +46,9 @@ static inline struct span answer_text(const struct resp_value *answer)
     return span_of(answer->text, answer->size);
 }
 
-/* Fails if a group beside `default` has keys. */
+/* Fails if a group has keys by a prefix. */
 void remote_refuse_prefixes(struct remote *remote, const char *why);
+bool remote_has_shards(struct remote *remote);
 
 /* The level of the cluster; 0 if the node does not know it, as a gateway does not. */
 uint32_t remote_level(struct remote *remote);
