@@ -17,9 +17,11 @@ transaction that went over its budget.
 format-7.tar.xz has level 8: groups with settings, and their registers.
 format-8.tar.xz has level 9: the commands of Redis 8.8 and Valkey 9.1, the state that they give streams, and clients
 that are blocked until they can claim an entry.
+format-9.tar.xz has level 10, and was written by --make-shards: shards with checkpoints of their own and of their
+ancestors, a follower of `default`, a setting of the balancer, and a backup of all that.
 A later format gets an archive of its own in the same way, and a place in ARCHIVES; those before it stay.
 
-usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE]
+usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIVE]
 """
 from __future__ import annotations
 
@@ -41,19 +43,20 @@ import unittest.mock
 
 import redis
 
-from gateway_cluster import Process, Up, connect, status, works
+from gateway_cluster import Process, Up, connect, run, status, works
 from support.program import PROGRAM, SOURCE
 from support.resp import Client
 from support.waiting import until
 from transactions_test import until_waiting
 
-ARCHIVES = {f"format-{version}": version for version in range(1, 9)}
+ARCHIVES = {f"format-{version}": version for version in range(1, 10)}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
 OTHER = {"raft": "paxos", "paxos": "raft", "pbft": "pbft"}  # by which the second group agrees
 LATER_GROUPS = [], [b"after", b"before"], [b"pair", b"after", b"before"]
 REGISTERS = [b"votes-before", b"votes-after"]
+SHARDS, SHARD_NODES = {"shard-1": 0, "shard-3": 4096, "shard-2": 8192}, 4
 CLIENT_KEYS = "5a" * 64
 FAR_AHEAD = 4102444800  # the year 2100
 YEAR_S = 365 * 86400
@@ -356,11 +359,38 @@ def make(root: str, protocol: str) -> None:
         cluster.kill()
 
 
-def make_archive(path: str, root: str, protocols: list[str]) -> None:
+def shards_listed() -> dict[str, int]:
+    """The first slot of each."""
+    rows = [dict(zip(row[::2], row[1::2])) for row in Client(PORT)("SHARD.LIST")]
+    return {row["name"]: row["first_slot"] for row in rows}
+
+
+def make_shards(root: str, protocol: str) -> None:
+    """As make(). The last shard has only its parent's checkpoint, and the split in its log."""
+    cluster = Up(root, PORT, "--nodes", str(SHARD_NODES), "--shards", "2", "--protocol", protocol)
+    try:
+        assert Client(PORT)("SHARD.PAUSE") == "OK"
+        with connect(PORT, 30) as client:
+            client.mset(BEFORE)
+            assert all(Client(PORT + node)("SAVE") == "OK" for node in range(SHARD_NODES))
+            assert client.execute_command("GROUP.SPLIT", "shard-1", SHARDS["shard-3"]) == b"shard-3"
+            until("the split has ended", lambda: shards_listed() == SHARDS)
+            write_after(client)
+        run("backup", "save", os.path.join(root, "backup"), "-p", str(PORT), "--hold", "1s")
+        pids = cluster.pids()
+        cluster.signal(signal.SIGSTOP)
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            for pid in pids.values():
+                os.kill(pid, number)
+    finally:
+        cluster.kill()
+
+
+def make_archive(path: str, root: str, protocols: list[str], maker=make) -> None:
     for protocol in protocols:
         folder = os.path.join(root, protocol)
         os.makedirs(folder)
-        make(folder, protocol)
+        maker(folder, protocol)
         subprocess.run(["cp", "-a", "--sparse=always", folder, os.path.join(root, "sparse-" + protocol)], check=True)
     command = ["tar", "--sparse", "--owner=0", "--group=0", "--exclude=*.log", "--transform=s/^sparse-//", "-C", root]
     command += ["-cJf", os.path.abspath(path), *("sparse-" + protocol for protocol in protocols)]
@@ -551,10 +581,33 @@ def is_saved_before_the_level_rises(root: str, protocol: str, _version: int) -> 
         cluster.kill()
 
 
+def shards_have_it_all(root: str, nodes: int) -> None:
+    cluster = Up(root, PORT, "--nodes", str(nodes))
+    try:
+        for port in range(PORT, PORT + nodes):
+            until(f"port {port} serves", lambda each=port: works(each))
+            compare(port, STORED)
+        until("the shards are listed", lambda: shards_listed() == SHARDS)
+        with connect(PORT) as client:
+            assert client.get("removed") is None and client.mset(STORED)
+    finally:
+        cluster.kill()
+
+
+def shards_open(root: str, _protocol: str, _version: int) -> None:
+    shards_have_it_all(root, SHARD_NODES)
+
+
+def shards_are_restored(root: str, _protocol: str, _version: int) -> None:
+    shutil.rmtree(os.path.join(root, "data"))
+    run("restore", os.path.join(root, "backup"), "--data", os.path.join(root, "data"), "--nodes", "1")
+    shards_have_it_all(root, 1)
+
+
 def check(archive: str, protocol: str, version: int) -> None:
     held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
     held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
-    for part in [opens_whole, opens_alone, *held]:
+    for part in [shards_open, shards_are_restored] if version == 9 else [opens_whole, opens_alone, *held]:
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")
@@ -572,11 +625,16 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("--only", choices=NODES, help="of the protocols")
     parser.add_argument("--make", metavar="ARCHIVE", help="write it with this program, which is to be a released one")
+    parser.add_argument("--make-shards", metavar="ARCHIVE", help="the same for a cluster with shards")
     options = parser.parse_args()
     if not os.access(PROGRAM, os.X_OK):
         sys.exit(f"old_data_test: there is no program {PROGRAM}; set LOCKSTEP_PROGRAM")
     until(f"ports {PORT} to {PORT + 4}, and those 10000 above, are free", ports_are_free, 120)
     protocols = [options.only] if options.only else list(NODES)
+    if options.make_shards:
+        with tempfile.TemporaryDirectory(prefix="lockstep-old-data-") as root:
+            make_archive(options.make_shards, root, ["raft"], make_shards)
+        return
     if options.make:
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")
         clocks_ahead(root)
