@@ -4,7 +4,7 @@
 #include "cli/backup/backup_time.h"
 #include "cli/backup/new_cluster.h"
 
-enum { NAME_SIZE = 96 };
+enum { NAME_SIZE = 96, NAMES_SHOWN_MAX = TX_GROUPS_MAX + 1 };
 
 static void add_group(struct text *text, const struct directory *directory, uint32_t number)
 {
@@ -24,7 +24,7 @@ static const char *group_name(char out[NAME_SIZE], const struct directory *direc
 static void say_partial(void *context, const struct partial_transaction *partial)
 {
     const struct directory *directory = context;
-    char line[(TX_GROUPS_MAX + 8) * NAME_SIZE], other[NAME_SIZE];
+    char line[(NAMES_SHOWN_MAX + 8) * NAME_SIZE], other[NAME_SIZE];
     struct text text = text_begin(line, sizeof line);
     tx_id_print(&text, partial->id);
     if (partial->key.size > 0) {
@@ -33,9 +33,14 @@ static void say_partial(void *context, const struct partial_transaction *partial
         text_add(&text, partial->key.size == TX_CLUE_KEY_MAX ? "...)" : ")");
     }
     text_add(&text, partial->kind == PARTIAL_HOME_UNKNOWN ? " is aborted in group" : " is committed in group");
-    for (uint32_t i = 0; i < partial->group_count; i++) {
+    for (uint32_t i = 0; i < partial->group_count && i < NAMES_SHOWN_MAX; i++) {
         text_add(&text, i > 0 ? ", " : partial->group_count > 1 ? "s " : " ");
         add_group(&text, directory, partial->groups[i]);
+    }
+    if (partial->group_count > NAMES_SHOWN_MAX) {
+        text_add(&text, " and ");
+        text_add_u64(&text, partial->group_count - NAMES_SHOWN_MAX);
+        text_add(&text, " more,");
     }
     moving_say("transaction %s and %s in group %s", line,
                partial->kind == PARTIAL_MISSING    ? "is missing"

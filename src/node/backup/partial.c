@@ -105,7 +105,8 @@ static struct summary summarise(struct clues clues)
         summary.to_ms = clue->to_ms < summary.to_ms ? clue->to_ms : summary.to_ms;
         if (partial->key.size == 0)
             partial->key = span_of(clue->key, clue->key_size);
-        if (partial->group_count <= TX_GROUPS_MAX && !is_among(partial->groups, partial->group_count, clue->group))
+        if (partial->group_count <= DIRECTORY_GROUPS_MAX &&
+            !is_among(partial->groups, partial->group_count, clue->group))
             partial->groups[partial->group_count++] = clue->group;
     }
     return summary;
@@ -128,9 +129,9 @@ static bool judge(const struct search *search, struct clues clues, struct summar
 static bool examine(const struct search *search, struct clues clues)
 {
     struct summary summary = summarise(clues);
-    uint32_t judged[TX_GROUPS_MAX + 1], judged_count = 0;
+    uint32_t judged[DIRECTORY_GROUPS_MAX + 1], judged_count = 0;
     bool reported = false;
-    for (const struct tx_clue *clue = clues.first; clue < clues.end && judged_count <= TX_GROUPS_MAX; clue++) {
+    for (const struct tx_clue *clue = clues.first; clue < clues.end && judged_count <= DIRECTORY_GROUPS_MAX; clue++) {
         uint32_t group = clue->kind == TX_CLUE_OPEN ? clue->group : clue->other;
         if (is_among(summary.partial.groups, summary.partial.group_count, group) ||
             is_among(judged, judged_count, group))

@@ -29,7 +29,7 @@ struct partial_transaction {
         PARTIAL_HOME_UNKNOWN, /* it is aborted in `groups`; its home `other` may have committed it before its checkpoint
                                */
     } kind;
-    uint32_t groups[TX_GROUPS_MAX + 1], group_count, other;
+    uint32_t groups[DIRECTORY_GROUPS_MAX + 1], group_count, other;
     struct span key; /* the beginning of one of its keys; may be empty */
 };
 
