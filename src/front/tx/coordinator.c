@@ -384,7 +384,8 @@ static struct tx_head head_of(const struct coordinator *coordinator, const struc
 {
     const struct party *party = &coordinator->parties[move->party];
     struct tx_head head = {.id = coordinator->id,
-                           .flags = move->flags | (party->joined ? 0 : TX_FIRST),
+                           .flags = move->flags | (party->joined ? 0 : TX_FIRST) |
+                                    (coordinator->has_pieces ? TX_PIECES : 0),
                            .home = coordinator->parties[coordinator->home].group,
                            .epoch = coordinator->epoch,
                            .undo_from = party->undo_from,

@@ -93,6 +93,7 @@ struct coordinator {
     struct move *moves;
     uint32_t command_count, route_count, route_capacity;
     struct route *routes; /* in the order of the commands */
+    bool has_pieces;      /* a command was cut into several */
     struct buffer whole;  /* in a sharded cluster: the encoded command, for a repetition (tx_span.c) */
     bool repeats;         /* it was aborted by a split or a conflict, and its job goes to a new transaction */
     bool in_order;        /* it is such a repetition, and takes its groups one after the other */

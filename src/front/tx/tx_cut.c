@@ -45,7 +45,8 @@ static struct span take_answer(struct party *party)
     return answer;
 }
 
-/* The first error of a piece is the answer to the whole command. */
+/* The first error of a piece is the answer to the whole command. A piece that writes and fails aborts the transaction
+ * instead (TX_PIECES). */
 static void join(struct coordinator *coordinator, const struct route *first, struct buffer *out)
 {
     size_t begin = out->size;

@@ -79,6 +79,7 @@ static void begin(struct coordinator *coordinator)
 {
     coordinator->move = coordinator->move_count = 0;
     coordinator->command_count = coordinator->route_count = 0;
+    coordinator->has_pieces = false;
     for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++) {
         party->involved = false;
         party->count = 0;
@@ -181,6 +182,7 @@ static bool deal_pieces(struct coordinator *coordinator, const struct command *c
             return false;
     }
     coordinator->routes[first].pieces = coordinator->route_count - first;
+    coordinator->has_pieces |= coordinator->routes[first].pieces > 1;
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_evict.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/tx/tx.h"
 
 struct kv_call kv_call_own(struct kv *kv, uint32_t db)
 {
@@ -130,6 +131,8 @@ bool kv_call_failed(struct kv_call *call, const char *error)
 {
     if (error == NULL)
         return false;
+    if (call->kv->tx.workspace != NULL)
+        tx_step_notes_failure(call, error);
     kv_answer_cut(call, call->reply_begin);
     kv_call_error(call, error);
     return true;

@@ -64,6 +64,8 @@ bool tx_stops_waiter(struct kv *kv, const struct command *command);
 
 /* While a step runs. False after an answered error. */
 bool tx_step_admits(struct kv_call *call);
+/* While a step runs: one of its commands has failed with that error, whose text outlasts the step. */
+void tx_step_notes_failure(const struct kv_call *call, const char *error);
 /* Has the step borrowed that key from another group? */
 bool tx_is_guest(const struct kv *kv, struct span key);
 

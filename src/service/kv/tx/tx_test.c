@@ -371,6 +371,19 @@ static void test_nobody_sees_the_expiry_that_a_transaction_prevents(void **state
     expect(home.test, "HGET hash field", "$1|v|");
 }
 
+static void test_a_failed_piece_of_a_command_fails_its_step(void **state)
+{
+    (void)state;
+    enum { VALUE_SIZE = 8000 };
+    static char lines[VALUE_SIZE + 32] = "MSET a 1;MSET b ";
+    memset(lines + strlen(lines), 'x', VALUE_SIZE);
+    home.test->kv->bytes_max = home.test->kv->bytes + VALUE_SIZE / 2;
+    expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST | TX_DECIDE | TX_PIECES}, lines), "-OOM");
+    expect(home.test, "EXISTS a b", ":0|");
+    expect_error(run_step(&home, (struct step){.id = 2, .flags = TX_FIRST | TX_DECIDE}, lines), "*3|+OK|-OOM");
+    expect(home.test, "EXISTS a b", ":1|");
+}
+
 static void set_policy(struct group *group, enum kv_policy policy)
 {
     char line[64];
@@ -522,6 +535,7 @@ int main(void)
         TEST(test_locked_keys_are_evicted_last_and_with_their_transaction),
         TEST(test_keys_of_a_prepared_part_are_not_evicted),
         TEST(test_a_step_pays_for_what_it_adds),
+        TEST(test_a_failed_piece_of_a_command_fails_its_step),
         TEST(test_locks_do_not_fill_the_heap),
         TEST(test_malformed_words_get_errors),
     };

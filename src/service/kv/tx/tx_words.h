@@ -49,6 +49,7 @@ enum tx_step_flag {
     TX_HOST = 1 << 4,    /* it has keys of other groups, for the commands; the answer has those that changed */
     TX_RETURN = 1 << 5,  /* it has new values for keys that were lent */
     TX_HOLDS = 1 << 6,   /* keys, here or elsewhere: so its waiting could be part of a deadlock */
+    TX_PIECES = 1 << 7,  /* an MSET, DEL or UNLINK may be a piece of a command: if it fails, the step fails */
 };
 
 struct tx_head {

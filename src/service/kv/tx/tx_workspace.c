@@ -236,6 +236,14 @@ bool tx_step_admits(struct kv_call *call)
     return admitted;
 }
 
+void tx_step_notes_failure(const struct kv_call *call, const char *error)
+{
+    struct workspace *space = call->kv->tx.workspace;
+    uint16_t op = call->command != NULL ? call->command->op : 0;
+    if ((space->step->head.flags & TX_PIECES) != 0 && (op == OP_MSET || op == OP_DEL || op == OP_UNLINK))
+        space->error = error;
+}
+
 /* Of messages alone, and at every member: they are kept for the commit. */
 static struct buffer run_for_notices(struct kv_call *call, struct buffer *parcel)
 {
