@@ -71,6 +71,15 @@ static enum front_outcome too_large(struct front_call *call)
     return reject(call, call->front->text.size > 1 ? (const char *)call->front->text.data : "ERR command too large");
 }
 
+/* The call cannot be submitted now. It begins a stretch (tx/stretch.c), or its connection stalls. */
+static enum front_outcome hold_back(struct front_call *call, uint32_t group, bool read)
+{
+    if (call->connection->caller.group != group && stretch_takes(call, group))
+        return stretch_add(call);
+    (void)front_may_submit(call->connection, group, read);
+    return FRONT_STALL;
+}
+
 static enum front_outcome submit(struct front_call *call)
 {
     struct front *front = call->front;
@@ -99,15 +108,9 @@ static enum front_outcome submit(struct front_call *call)
     if (read && connection->readonly && read_here(call, group))
         return FRONT_DONE;
     read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
-    if (connection->caller.group != group || connection->gathers) {
-        if (stretch_takes(call))
-            return stretch_add(call);
-        if (connection->gathers)
-            return front_stall(connection, STALL_BARRIER);
-    }
     bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
-    if (!tried && !front_may_submit(connection, group, read))
-        return FRONT_STALL;
+    if (!tried && caller_must_wait(&front->access, &connection->caller, group, read) != CALLER_GOES)
+        return hold_back(call, group, read);
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
     if (size > front->access.command_bytes_max)
         return too_large(call);
@@ -301,7 +304,7 @@ static enum front_outcome front_dispatch(struct front_call *call)
     if (call->spec->op == OP_CONFIG_GET && route_is_gateway(&front->access))
         return front_config_fetch(call);
     if (call->spec->kind != COMMAND_FRONT)
-        return submit(call);
+        return call->connection->gathers ? stretch_join(call) : submit(call);
     if (shard_figures_are_wanted(call))
         return shard_figures(call);
     if (listen_would_overtake(call) || audit_would_overtake(call))
@@ -342,12 +345,13 @@ static bool goes_straight(const struct front_call *call)
  * of long commands would hold them beyond the election timeout. */
 enum { LIGHT_WORDS = 8, HEAVY_WORDS_MAX = 8192 };
 
-enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
+/* `straight` takes the commands that need no other check. It is inlined so that choosing it costs them nothing. */
+__attribute__((always_inline)) static inline enum front_outcome execute(struct front *front,
+                                                                        struct connection *connection,
+                                                                        const struct preview *preview,
+                                                                        front_control *straight)
 {
     const struct resp_command *command = &preview->words;
-    if (connection->barrier && connection_unanswered(connection) > 0 && !listen_may_follow(connection, preview->spec) &&
-        !(connection->gathers && stretch_suits(preview->spec)))
-        return front_stall(connection, STALL_BARRIER);
     if (connection_unanswered(connection) >= front->options.pipeline_max)
         return front_stall(connection, STALL_PIPELINE);
     if (connection->pending == 0)
@@ -372,7 +376,7 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     int64_t begun_ns = timed ? front_clock_ns(front, 0) : 0;
     uint32_t pending = connection->pending;
     uint64_t errors = front->errors;
-    enum front_outcome outcome = usual ? submit(&call) : execute_audited(&call, resumed);
+    enum front_outcome outcome = usual ? straight(&call) : execute_audited(&call, resumed);
     connection->commands += outcome == FRONT_DONE;
     if (outcome == FRONT_DONE && command->count > LIGHT_WORDS)
         connection->heavy_words += command->count - LIGHT_WORDS;
@@ -385,4 +389,13 @@ enum front_outcome front_execute(struct front *front, struct connection *connect
     if (front->door.notices_wanted != 0 && outcome == FRONT_DONE && call.spec != NULL)
         listen_executed(&call, connection->pending > pending);
     return outcome;
+}
+
+enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
+{
+    if (!connection->barrier || connection_unanswered(connection) == 0 || listen_may_follow(connection, preview->spec))
+        return execute(front, connection, preview, submit);
+    if (connection->gathers && stretch_suits(preview->spec))
+        return execute(front, connection, preview, stretch_join);
+    return front_stall(connection, STALL_BARRIER);
 }

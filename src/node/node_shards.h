@@ -22,6 +22,8 @@ const struct kv_shard *node_shard(const struct node *node, uint32_t group);
 /* May requests for that group be begun at this node now? In a sharded cluster this makes a remote member for a Raft or
  * Paxos group that is not hosted. node_hosts and node_group_status speak only of replicas. */
 bool node_reach_group(struct node *node, uint32_t group);
+/* Would a request for that group leave this node at once? Not while the node knows no leader of it. */
+bool node_knows_orderer(const struct node *node, uint32_t group);
 /* Can this node do without a replica of that group, so that its clients need not go when it leaves the group? */
 bool node_reaches_remotely(const struct node *node, uint32_t group);
 /* Do all remote members get the notices that the doors want, from now on? */

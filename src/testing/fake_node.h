@@ -458,6 +458,11 @@ bool node_reach_group(struct node *node, uint32_t group)
     return node_hosts(node, group);
 }
 
+bool node_knows_orderer(const struct node *node, uint32_t group)
+{
+    return node_hosts(node, group) && !node->leaderless;
+}
+
 void node_follow_heir(struct node *node, uint32_t heir)
 {
     (void)node, (void)heir;

@@ -8,7 +8,8 @@
  * client has read most of the earlier answers.
  *
  * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
- * together are those of one group. */
+ * together are those of one group. The exception is a stretch in cluster client mode (stretch.c), which goes to all its
+ * groups at once. */
 #include "front/block/span_wait.h"
 #include "front/tx/tx.h"
 #include "node/node_shards.h"
@@ -50,6 +51,13 @@ static void refuse(struct connection *connection, uint32_t sequence, const char 
     front_answer_for_node(front, connection_cookie(connection, sequence), &answer);
 }
 
+/* A group that executes such a request has deferred none of its connection before it. */
+static bool followed_through_log(const struct slot *slot)
+{
+    return slot->kind == SLOT_UPDATE && slot->bytes != NULL &&
+           (load_u16(slot->bytes + COMMAND_FLAGS_AT) & KV_FLAG_FOLLOWS) != 0;
+}
+
 /* One that is deferred behind it does not count: updates in between may have been executed. */
 static bool has_overtaken(struct connection *connection, uint32_t sequence)
 {
@@ -57,10 +65,23 @@ static bool has_overtaken(struct connection *connection, uint32_t sequence)
     if (connection->deferred == 0 || slot->awaits ||
         (slot->op != OP_WATCH && command_by_op(slot->op)->kind != COMMAND_READ))
         return false;
+    /* What was deferred is of another group, and later writes of this key may have been executed. */
+    if (followed_through_log(slot) && stretch_scatters(connection))
+        return false;
     while (sequence != connection->head)
         if (connection_slot(connection, --sequence)->deferred)
             return true;
     return false;
+}
+
+/* Returns the group that has the keys of that request now. */
+static uint32_t group_of(struct connection *connection, const struct slot *slot)
+{
+    const struct directory *directory = node_directory(connection->front->node);
+    uint32_t group = connection->caller.group;
+    if (directory_is_sharded(directory))
+        (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
+    return group;
 }
 
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
@@ -83,6 +104,8 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     }
     slot->awaits = false;
     if (!deferred || connection->broken) {
+        if (slot->meaning == MEANING_WRITE && slot->bytes != NULL && stretch_scatters(connection))
+            connection->caller.group = group_of(connection, slot); /* WAIT asks that group about the answer's index */
         forget_command(connection, slot);
         return false;
     }
@@ -151,7 +174,7 @@ static const char *hand_in_alone(struct connection *connection, uint32_t sequenc
     return error;
 }
 
-/* A read that only lacked room needs no place in the log, once nothing is before it. */
+/* A read needs no place in the log when no update is before it. */
 static const char *hand_in_as_read(struct connection *connection, uint32_t sequence, struct span command)
 {
     if (!access_hand_in(&connection->front->access, connection->caller.group, true, command,
@@ -181,13 +204,13 @@ static bool spans_shards(struct connection *connection, uint32_t sequence)
 }
 
 /* False: it must wait for space in the reserve. */
-static bool hand_in(struct connection *connection, uint32_t sequence, bool alone)
+static bool hand_in(struct connection *connection, uint32_t sequence, bool alone, bool among_reads)
 {
     struct front *front = connection->front;
     struct slot *slot = connection_slot(connection, sequence);
     struct span command = span_of(slot->bytes, slot->size);
     const char *error = NULL;
-    bool read = alone && goes_as_read(connection, sequence);
+    bool read = alone ? goes_as_read(connection, sequence) : among_reads;
     enum reserve_verdict verdict = alone                             ? reserve_widen_or_wait(connection, slot)
                                    : reserve_widen(connection, slot) ? RESERVE_GRANTED
                                                                      : RESERVE_WAIT;
@@ -196,7 +219,7 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
     front_set_room(slot->bytes, slot->room);
     slot->deferred = false;
     connection->deferred--;
-    front_set_follows(slot->bytes, connection->pending > 0);
+    front_set_follows(slot->bytes, connection->pending > 0 && !read);
     if (!node_reach_group(front->node, connection->caller.group))
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
@@ -218,38 +241,45 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
 }
 
 /* Gives the connection the group that has the keys of that request now. False: requests of another group are still
- * with the node. */
-static bool route_anew(struct connection *connection, uint32_t sequence)
+ * with the node, and it must wait for them. */
+static bool route_anew(struct connection *connection, uint32_t sequence, bool scatters)
 {
-    const struct directory *directory = node_directory(connection->front->node);
-    const struct slot *slot = connection_slot(connection, sequence);
-    uint32_t group = connection->caller.group;
-    if (directory_is_sharded(directory))
-        (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
-    if (group != connection->caller.group && connection->pending > 0)
+    uint32_t group = group_of(connection, connection_slot(connection, sequence));
+    if (group != connection->caller.group && connection->pending > 0 && !scatters)
         return false;
     connection->caller.group = group;
+    return true;
+}
+
+/* TOUCH does not count as a read, because the use of a key is replicated. */
+static bool only_reads_are_left(struct connection *connection)
+{
+    for (uint32_t at = connection->head; at != connection->tail; at++)
+        if (connection_slot(connection, at)->meaning != MEANING_PLAIN ||
+            connection_slot(connection, at)->op == OP_TOUCH)
+            return false;
     return true;
 }
 
 /* What is handed in together has no RESUME in between. */
 static void hand_in_some(struct connection *connection)
 {
+    bool scatters = connection->gathers && stretch_scatters(connection);
     if (connection->gathers && !connection->broken && stretch_run(connection))
         return;
-    bool together = connection->head_awaited;
+    bool together = connection->head_awaited || scatters, reads = scatters && only_reads_are_left(connection);
     connection->head_awaited = false;
     for (uint32_t at = connection->head; connection->deferred > 0 && !connection->broken; at++) {
         if (!connection_slot(connection, at)->deferred)
             continue;
         bool alone = !together || is_blocking(connection, at) || spans_shards(connection, at);
-        if ((alone && connection->pending > 0) || !route_anew(connection, at))
+        if ((alone && connection->pending > 0) || !route_anew(connection, at, scatters))
             return;
-        if (!node_request_room(connection->front->node, connection->caller.group, false)) {
+        if (!node_request_room(connection->front->node, connection->caller.group, reads && !alone)) {
             defer_go_on(connection);
             return;
         }
-        bool handed_in = hand_in(connection, at, alone);
+        bool handed_in = hand_in(connection, at, alone, reads);
         if (!handed_in && !alone)
             defer_go_on(connection); /* it goes alone, when those before it are back */
         if (!handed_in || alone)

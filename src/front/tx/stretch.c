@@ -3,9 +3,15 @@
  * A pipeline takes effect in its order, so a command for another shard cannot be submitted before the earlier ones are
  * answered. Such a command and those behind it form a *stretch*: they wait in their slots as deferred requests do
  * (defer.c), and then run together as one transaction. Each gets its own reply. If the transaction fails without
- * effect, defer.c submits the commands shard by shard, so that each also gets its own error. */
+ * effect, defer.c submits the commands shard by shard, so that each also gets its own error.
+ *
+ * In cluster client mode a pipeline keeps its order only within a slot. There a stretch needs no transaction: defer.c
+ * submits all its commands in one turn. So they are all routed by the same table of slots, and those of one slot reach
+ * one shard in their order, even during a split. */
+#include "front/cluster/cluster.h"
 #include "front/front_wrapper.h"
 #include "front/tx/tx.h"
+#include "node/node_shards.h"
 
 enum { STRETCH_COMMAND_BYTES_MAX = 4096, STRETCH_COMMANDS_MAX = 1024, STRETCH_COMMANDS_MIN = 3 };
 
@@ -14,18 +20,26 @@ bool stretch_suits(const struct command_spec *spec)
 {
     return spec != NULL && spec->kind != COMMAND_FRONT && spec->first_key != 0 && tx_may_step(spec) &&
            (spec->flags & (CMD_BLOCKING | CMD_PUBSUB)) == 0 && spec->group != GROUP_SCRIPTING && spec->op != OP_SORT &&
-           spec->op != OP_SORT_RO && !front_wrapper_encodes(spec->op);
+           spec->op != OP_SORT_RO && spec->op != OP_ONCE_ACK && !front_wrapper_encodes(spec->op);
 }
 
-/* A transaction makes no notices for monitors and client-side caches. */
-bool stretch_takes(const struct front_call *call)
+bool stretch_scatters(const struct connection *connection)
+{
+    return cluster_mode_of(connection) == CLIENT_MODE_CLUSTER &&
+           directory_is_sharded(node_directory(connection->front->node));
+}
+
+/* A transaction makes no notices for monitors and client-side caches. A shard without a leader would hold up the whole
+ * transaction, and with it the commands that come before its own. */
+bool stretch_takes(const struct front_call *call, uint32_t group)
 {
     const struct connection *connection = call->connection;
     return directory_is_sharded(node_directory(call->front->node)) && connection->pending > 0 &&
            connection->caller.trials == 0 && connection->listener == NULL && connection->coordinator == NULL &&
            (call->front->door.notices_wanted & WANTS_COMMANDS) == 0 && stretch_suits(call->spec) &&
            (connection->gathers || connection->deferred == 0) && connection->stretch < STRETCH_COMMANDS_MAX &&
-           front_encoded_size(&call->words, 1) <= STRETCH_COMMAND_BYTES_MAX;
+           front_encoded_size(&call->words, 1) <= STRETCH_COMMAND_BYTES_MAX &&
+           (stretch_scatters(connection) || node_knows_orderer(call->front->node, group));
 }
 
 enum front_outcome stretch_add(struct front_call *call)
@@ -57,6 +71,16 @@ enum front_outcome stretch_add(struct front_call *call)
     return FRONT_DONE;
 }
 
+enum front_outcome stretch_join(struct front_call *call)
+{
+    uint32_t group;
+    if (front_route(call->connection, call->spec, &call->words, &group) != NULL || !stretch_takes(call, group))
+        return front_stall(call->connection, STALL_BARRIER);
+    if (front_may_publish(call) && listen_order_holds(call->connection, false))
+        return FRONT_STALL;
+    return stretch_add(call);
+}
+
 static bool encode_as_exec(struct connection *connection, struct buffer *out)
 {
     bool whole = command_begin(out, OP_EXEC, 0, 1 + connection->stretch) == 0 &&
@@ -73,7 +97,8 @@ bool stretch_run(struct connection *connection)
 {
     struct buffer exec = {.heap = connection->front->heap};
     connection->gathers = false;
-    bool runs = connection->stretch >= STRETCH_COMMANDS_MIN && connection->stretch == connection->deferred &&
+    bool runs = !stretch_scatters(connection) && connection->stretch >= STRETCH_COMMANDS_MIN &&
+                connection->stretch == connection->deferred &&
                 connection->stretch == connection_unanswered(connection) && encode_as_exec(connection, &exec) &&
                 tx_span(connection, connection->head, buffer_span(&exec)) == NULL;
     buffer_free(&exec);

@@ -62,9 +62,14 @@ const char *tx_span(struct connection *connection, uint32_t sequence, struct spa
 /* May a command of that kind be part of a stretch? `spec` may be NULL. */
 bool stretch_suits(const struct command_spec *spec);
 /* May the call, which must wait for the answers of another group, begin or join a stretch? */
-bool stretch_takes(const struct front_call *call);
+bool stretch_takes(const struct front_call *call, uint32_t group);
 front_control stretch_add;
-/* When nothing of the connection is with the node. False: its deferred requests go shard by shard. */
+/* For a suitable command while a stretch gathers: it joins the stretch, or waits until that is answered. */
+front_control stretch_join;
+/* Is the connection promised order only within a slot? Then its stretches go to all their shards at once. */
+bool stretch_scatters(const struct connection *connection);
+/* When nothing of the connection is with the node: ends the gathering, and runs the stretch as a transaction.
+ * False: it does not, and the caller submits the deferred requests. */
 bool stretch_run(struct connection *connection);
 /* Takes the answer of that transaction. */
 void stretch_hear(struct connection *connection, const struct answer *answer);

@@ -12,6 +12,7 @@
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
+#include "node/node_shards.h"
 
 enum { COUNT_DEADLINE_S = 2, RETRY_DELAYS_MAX = 8, AGAIN_DELAY_MS = 10, MIB_A_SECOND = 32 /* at least */ };
 enum { RING_FIRST = 4 };
@@ -273,6 +274,12 @@ static bool may_hand_in(const struct member *member)
 {
     bool needs_orderer = member->protocol->traits.needs_leader || member->spec->served_by != NULL;
     return member->adopting.phase == ADOPT_NONE && (member->orderer != 0 || !needs_orderer);
+}
+
+bool node_knows_orderer(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_asker_of(node, group);
+    return member != NULL && may_hand_in(member);
 }
 
 /* A bundle is to be closed; or one waits to be handed in, and can be. */
