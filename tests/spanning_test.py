@@ -36,6 +36,21 @@ def write_and_read(port, stop, rounds, wrong):
         rounds.append(value)
 
 
+def read_one_value(port, stop, wrong):
+    client = Client(port)
+    while not stop.wait(0.002):
+        values = settled(client, ("MGET", *KEYS[:20]))
+        if len(set(values)) != 1:
+            wrong.append(values)
+
+
+def check_reads_take_no_locks(client, holder):
+    until("b is locked", lambda: holder("TX.ABORT", "TX.BEGIN LEASE 600000", "SET b held")[1:] == ["OK", "OK"])
+    until("MGET passes the lock", lambda: client("MGET b c") == ["1", "1"])
+    until("EXISTS passes the lock", lambda: client("EXISTS b absent c b") == 3)
+    holder("TX.ABORT")
+
+
 def check_commands(client, other):
     def expect(reply, *commands):
         got = settled(client, *commands)
@@ -78,14 +93,18 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
     stop, rounds, wrong = threading.Event(), [], []
     split(first.port, "shard-1", 16384 * (SHARDS - 2) // SHARDS, "shard-3")
     writer = threading.Thread(target=write_and_read, args=(second.port, stop, rounds, wrong), daemon=True)
+    reader = threading.Thread(target=read_one_value, args=(first.port, stop, wrong), daemon=True)
     writer.start()
+    reader.start()
     for number in range(4, SHARDS + 1):
         split(first.port, "shard-1", 16384 * (SHARDS + 1 - number) // SHARDS, f"shard-{number}")
     before = len(rounds)
     until("the writer goes on", lambda: len(rounds) > before + 3)
     stop.set()
     writer.join()
+    reader.join()
     assert not wrong, wrong[0]
     assert settled(early, "MULTI", "GET b", "EXEC") is None
     assert settled(early, "ONCE early MSETNX b 1 c 1") == 1
+    check_reads_take_no_locks(Client(first.port), Client(second.port))
     check_commands(Client(first.port), Client(second.port))

@@ -14,7 +14,7 @@ enum { RETELL_MS = 250 };
 /* A commit is told with the next request of this front, or after so long: a write of its own would hold that one up. */
 enum { COMPANY_MS = 1 };
 
-static void list(struct coordinator *coordinator)
+void coordinator_list(struct coordinator *coordinator)
 {
     struct coordinators *all = &coordinator->front->coordinators;
     if (coordinator->listed)
@@ -32,6 +32,7 @@ struct coordinator *coordinator_create(struct connection *connection)
     if (coordinator != NULL) {
         coordinator->front = front;
         coordinator->connection = connection;
+        buffer_init(&coordinator->reading.error, front->heap);
         buffer_init(&coordinator->whole, front->heap);
         buffer_init(&coordinator->once.arguments, front->heap);
     }
@@ -45,11 +46,13 @@ static void destroy(struct coordinator *coordinator)
         buffer_free(&party->watched);
         buffer_free(&party->parcel);
         buffer_free(&party->answers);
+        buffer_free(&party->versions);
     }
     heap_free(coordinator->front->heap, coordinator->parties);
     heap_free(coordinator->front->heap, coordinator->moves);
     heap_free(coordinator->front->heap, coordinator->routes);
     buffer_free(&coordinator->whole);
+    buffer_free(&coordinator->reading.error);
     buffer_free(&coordinator->once.arguments);
     buffer_free(&coordinator->once.failure);
     heap_free(coordinator->front->heap, coordinator);
@@ -72,7 +75,7 @@ static void conclude(struct coordinator *coordinator, enum tx_word outcome)
         coordinator->retell_ns = coordinator->front->now_ns + COMPANY_MS * NS_PER_MS;
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         coordinator->parties[i].untold = coordinator->parties[i].joined && is_to_be_told(coordinator, i);
-    list(coordinator);
+    coordinator_list(coordinator);
 }
 
 void coordinator_abort(struct coordinator *coordinator)
@@ -90,7 +93,7 @@ void tx_abandon(struct connection *connection)
     coordinator->job = JOB_NONE;
     coordinator->connection = NULL;
     connection->coordinator = NULL;
-    list(coordinator);
+    coordinator_list(coordinator);
 }
 
 /* Frees `value`. The connection may be gone afterwards. */
@@ -143,7 +146,7 @@ static void end_failed_job(struct coordinator *coordinator, struct buffer *value
     coordinator->once.failure = *value;
     *move = (struct move){coordinator->home, MOVE_LOOK};
     coordinator->patience.again_ns = 0;
-    list(coordinator);
+    coordinator_list(coordinator);
 }
 
 static void succeed(struct coordinator *coordinator)
@@ -158,6 +161,17 @@ static void succeed(struct coordinator *coordinator)
                          coordinator->id, &value);
     cut_join_all(coordinator, &value);
     end_job(coordinator, &value);
+}
+
+void coordinator_end_reading(struct coordinator *coordinator)
+{
+    struct buffer error = coordinator->reading.error;
+    coordinator->reading.error = (struct buffer){.heap = error.heap};
+    connection_slot(coordinator->connection, coordinator->sequence)->meaning = MEANING_PLAIN; /* WAIT ignores it */
+    if (error.size > 0)
+        end_job(coordinator, &error);
+    else
+        succeed(coordinator);
 }
 
 static bool begins_with(struct span text, const char *word)
@@ -247,7 +261,7 @@ static void next_move(struct coordinator *coordinator)
            coordinator->parties[moves[coordinator->move].party].parcel.size == 0);
     coordinator->patience.again_ns = 0;
     if (coordinator->move < coordinator->move_count)
-        list(coordinator);
+        coordinator_list(coordinator);
     else
         succeed(coordinator);
 }
@@ -300,7 +314,7 @@ static void widen(struct coordinator *coordinator, uint64_t needed)
              await_left_ms(&coordinator->front->access, &coordinator->patience) == 0)
         fail(coordinator, span_string(reserve_error_full(coordinator->front)));
     else
-        list(coordinator);
+        coordinator_list(coordinator);
 }
 
 /* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
@@ -321,7 +335,7 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
         if (await_room_needed(value) > 0)
             widen(coordinator, await_room_needed(value));
         else
-            list(coordinator);
+            coordinator_list(coordinator);
         return;
     }
     coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
@@ -483,7 +497,7 @@ static void end_preparing(struct coordinator *coordinator)
         coordinator_abort(coordinator);
     else
         coordinator->move = coordinator->move_count - 1;
-    list(coordinator);
+    coordinator_list(coordinator);
 }
 
 static void hear_of_preparing(const struct ask *ask, const struct answer *answer)
@@ -586,11 +600,22 @@ static void repeat(struct coordinator *aborted)
     if (error == NULL) {
         connection->coordinator->patience = aborted->patience;
         connection->coordinator->in_order = true;
+        connection->coordinator->reading.active = false;
         return;
     }
     const struct answer answer = {
         .kind = ANSWER_REFUSED, .bytes = span_string(error), .taken_ns = front->now_ns, .now_ns = front->now_ns};
     front_answer_for_node(front, aborted->cookie, &answer);
+}
+
+static void submit_next(struct coordinator *coordinator)
+{
+    if (coordinator->reading.active)
+        read_round(coordinator);
+    else if (may_prepare_at_once(coordinator))
+        prepare_at_once(coordinator);
+    else
+        make_move(coordinator);
 }
 
 static void go_on(struct coordinator *coordinator, bool in_company)
@@ -608,9 +633,9 @@ static void go_on(struct coordinator *coordinator, bool in_company)
     }
     if (has_move(coordinator) && coordinator->patience.again_ns <= coordinator->front->now_ns &&
         has_room(coordinator, coordinator->moves[coordinator->move].party))
-        (may_prepare_at_once(coordinator) ? prepare_at_once : make_move)(coordinator);
+        submit_next(coordinator);
     if (waits || has_move(coordinator))
-        list(coordinator);
+        coordinator_list(coordinator);
     else if (coordinator->connection == NULL && !coordinator->listed)
         destroy(coordinator);
 }
@@ -665,7 +690,7 @@ void coordinator_run(struct coordinator *coordinator, enum job job, uint32_t seq
     int64_t travel_ns = (coordinator->move_count + 1) * node_travel_ns(front->node);
     coordinator->patience = await_begin(&front->access, node_request_timeout_ns(front->node) + travel_ns);
     connection->barrier = true;
-    list(coordinator);
+    coordinator_list(coordinator);
 }
 
 enum front_outcome coordinator_start(struct coordinator *coordinator, enum job job)

@@ -21,6 +21,9 @@ struct party {
     struct buffer commands, watched, parcel; /* for its next step */
     struct buffer answers;
     size_t answers_taken; /* bytes, while the client's answer is put together */
+    /* Of a job that reads without locks: */
+    struct buffer versions;                /* the answer to the last WATCH */
+    uint64_t versions_index, values_index; /* of the states that were read */
 };
 
 /* How the answers to the pieces of a command become the command's answer. */
@@ -63,6 +66,16 @@ struct once {
     bool of_script;
 };
 
+/* A job that reads without locks (tx_read.c). Its moves are made only if that fails. */
+struct reading {
+    bool active;
+    bool compares;        /* the last round has brought all versions */
+    bool unread, changed; /* in this round: a shard has given no usable answer; a key may have changed */
+    uint32_t asked;       /* reads that are with the node */
+    uint32_t failures;
+    struct buffer error; /* the client's answer, if a shard has not answered in time */
+};
+
 struct coordinator {
     struct front *front;
     struct connection *connection; /* NULL: it only has groups left to tell */
@@ -99,6 +112,7 @@ struct coordinator {
     bool in_order;        /* it is such a repetition, and takes its groups one after the other */
     uint32_t preparing;   /* steps that are with the node at once */
     struct once once;
+    struct reading reading;
 };
 
 static inline bool coordinator_has_token(const struct coordinator *coordinator)
@@ -113,6 +127,10 @@ struct coordinator *coordinator_create(struct connection *connection);
 enum front_outcome coordinator_start(struct coordinator *coordinator, enum job job);
 /* The same for a request that has its slot, and is counted as pending. */
 void coordinator_run(struct coordinator *coordinator, enum job job, uint32_t sequence);
+/* It has something to submit in the front's next turn. */
+void coordinator_list(struct coordinator *coordinator);
+/* Answers a job that has read without locks, with the error or with the answers of its parties. */
+void coordinator_end_reading(struct coordinator *coordinator);
 /* Aborts it, unless it has an outcome. The connection keeps it. */
 void coordinator_abort(struct coordinator *coordinator);
 
@@ -123,6 +141,13 @@ const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider);
 void plan_commit(struct coordinator *coordinator);
 /* NULL: the key's group is none of them. */
 struct party *plan_party_of(struct coordinator *coordinator, struct span key);
+bool plan_is_shard(const struct coordinator *coordinator, uint32_t party);
+
+/* tx_read.c */
+/* May that command, which has been planned, be tried without locks? */
+bool read_suits(const struct coordinator *coordinator, const struct command *command);
+/* Submits the reads of the next round. */
+void read_round(struct coordinator *coordinator);
 
 /* tx_cut.c */
 /* JOIN_NOT: the command cannot be executed key by key. */

@@ -6,6 +6,7 @@
  *     tx_span.c       commands over several shards, as transactions by themselves
  *     stretch.c       pipelines over several shards
  *     tx_cut.c        commands that are executed key by key
+ *     tx_read.c       MGET and EXISTS over several shards, without locks
  *     tx_commands.c   TX.BEGIN TX.COMMIT TX.ABORT TX.ENLIST, and the commands between them
  *     tx_once.c       a whole one under ONCE, and ONCE.ACK of its token
  *     tx_operate.c    TX.LIST TX.RESOLVE; figures; what GROUP.DROP must see to

@@ -68,8 +68,12 @@ static const char *involve(struct coordinator *coordinator, uint32_t group)
             !array_reserve(heap, &coordinator->parties, &coordinator->party_capacity, count))
             return no_memory;
         party = &coordinator->parties[coordinator->party_count++];
-        *party = (struct party){
-            .group = group, .commands.heap = heap, .watched.heap = heap, .parcel.heap = heap, .answers.heap = heap};
+        *party = (struct party){.group = group,
+                                .commands.heap = heap,
+                                .watched.heap = heap,
+                                .parcel.heap = heap,
+                                .answers.heap = heap,
+                                .versions.heap = heap};
     }
     party->involved = true;
     return NULL;
@@ -231,7 +235,7 @@ static uint32_t descending(const struct coordinator *coordinator, uint32_t place
     return count;
 }
 
-static bool is_shard(const struct coordinator *coordinator, uint32_t party)
+bool plan_is_shard(const struct coordinator *coordinator, uint32_t party)
 {
     const struct directory_group *group = directory_find_number(node_directory(coordinator->front->node),
                                                                 coordinator->parties[party].group);
@@ -243,14 +247,14 @@ static bool commands_span(const struct coordinator *coordinator, const struct su
 {
     bool has_prefix = false;
     for (uint32_t i = 0; i < found->command_parties; i++)
-        has_prefix |= coordinator->parties[i].group != 0 && !is_shard(coordinator, i);
+        has_prefix |= coordinator->parties[i].group != 0 && !plan_is_shard(coordinator, i);
     return found->command_parties > 1 && has_prefix;
 }
 
 static uint32_t home_of_token(const struct coordinator *coordinator, const struct survey *found, uint32_t last)
 {
     for (uint32_t i = 0; i < found->command_parties; i++)
-        if (is_shard(coordinator, i))
+        if (plan_is_shard(coordinator, i))
             return i;
     uint32_t home = found->command_parties > 0 ? 0 : last;
     for (uint32_t i = 1; i < found->command_parties; i++)

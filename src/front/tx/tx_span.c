@@ -43,11 +43,13 @@ const char *span_begin(struct connection *connection, uint32_t sequence, struct 
         (command.op != OP_ONCE || take_token(&coordinator->once, &command)))
         error = command.op == OP_EXEC ? plan_exec(coordinator, command.arguments)
                                       : plan_commands(coordinator, command.whole, (struct span){0});
-    if (error != NULL)
+    if (error != NULL) {
         tx_abandon(connection);
-    else
-        coordinator_run(coordinator, command.op == OP_EXEC ? JOB_EXEC : JOB_SCRIPT, sequence);
-    return error;
+        return error;
+    }
+    coordinator->reading.active = read_suits(coordinator, &command);
+    coordinator_run(coordinator, command.op == OP_EXEC ? JOB_EXEC : JOB_SCRIPT, sequence);
+    return NULL;
 }
 
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command)

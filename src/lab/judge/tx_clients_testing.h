@@ -47,6 +47,7 @@ static struct {
     uint32_t number;                /* the last that was appended */
     uint32_t wanted, wanted_slot;   /* by somebody who waits at a queue; 0: nothing */
     int64_t spanning_ns;            /* when a deed over several groups last committed */
+    bool read_across;               /* MGET may name keys of all groups */
     struct program programs[SITES_MAX][SITE_LINES];
 } clients;
 
@@ -258,11 +259,22 @@ static inline void say_maybe_futile(struct program *program, uint32_t group)
     say_more(program, " %u,", touch->appended);
 }
 
+/* Reads a string of each hash tag. */
+static inline void say_mget(struct program *program)
+{
+    say(program, SHAPE_EACH, 0, "MGET");
+    for (uint32_t group = 0; group < GROUPS; group++)
+        say_key(program, touch_slot(program->deed, GROUPS + group, false)->key);
+    latest(program)->count = GROUPS;
+}
+
 static inline void say_deed(struct program *program, uint32_t group)
 {
     uint32_t drawn = draw(100);
     program->deed = deed_create(program->deed);
-    if (drawn < 10)
+    if (clients.read_across && group == GROUPS && draw(4) == 0)
+        say_mget(program);
+    else if (drawn < 10)
         say_maybe_futile(program, group);
     else if (drawn < (group < GROUPS ? 70 : 35))
         say_touch(program, SHAPE_ONE, touch_any(program->deed, group));

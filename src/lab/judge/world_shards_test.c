@@ -266,6 +266,7 @@ static struct world_result run_seed(unsigned long long seed, const char *rule_of
     sites.random = world_dice(seed, KEY_OUTSIDE, 1, 0);
     clients_begin();
     prefixes[0] = "{a}", prefixes[1] = "{b}", prefixes[2] = "{c}";
+    clients.read_across = true;
     clients.slot_count = 2u * GROUPS << draw(2);
     run.think_ms = 100 << draw(3);
     run.aim_one_in = 2u << draw(4);

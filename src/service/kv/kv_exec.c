@@ -32,6 +32,11 @@ uint32_t kv_watched_database(uint64_t version)
     return version >> DATABASE_SHIFT & KV_FLAG_DATABASE;
 }
 
+bool kv_watched_is_absent(uint64_t version)
+{
+    return (version & ((UINT64_C(1) << EPOCH_SHIFT) - 1)) == 0;
+}
+
 bool kv_watched_next(struct span *rest, uint64_t *version, struct span *key)
 {
     if (rest->size < KV_WATCHED_HEAD_SIZE)
