@@ -29,7 +29,10 @@ def values(port, keys):
 
 
 def split(port, parent, slot, heir):
-    until(f"{heir} is reserved", lambda: heir in (talk(port, f"GROUP.SPLIT {parent} {slot}", "GROUP.LIST") or [0, []])[1])
+    def is_reserved():
+        answers = talk(port, f"GROUP.SPLIT {parent} {slot}", "GROUP.LIST")
+        return answers is not None and heir in answers[1]
+    until(f"{heir} is reserved", is_reserved)
 
 
 def members(port, change, group):
