@@ -158,7 +158,7 @@ void ask_answered(struct access *access, uint64_t cookie, const struct answer *a
     if (error != NULL) {
         refuse(access, open, error);
     } else if (open->repeats && answer->kind == ANSWER_VALUE && await_is_deferred(answer->bytes) &&
-        !lacks_room_for_answer(&open->ask, answer->bytes)) {
+               !lacks_room_for_answer(&open->ask, answer->bytes)) {
         open->deferred = true;
         enqueue(&access->asks, open);
     } else {

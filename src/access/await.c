@@ -102,7 +102,8 @@ uint64_t await_room_needed(struct span value)
 {
     int64_t size;
     size_t word = strlen(SERVICE_DEFERRED);
-    return await_is_deferred(value) && !shard_is_refusal(value) && value.size > word && number_parse_i64(span_from(value, word), &size) && size > 0
+    return await_is_deferred(value) && !shard_is_refusal(value) && value.size > word &&
+                   number_parse_i64(span_from(value, word), &size) && size > 0
                ? (uint64_t)size
                : 0;
 }

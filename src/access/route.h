@@ -1,8 +1,9 @@
 /* Routing: which group owns a key, and does this node serve that group to a caller?
  *
- * Keys under the prefix of a group belong to it, and all others to the shard of their slot, or to `default` if there are no shards. The table is the node's own copy of the
- * directory, which may be behind. That is safe, because `default` and the shards refuse keys that are no longer their own
- * (service/directory/kv_groups.h, service/kv/shard/kv_shard.h).
+ * Keys under the prefix of a group belong to it, and all others to the shard of their slot, or to `default` if there
+ * are no shards. The table is the node's own copy of the directory, which may be behind. That is safe, because
+ * `default` and the shards refuse keys that are no longer their own (service/directory/kv_groups.h,
+ * service/kv/shard/kv_shard.h).
  *
  * A node that leaves a group goes on serving it to the callers that it had, and to no new ones. Otherwise a node that
  * clients keep finding could never go. Callers' numbers ascend, so one number divides the old ones from the new. */

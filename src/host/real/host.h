@@ -74,12 +74,12 @@ struct host_options {
     struct parcel *parcel;    /* what the last process left, and later what this one does; borrowed; NULL: neither */
     const char *detector;     /* the name of node_options.detector */
     const char *zone, *machine; /* NULL: none, and detected */
-    bool hold_level;          /* node_options.holds_level */
-    bool init;                /* the node may begin a new cluster with the others, if none of them ever had one */
-    const char *init_without; /* "3,4": nodes that need not answer for that; NULL or "": all must */
-    const char *accept_loss;  /* hexadecimal: node_options.accept_loss; NULL or "": nothing is accepted */
-    bool counts_crashes;      /* for the program, since it takes signal handlers (crash_file.h) */
-    const char *retry_entry;  /* last_resort.retried; borrowed */
+    bool hold_level;            /* node_options.holds_level */
+    bool init;                  /* the node may begin a new cluster with the others, if none of them ever had one */
+    const char *init_without;   /* "3,4": nodes that need not answer for that; NULL or "": all must */
+    const char *accept_loss;    /* hexadecimal: node_options.accept_loss; NULL or "": nothing is accepted */
+    bool counts_crashes;        /* for the program, since it takes signal handlers (crash_file.h) */
+    const char *retry_entry;    /* last_resort.retried; borrowed */
     bool lab;                 /* groups may be created with protocols of lab maturity */
     bool protected_mode;      /* clients of other machines are served only where there is a password, and other nodes
                                  never */

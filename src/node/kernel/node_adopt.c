@@ -106,7 +106,8 @@ bool member_adopt_busy(const struct member *member)
         return false;
     if (state->phase == ADOPT_LOAD) return true;
     if (state->phase == ADOPT_LEAVE) return !checkpoint_busy(state->writer);
-    if (state->phase == ADOPT_FETCH) return state->staged.size > 0 ? checkpoint_ready(state->writer) : state->is_local;
+    if (state->phase == ADOPT_FETCH)
+        return state->staged.size > 0 ? checkpoint_ready(state->writer) : state->is_local;
     if (state->phase != ADOPT_SEAL) return false;
     if (state->sealed == SEALED_AWAITS_DESCRIPTOR)
         return state->retry_at_ns <= member->node->now_ns;

@@ -136,8 +136,8 @@ struct adopting {
     enum adopt_phase phase;
     uint32_t holders[16];
     uint32_t holder_count, holder;
-    bool is_local;  /* the holder is a member at this very node, */
-    uint32_t group; /* of this group; */
+    bool is_local;          /* the holder is a member at this very node, */
+    uint32_t group;         /* of this group; */
     int64_t pause_until_ns; /* then pieces keep a distance, since this node may be leading that group */
     uint64_t index, digest, keep_from;
     uint64_t sealed_after;       /* the file is sealed when all records up to this one are durable */

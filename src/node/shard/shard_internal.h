@@ -43,14 +43,14 @@ struct splitting {
     int64_t next_ns;      /* when there may be something to say */
 
     /* Of a twin. */
-    bool caught_up;  /* it has had all that the parent's member had, at some time in this start */
+    bool caught_up;        /* it has had all that the parent's member had, at some time in this start */
     int64_t piece_ns;      /* it catches up by another piece no earlier */
     uint64_t parent_index; /* of the parent's state in the last turn */
 };
 
 struct shards {
     int64_t leader_changed_ns; /* shard_leaders.h */
-    uint64_t changes_seen; /* node_group_changes */
+    uint64_t changes_seen;     /* node_group_changes */
 };
 
 static inline struct splitting *splitting_of(const struct member *member)

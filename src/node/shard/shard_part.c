@@ -88,7 +88,8 @@ static void follow_directory(struct node *node)
 static int64_t next_ns(const struct node *node)
 {
     const struct shards *shards = node->parts[PART_shard];
-    bool unseen = node->directory.shard_count > 0 && !node->arriving && shards->changes_seen != node_group_changes(node);
+    bool unseen = node->directory.shard_count > 0 && !node->arriving &&
+                  shards->changes_seen != node_group_changes(node);
     return unseen ? node->now_ns : INT64_MAX;
 }
 

@@ -1,7 +1,7 @@
 /* A twin (shard_internal.h): how it is filled from the parent's member at the same node, and how it becomes a shard.
  *
- * A node whose parent has gone past the split without it, by a state transfer, cannot fill its twin. That twin is filled
- * by the heir's other members, like any learner. They may send it what they have from the parent. */
+ * A node whose parent has gone past the split without it, by a state transfer, cannot fill its twin. That twin is
+ * filled by the heir's other members, like any learner. They may send it what they have from the parent. */
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/kernel/node_parts.h"

@@ -50,7 +50,7 @@ struct directory_group {
     char name[DIRECTORY_TEXT_SIZE_MAX + 1], protocol[DIRECTORY_TEXT_SIZE_MAX + 1],
         service[DIRECTORY_TEXT_SIZE_MAX + 1];
     uint8_t prefix[DIRECTORY_PREFIX_SIZE_MAX];
-    uint32_t prefix_size; /* 0: the group has none */
+    uint32_t prefix_size;                    /* 0: the group has none */
     uint32_t members[DIRECTORY_MEMBERS_MAX]; /* node ids, ascending */
     uint32_t member_count;
     char settings[SETTINGS_SIZE]; /* empty below LEVEL_SETTINGS */
@@ -77,9 +77,9 @@ struct directory {
     uint32_t settings_count;        /* groups that have settings */
     struct directory_group *groups; /* ascending by number */
     struct directory_prefix *prefixes;
-    uint32_t shard_count;  /* reserved ones included */
-    bool sharded;          /* the slots have left `default`, */
-    uint32_t *slot_owners; /* and these are their groups' numbers */
+    uint32_t shard_count;                                   /* reserved ones included */
+    bool sharded;                                           /* the slots have left `default`, */
+    uint32_t *slot_owners;                                  /* and these are their groups' numbers */
     struct directory_client clients[DIRECTORY_CLIENTS_MAX]; /* ascending by node */
 };
 
