@@ -106,7 +106,11 @@ bool node_roster(const struct node *node, uint32_t group, struct roster *out) { 
 uint64_t node_roster_changes(const struct node *node) { return 0; }
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group) { return false; }
 bool node_leaves_group(const struct node *node, uint32_t group) { return false; }
-const struct directory *node_directory(const struct node *node) { return NULL; }
+const struct directory *node_directory(const struct node *node)
+{
+    static const struct directory empty;
+    return &empty;
+}
 uint32_t node_id(const struct node *node) { return 1; }
 /* clang-format on */
 

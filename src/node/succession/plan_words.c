@@ -218,6 +218,7 @@ void member_found_heir(struct member *member, uint32_t first, int64_t time_ns)
     next.time_ns = time_ns;
     next.first = spec_member_place(spec, first) >= 0 ? first : 0;
     succession_of(member)->plan = (struct plan){.roster = next};
+    member_set_followers(member, &(struct followers){0});
     member_seat_by_state(member);
 }
 

@@ -150,11 +150,12 @@ static bool has_permit(const struct lock *lock, uint32_t permits)
     return count == 0 || (count < permits && kv_lease_at(lock, 0).permits == permits);
 }
 
-/* Only members, and the nodes that use a shard, are in views: nobody knows when a gateway is gone. */
+/* Only members, and the nodes that use a shard, are in views: nobody knows when a gateway is gone. The state says
+ * whether this is a shard, and not the specification, since a twin must execute its parent's log as the parent does. */
 static void bind_to(const struct kv *kv, uint32_t node, struct lease *lease)
 {
     bool is_watched = kv->voice != NULL && (spec_member_place(kv->spec, node) >= 0 ||
-                                            (kv->spec->is_shard && kv->voice->watches(kv->voice->context, node)));
+                                            (kv->shard.born != 0 && kv->voice->watches(kv->voice->context, node)));
     lease->node = !lease->detached && is_watched ? node : 0;
 }
 
