@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/reach_options.h"
@@ -25,6 +26,15 @@ const struct option pursuit_options[] = {
     {"output", 'o', OPTION_WORD, "table|json", AT(json), .only = "member", .help = "of list"},
     REACH_OPTIONS,
     {0}};
+
+struct pursuit *pursuit_make(const struct subcommand *command)
+{
+    static struct pursuit *pursuit;
+    pursuit = calloc(1, sizeof *pursuit);
+    if (pursuit == NULL)
+        subcommand_refuse(command, "there is no memory for a view of the cluster; raise ulimit -v");
+    return pursuit;
+}
 
 int pursuit_read(struct pursuit *pursuit, const struct subcommand *command, int argc, char **argv)
 {

@@ -31,6 +31,9 @@ struct pursuit {
 /* Of `member` and `leader`. */
 extern const struct option pursuit_options[];
 
+/* The one pursuit of this process, zeroed. It is too large to be static, since every subcommand would then need its
+ * address space. Ends the process if there is no memory. */
+struct pursuit *pursuit_make(const struct subcommand *command);
 /* Reads the options; returns the number of other arguments. */
 int pursuit_read(struct pursuit *pursuit, const struct subcommand *command, int argc, char **argv);
 /* An argument that is a node's number; another ends the process. */

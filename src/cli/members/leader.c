@@ -40,12 +40,12 @@ static bool set_goals(struct pursuit *pursuit, uint32_t node)
 
 static int leader(int argc, char **argv)
 {
-    static struct pursuit pursuit;
-    int count = pursuit_read(&pursuit, &cli_leader, argc, argv);
+    struct pursuit *pursuit = pursuit_make(&cli_leader);
+    int count = pursuit_read(pursuit, &cli_leader, argc, argv);
     if (count < 1 || count > 2 || strcmp(argv[1], "transfer") != 0)
         subcommand_refuse(&cli_leader, "it takes `transfer`, and a node's number or none");
-    uint32_t node = count == 2 ? pursuit_node(&pursuit, argv[2]) : 0;
-    return pursuit_begin(&pursuit) && set_goals(&pursuit, node) && pursuit_check(&pursuit) && pursuit_run(&pursuit)
+    uint32_t node = count == 2 ? pursuit_node(pursuit, argv[2]) : 0;
+    return pursuit_begin(pursuit) && set_goals(pursuit, node) && pursuit_check(pursuit) && pursuit_run(pursuit)
                ? CLI_OK
                : CLI_FAILED;
 }

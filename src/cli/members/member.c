@@ -267,18 +267,18 @@ static bool drain(const struct pursuit *pursuit, const char *node, bool undo)
 
 static int member(int argc, char **argv)
 {
-    static struct pursuit pursuit;
-    int count = pursuit_read(&pursuit, &cli_member, argc, argv);
+    struct pursuit *pursuit = pursuit_make(&cli_member);
+    int count = pursuit_read(pursuit, &cli_member, argc, argv);
     if (count == 2 && (strcmp(argv[1], "drain") == 0 || strcmp(argv[1], "undrain") == 0))
-        return drain(&pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
-    struct wish wish = read_wish(&pursuit, count, argv);
-    if (!pursuit_begin(&pursuit) || !find_nodes(&pursuit, &wish))
+        return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
+    struct wish wish = read_wish(pursuit, count, argv);
+    if (!pursuit_begin(pursuit) || !find_nodes(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
-        member_table_print(&pursuit);
+        member_table_print(pursuit);
         return CLI_OK;
     }
-    return change(&pursuit, &wish) ? CLI_OK : CLI_FAILED;
+    return change(pursuit, &wish) ? CLI_OK : CLI_FAILED;
 }
 
 const struct subcommand cli_member = {

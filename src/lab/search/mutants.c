@@ -158,8 +158,8 @@ void campaign_defaults(const struct protocol *protocol, struct world_options *ou
 /* The campaigns here have neither shards nor followers of `default`. A row names a rule, or the owner of several. */
 static const struct exhibit_spare sharded_spares[] = {
     {"state-not-kept", "takes a split; no test finds it yet"},
-    {"refusal-overtaken", "takes a split; no test finds it yet"},
-    {"waiters-not-handed-back", "takes a split; no test finds it yet"},
+    {"refusal-overtaken", "takes a split: kv_shard_test.c finds it"},
+    {"waiters-not-handed-back", "takes a split: kv_shard_test.c finds it"},
     {"shard", "takes a split: world_shards_test.c finds it"},
     {"remote", "takes a shard that a node does not host: world_remote_test.c finds it"},
     {"presence", "takes followers of default: follower_source_test.c finds it"},

@@ -3,6 +3,7 @@
  * The keys b and c have slots below that, and a and d above. */
 #include "service/directory/directory.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/wait/kv_wait_test.h"
 
 enum { MIDDLE = 8192, PARENT = 0, TWIN = 1, SIDES = 2 };
@@ -78,6 +79,39 @@ static void test_each_side_refuses_the_others_keys(void **state)
     expect(heir, "SET b 0", "?moved 0");
     kv_test_free(parent);
     kv_test_free(heir);
+}
+
+static void test_a_refused_command_is_not_overtaken(void **state)
+{
+    static const char *const without[] = {SHARD_REFUSAL_OVERTAKEN, NULL};
+    (void)state;
+    for (int broken = 0; broken < 2; broken++) {
+        struct kv_test *parent = start(PARENT);
+        parent->spec.rules_off = broken ? without : NULL;
+        split(parent, 2, MIDDLE);
+        expect(parent, "SET a data", "?moved 2");
+        parent->flags = KV_FLAG_FOLLOWS;
+        expect(parent, "SET b ready", broken ? "+OK|" : SERVICE_DEFERRED);
+        kv_test_free(parent);
+    }
+}
+
+static void test_a_waiter_for_a_key_of_the_heir_is_handed_back(void **state)
+{
+    static const char *const without[] = {SHARD_WAITERS_KEPT, NULL};
+    (void)state;
+    for (int broken = 0; broken < 2; broken++) {
+        struct kv_waiters clients;
+        struct kv_test *parent = start(PARENT);
+        parent->spec.rules_off = broken ? without : NULL;
+        kv_waiters_join(&clients, parent);
+        kv_waiters_ask(&clients, 1, "BLPOP {a}queue 0");
+        kv_waiters_ask(&clients, 2, "BLPOP {b}queue 0");
+        split(parent, 2, MIDDLE);
+        assert_int_equal(shard_is_refusal(span_string(clients.answers[1])), !broken);
+        expect_later(&clients, 2, "");
+        kv_test_free(parent);
+    }
 }
 
 static void test_a_cancelled_split_never_divides(void **state)
@@ -233,6 +267,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_side_refuses_the_others_keys),
         cmocka_unit_test(test_a_cancelled_split_never_divides),
+        cmocka_unit_test(test_a_refused_command_is_not_overtaken),
+        cmocka_unit_test(test_a_waiter_for_a_key_of_the_heir_is_handed_back),
         cmocka_unit_test(test_hidden_keys_are_invisible),
         cmocka_unit_test(test_only_the_owner_tells_of_an_expiry),
         cmocka_unit_test(test_keys_are_counted_and_dropped_across_a_swap),
