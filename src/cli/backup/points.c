@@ -104,7 +104,8 @@ static struct candidate *add_candidate(struct candidates *all, uint64_t round, i
 static void list_groups(struct candidate *candidate, const struct directory *directory)
 {
     candidate->point.groups[0].slots_end = directory_slots_end(directory, 0);
-    for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count; group++)
+    for (const struct directory_group *group = directory->groups;
+         group != NULL && group < directory->groups + directory->count; group++)
         if (group_is_in_points(group))
             candidate->point.groups[candidate->point.count++] =
                 (struct point_group){group->number, .slots_end = directory_slots_end(directory, group->number)};

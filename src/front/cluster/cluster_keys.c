@@ -66,7 +66,8 @@ static uint32_t key_group_from(const struct front *front, uint32_t number, uint3
 {
     const struct directory *directory = node_directory(front->node);
     uint32_t next = number == 0 ? 0 : NO_GROUP;
-    for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count; group++)
+    for (const struct directory_group *group = directory->groups;
+         group != NULL && group < directory->groups + directory->count; group++)
         if (group->number >= number && group->number < next && may_have_keys(group, slot))
             next = group->number;
     return next;

@@ -62,8 +62,8 @@ bool cluster_print_share(const struct connection *connection, struct buffer *out
     const struct node *node = connection->front->node;
     const struct directory *directory = node_directory(node);
     struct service_figures sum = {0};
-    for (const struct directory_group *group = directory->groups; group < directory->groups + directory->count;
-         group++) {
+    for (const struct directory_group *group = directory->groups;
+         group != NULL && group < directory->groups + directory->count; group++) {
         struct service_figures figures;
         if (!directory_group_has_keys(group) || !is_in_share(&map, group) ||
             !node_service_figures(node, group->number, &figures))

@@ -13,7 +13,8 @@ bool all_shards_begin(struct connection *connection, bool with_prefix_groups)
     const struct directory *directory = node_directory(node);
     uint32_t groups[FRONT_GROUPS_MAX], count = 0;
     groups[count++] = 0;
-    for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++)
+    for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
+         at++)
         if (at->shard.standing == SHARD_LISTED ||
             (with_prefix_groups && front_group_has_keys(at) && node_reach_group(node, at->number)))
             groups[count++] = at->number;

@@ -8,7 +8,8 @@
 static bool hosts_all_shards(const struct front *front)
 {
     const struct directory *directory = node_directory(front->node);
-    for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++)
+    for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
+         at++)
         if (at->shard.standing == SHARD_RESERVED || (directory_is_shard(at) && !node_hosts(front->node, at->number)))
             return false;
     return true;

@@ -144,7 +144,8 @@ bool node_describe_cluster(const struct node *node, struct heap *heap, struct pl
                    directory_is_sharded(directory)
                        ? (struct placement_group){.kind = PLACEMENT_VOTERS}
                        : (struct placement_group){.kind = PLACEMENT_UNSHARDED, .end_slot = SLOT_COUNT});
-    for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++)
+    for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
+         at++)
         if (at->shard.standing != SHARD_RESERVED && may_transfer(at))
             describe_group(node, out,
                            (struct placement_group){.number = at->number,

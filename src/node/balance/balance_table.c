@@ -188,7 +188,7 @@ static bool judge_health(const struct node *node, struct reporter *reporter, int
 static bool append_groups(struct node *node, struct group_figures *rows, uint32_t count, struct buffer *out)
 {
     int64_t period_ms = balance_period_ns(node) / NS_PER_MS;
-    for (struct group_figures *row = rows; row < rows + count; row++) {
+    for (struct group_figures *row = rows; row != NULL && row < rows + count; row++) {
         const struct group_figures *before = node_group_figures(node, row->group);
         struct watch *watch = balance_watch(node, row->group);
         row->load = (uint32_t)(((int64_t)row->load * AVERAGE_MS + row->ops * period_ms) / (AVERAGE_MS + period_ms));

@@ -26,7 +26,8 @@ bool directory_index_slots(struct directory *directory)
     uint32_t owned = 0;
     directory->sharded = false;
     directory->shard_count = 0;
-    for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++) {
+    for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
+         at++) {
         if (directory_is_shard(at) && directory->shard_count++ == 0) {
             if (!directory_reserve_slots(directory))
                 return false;
