@@ -88,7 +88,8 @@ static bool next_of(const struct member *member, struct fellow *fellow, struct s
 
 static bool next_believed(struct member *member, const struct roster *known, struct stream_delivery *out)
 {
-    struct fellow *fellows = succession_of(member)->fellows, *end = fellows + succession_of(member)->fellow_count;
+    struct fellow *fellows = succession_of(member)->fellows,
+                  *end = fellows != NULL ? fellows + succession_of(member)->fellow_count : NULL;
     struct stream_delivery other;
     for (struct fellow *first = fellows; first < end; first++) {
         if (!next_of(member, first, out))
@@ -154,7 +155,8 @@ static void take_batches(struct member *member, const struct roster *known)
         state->asks_in_vain = 0;
         state->next_ns = 0;
     }
-    for (struct fellow *fellow = state->fellows; fellow < state->fellows + state->fellow_count; fellow++) {
+    for (struct fellow *fellow = state->fellows; fellow != NULL && fellow < state->fellows + state->fellow_count;
+         fellow++) {
         if (fellow->batch.size == 0 || next_of(member, fellow, &delivery))
             continue;
         buffer_free(&fellow->batch);
@@ -202,7 +204,7 @@ static bool fetch(struct member *member, const struct roster *known, const struc
 {
     const struct fellow *fellows = succession_of(member)->fellows;
     struct witnesses holders = {0};
-    for (const struct fellow *at = fellows; at < fellows + succession_of(member)->fellow_count; at++)
+    for (const struct fellow *at = fellows; at != NULL && at < fellows + succession_of(member)->fellow_count; at++)
         if (holders.count < ROSTER_MEMBERS_MAX && at->offer.index == offer->index &&
             at->offer.digest == offer->digest && memcmp(&at->offer.seal, &offer->seal, sizeof offer->seal) == 0)
             holders.nodes[holders.count++] = at->node;

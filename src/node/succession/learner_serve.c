@@ -66,7 +66,8 @@ void member_serve_learners(struct member *member)
 {
     struct succession *state = succession_of(member);
     state->awaited = false;
-    for (struct fellow *fellow = state->fellows; fellow < state->fellows + state->fellow_count; fellow++) {
+    for (struct fellow *fellow = state->fellows; fellow != NULL && fellow < state->fellows + state->fellow_count;
+         fellow++) {
         if (fellow->waits && fellow->after < member->state_index)
             answer(member, fellow);
         state->awaited |= fellow->waits;
