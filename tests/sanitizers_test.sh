@@ -20,7 +20,7 @@ ctest --test-dir "$build" --output-on-failure --no-tests=error -LE 'scripts|host
 with_threads() {
     # shellcheck disable=SC2046
     gcc -std=c17 -D_DEFAULT_SOURCE -g1 -fsanitize=thread -Isrc "$@" \
-        $(for module in testing front access node storage service protocol contract base; do echo "$plain/liblockstep_$module.a"; done) \
+        $(for module in testing front access node placement storage service protocol contract base; do echo "$plain/liblockstep_$module.a"; done) \
         $(pkg-config --libs cmocka libisal liblzf) -lm -o "$build/with_threads"
     if setarch -R true 2>/dev/null; then # some kernels scatter a program over the addresses that this sanitizer needs
         setarch -R "$build/with_threads"
